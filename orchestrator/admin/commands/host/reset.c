@@ -2,17 +2,21 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/documents/repair.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
+#include "orchestrator/admin/guard/guard_versions.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
+#include "orchestrator/admin/key/terminal.h"
 #include <dirent.h>
 #include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -23,6 +27,8 @@
 #define NODE_FILES                                                                                                     \
     "@(documents?(.new)|root-[0-9]*-*.note|identity.@(pem?(.backed-up)|key?(.new))|public.yaml|"                       \
     "operator.@(yaml|key?(.new))|" HOST_PENDING "|" HOST_FETCHED "|" RESTORE_HOST_BEGUN ")"
+
+#define NAMED_MAX 4u /* secrets in a message */
 
 /* Each shows that a node was begun here. They are deleted last, so that an interrupted reset can be repeated. */
 static const char *const marks[] = {HOST_FOUNDING_KEY, HOST_JOINED, HOST_RESTORED, HOST_MOVED, "node.yaml", NULL};
@@ -56,25 +62,143 @@ static bool has_roster_of_join(const struct host *h)
            bytes_equal(buf_view(&hash), BYTES_OF(shelf_roster(h->loaded.shelf)->hash));
 }
 
-static int check_never_admitted(struct host *h, struct err *err)
+/* ---- what would be lost */
+
+struct dependents {
+    const struct loader *live;
+    const char *node;
+    size_t count;
+    uint8_t last_id[ENVELOPE_ID_LEN]; /* the versions of a secret follow each other */
+    struct buf *names;
+};
+
+static bool has_member(const struct envelope *e, const char *node)
 {
-    const bool has_run = path_exists(h->state.text, "store");
-    const bool is_current =
-        !has_run && h->is_connected && host_has(h, "node.yaml") && host_network_fetch(h, &(struct err){0}) == 0;
-    const bool was_listed = has_run || (is_current && roster_entry_current(h->loaded.shelf, h->name) != NULL);
-    if (is_current && !was_listed && has_roster_of_join(h))
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
+        for (size_t i = 0; i < s->count; i++)
+            if (str_equal(s->members[i].node, node))
+                return true;
+    return false;
+}
+
+static int add_dependent(void *arg, const struct document *envelope, bool is_removed, struct err *err)
+{
+    struct dependents *d = arg;
+    const struct envelope *e = &envelope->envelope;
+    if (is_removed || (d->count > 0 && memcmp(d->last_id, e->id, ENVELOPE_ID_LEN) == 0))
         return 0;
 
-    return err_set(
-        err, ERR_USAGE,
-        "nothing was deleted. %s has or had node %s. It would lose its store%s%s%s. To confirm that, run `enfilade "
-        "node reset %s`",
-        was_listed ? "The roster" : "This command cannot tell whether a roster", h->name,
-        h->is_hsm ? ", its log and its shares, without which secrets may close for good" : " and its identity",
-        host_has(h, HOST_STATUS_KEY)
-            ? ". Its status key would be lost, and all secrets close unless another signer runs"
-            : "",
-        host_has(h, HOST_FOUNDING_KEY) ? ". Without its founding key, the network must be founded again" : "", h->name);
+    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
+    if (repair_apply(envelope, shelf_roster(d->live->shelf), shelf_last_status(d->live->shelf), &effective) != 0)
+        return err_nomem(err);
+    if (!has_member(&effective->envelope, d->node))
+        return 0;
+
+    memcpy(d->last_id, e->id, ENVELOPE_ID_LEN);
+    if (d->count++ < NAMED_MAX)
+        buf_printf(d->names, "%s%.64s", d->count > 1 ? ", " : "",
+                   e->secret_name[0] != '\0' ? e->secret_name : envelope->name);
+    return 0;
+}
+
+/* It logs in through the host's node, or with its status key. */
+static int list_dependents(const struct host *h, struct dependents *d, struct err *err)
+{
+    const struct path config = path_in(h->etc.text, "operator.yaml");
+    CLEANUP(loader_close) struct loader live = {.shelf = NULL};
+    TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = config.text}, &live, err));
+    if (live.remote == NULL || shelf_last_status(live.shelf) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the host has no status from the nodes");
+
+    d->live = &live;
+    const struct guard_versions versions = {.documents = &live,
+                                            .status = shelf_last_status(live.shelf),
+                                            .is_quiet = true,
+                                            .visit = add_dependent,
+                                            .arg = d};
+    return guard_versions_each(&versions, err);
+}
+
+static void describe_shares(const struct host *h, struct buf *out)
+{
+    CLEANUP(buf_done) struct buf names;
+    buf_init(&names, ERR_TEXT_MAX);
+    struct dependents d = {.node = h->name, .names = &names};
+    if (list_dependents(h, &d, &(struct err){0}) != 0) {
+        buf_str(out, ". This command cannot tell which secrets need it, so they may close for good without its shares");
+        return;
+    }
+    if (d.count == 0) {
+        buf_str(out, ". No secret has a share on it, but the other nodes count on it until it is removed");
+        return;
+    }
+
+    buf_printf(out, ". These secrets still have a share on it: %.*s", PRINTF_BYTES(names));
+    if (d.count > NAMED_MAX)
+        buf_printf(out, " and %zu more", d.count - NAMED_MAX);
+    buf_str(out, ". They may close for good without its shares, so replace the node first");
+}
+
+enum standing { STANDING_NEVER_ADMITTED, STANDING_LEFT, STANDING_LISTED, STANDING_UNKNOWN };
+
+static enum standing find_standing(struct host *h)
+{
+    if (!h->is_connected || !host_has(h, "node.yaml") || host_network_fetch(h, &(struct err){0}) != 0)
+        return STANDING_UNKNOWN;
+    if (roster_entry_current(h->loaded.shelf, h->name) != NULL)
+        return STANDING_LISTED;
+    if (path_exists(h->state.text, "store"))
+        return STANDING_LEFT;
+    return has_roster_of_join(h) ? STANDING_NEVER_ADMITTED : STANDING_UNKNOWN;
+}
+
+static void describe_loss(const struct host *h, enum standing standing, struct buf *out)
+{
+    if (standing == STANDING_LEFT) {
+        buf_printf(out, "Node %s has left the network, so no secret needs it any more", h->name);
+        return;
+    }
+
+    if (standing == STANDING_LISTED)
+        buf_printf(out, "The roster has node %s", h->name);
+    else
+        buf_printf(out, "This command cannot tell whether a roster has node %s", h->name);
+
+    if (h->is_hsm && standing == STANDING_LISTED)
+        describe_shares(h, out);
+    else if (h->is_hsm)
+        buf_str(out, ". It would lose its store, its log and its shares, without which secrets may close for good");
+    else
+        buf_str(out, ". It would lose its store and its identity");
+
+    if (host_has(h, HOST_STATUS_KEY))
+        buf_str(out, ". Its status key would be lost, and all secrets close unless another signer runs");
+    if (host_has(h, HOST_FOUNDING_KEY))
+        buf_str(out, ". Without its founding key, the network must be founded again");
+}
+
+/* The node's name confirms the reset. If the network may still need the node, a person at a terminal is asked too. */
+static int confirm(struct host *h, struct err *err)
+{
+    const char *confirmed = h->command->word;
+    if (confirmed != NULL && !str_equal(confirmed, h->name))
+        return err_set(err, ERR_USAGE, "nothing was deleted, because the node of %s is %s", h->etc.text, h->name);
+
+    const enum standing standing = find_standing(h);
+    if (standing == STANDING_NEVER_ADMITTED)
+        return 0;
+
+    CLEANUP(buf_done) struct buf loss;
+    buf_init(&loss, 2 * ERR_TEXT_MAX);
+    describe_loss(h, standing, &loss);
+    if (confirmed == NULL)
+        return err_set(err, ERR_USAGE, "nothing was deleted. %.*s. To confirm the reset, run `enfilade node reset %s`",
+                       PRINTF_BYTES(loss), h->name);
+
+    (void)fprintf(stderr, "enfilade: %s%.*s.\n", standing == STANDING_LEFT ? "" : "warning: ", PRINTF_BYTES(loss));
+    if (standing != STANDING_LEFT && terminal_declines("Delete the node anyway? [y/N] "))
+        return err_set(err, ERR_REFUSED, "nothing was deleted");
+    return 0;
 }
 
 /* ---- deleting */
@@ -170,12 +294,8 @@ static int delete_node(const struct host *h, struct path state, struct err *err)
 static int reset_node(struct host *h, struct buf *remains, struct err *err)
 {
     const struct path usual_state = h->state; /* a copy of node.yaml may name the store of its original */
-    const char *confirmed = h->command->word;
     TRY(identify(h, err));
-    if (confirmed == NULL)
-        TRY(check_never_admitted(h, err));
-    else if (!str_equal(confirmed, h->name))
-        return err_set(err, ERR_USAGE, "nothing was deleted, because the node of %s is %s", h->etc.text, h->name);
+    TRY(confirm(h, err));
 
     struct host_token token;
     const bool has_token = h->is_hsm && host_has(h, "tokend.yaml");
@@ -220,12 +340,14 @@ const struct command command_node_reset = {
     .operands = "[NAME]",
     .operands_max = 1,
     HOST_COMMAND(options),
-    .description = "The command stops the host's services and its backup timer. It deletes the node's configuration, "
-                   "store and SoftHSM tokens, and any status or founding key. If a roster has or had the node, or the "
-                   "command cannot tell, it says what would be lost and demands the node's NAME.\n\n"
-                   "It keeps tokend's record of the secrets that were used, backups, and a workload's files. With your "
-                   "own HSM, it keeps tokend.yaml and the PIN, and lists the keys that remain in the HSM. This host "
-                   "cannot join with that token until you have deleted them.",
+    .description =
+        "The command stops the host's services and its backup timer. It deletes the node's configuration, "
+        "store and SoftHSM tokens, and any status or founding key. Unless the node was never admitted, the command "
+        "demands its NAME, and says whether it has left the network or which secrets still have a share on it. On a "
+        "terminal, it also asks before it deletes a node that is not known to have left.\n\n"
+        "It keeps tokend's record of the secrets that were used, backups, and a workload's files. With your "
+        "own HSM, it keeps tokend.yaml and the PIN, and lists the keys that remain in the HSM. This host "
+        "cannot join with that token until you have deleted them.",
     .example = "enfilade node reset",
     .run = run,
 };
