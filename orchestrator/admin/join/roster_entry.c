@@ -187,8 +187,9 @@ int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, 
     if (listed != NULL && !may_replace(s, listed, n))
         return err_set(err, ERR_USAGE,
                        "the roster has %s with other keys, on which its log and its shares depend: restore "
-                       "its backup, or join under a new name and admit that with --replace %s",
-                       n->name, n->name);
+                       "its backup, or join under a new name. The administrators then run `enfilade add --replace "
+                       "%s=NEW --nodes NEW=OPERATOR`, or with files `enfilade node admit` with --replace %s",
+                       n->name, n->name, n->name);
 
     if (listed != NULL && listed->mlkem.len > 0 && !bytes_equal(listed->mlkem, n->mlkem))
         return err_set(

@@ -51,7 +51,13 @@ static int introduce(struct remote *r, struct err *err)
     const int rc = remote_explain(r, "no node accepts the invitation", err);
     if (rc == ERR_UNAVAILABLE && remote_was_busy(r, REMOTE_ANSWER_MS)) /* although other addresses are down */
         return err_wrap(err, ERR_BUSY, "a node is busy");
-    return rc;
+    if (rc != ERR_UNAVAILABLE || err == NULL)
+        return rc;
+
+    const struct err why = *err;
+    return err_set(err, rc,
+                   "%.600s. If the invitation is old, get a new one from `enfilade invite` on a connected machine",
+                   why.text);
 }
 
 static int open_invitation(struct remote *r, struct invitation invitation, struct err *err)

@@ -131,6 +131,14 @@ static bool are_too_many_revoked(const struct remote *r)
     return remote_voters_are_fixed(r) && r->voter_count < r->majority;
 }
 
+static bool has_unknown_identity(const struct remote *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->err.code == ERR_TLS || r->nodes[i]->err.code == ERR_IDENTITY)
+            return true;
+    return false;
+}
+
 static int explain(const struct remote *r, size_t confirming, struct err *err)
 {
     if (are_too_many_revoked(r))
@@ -162,6 +170,9 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
                  "from `enfilade invite` on another machine, and run `enfilade connect INVITATION`";
     else if (restore_floor_of(newest_root(r)->version) > 0)
         remedy = "If this machine has used a restored copy of the network, run `enfilade connect INVITATION --replace`";
+    else if (has_unknown_identity(r))
+        remedy = "If the nodes have new identities since this machine's last command, get an invitation from "
+                 "`enfilade invite` on another machine, and run `enfilade connect INVITATION`";
     return remedy != NULL ? err_set(err, rc, "%.490s. %s", why.text, remedy) : rc;
 }
 

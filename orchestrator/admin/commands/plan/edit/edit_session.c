@@ -256,10 +256,12 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was signed, because the secrets could not be checked; try again, or give --force");
     if (s->words.outage_count > 0 && !s->words.is_unchecked)
-        return err_set(err, ERR_USAGE,
-                       "nothing was signed, because secrets would close. Give a node a successor with `enfilade add "
-                       "--replace OLD=NEW`, or have the owners put the secrets on other nodes or under another policy, "
-                       "and withdraw the old versions. --force accepts the loss");
+        return err_set(
+            err, ERR_USAGE,
+            "nothing was signed, because secrets would close. If a node is down, start it. If one is halted, "
+            "lift the halt or revoke the node. Otherwise give a node a successor with `enfilade add "
+            "--replace OLD=NEW`, or have the owners put the secrets on other nodes or under another policy, "
+            "and withdraw the old versions. --force accepts the loss");
     if (s->words.takes_names && e->adds_prefix && sees_secrets)
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because stored secrets would close for the workloads that learn the new "
