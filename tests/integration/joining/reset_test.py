@@ -137,7 +137,7 @@ class Reset(unittest.TestCase):
         w.first_change()
         self.refused("n5", "The roster has")
         self.refused("n6", "cannot tell")
-        self.refused("n4", "its shares")
+        self.refused("n4", "No secret has a share on it")
         self.assertTrue(w.running("n4"))
 
         w.node("n4", "backup", w.etc("n8"))

@@ -257,8 +257,8 @@ class Monitoring(unittest.TestCase):
         self.replays.fires(but({"cosigning": "0x20"}), "NotCosigning")
         self.replays.fires(but({"spare_nodes": "0x20", "mirrors_cosigning": "2x20"}), "NoSpareNode")
         self.replays.fires(but({"signer_active": "1 1 0x18"}), "NoSigner")
-        self.replays.fires(but({"signers_absent": "0 1x19"}), "StandbyAbsent")
-        self.replays.is_quiet(but({"signers_absent": "0 1x5 0x14"}))  # a restart of its host
+        self.replays.fires(but({"signers_absent": "0 1x19", "signer_active": "1x20"}), "StandbyAbsent")
+        self.replays.is_quiet(but({"signers_absent": "0 1x5 0x14", "signer_active": "1x20"}))  # a restart of its host
         self.replays.says(but({"signer_active": "1 1 0x18", 'document_remaining_seconds{type="status"}': f"{DAY}-60x20"}), "NoSigner",
                           f"n1 has lost contact with the signer service; without a signer, {wording.SECRETS_CLOSE} 1970-01-02 00:00:00 +0000 UTC")
         self.replays.is_quiet(but({"store_used_bytes": "79000+1x20", "store_limit_bytes": "100000x20"}))  # it prunes

@@ -155,7 +155,7 @@ static enum standing find_standing(struct host *h)
 static void describe_loss(const struct host *h, enum standing standing, struct buf *out)
 {
     if (standing == STANDING_LEFT) {
-        buf_printf(out, "Node %s has left the network, so no secret needs it any more", h->name);
+        buf_printf(out, "Node %s has left the network, so its keys are no longer in use", h->name);
         return;
     }
 
