@@ -162,7 +162,7 @@ class Jumps(unittest.TestCase):
 
     def test_a_halt_does_not_accept_a_certificate_that_has_surely_expired(self):
         self.settle(["n2"], -31 * DAY)
-        until(lambda: "as its certificate shows" in self.status().out, 10, "n2 has renewed its certificate")
+        until(lambda: "its certificate is not valid now" in self.status().out, 10, "n2 has renewed its certificate")
         self.assertIn("n2: its certificate expired before", self.w.on("c1", "halt", "node/n2", code=4).err)
         self.settle(["n2"], 0)
         self.apply("--lift-halt", "node/n2")
