@@ -4,6 +4,7 @@ import collections
 import concurrent.futures
 import contextlib
 import json
+import re
 import shutil
 import time
 import unittest
@@ -161,7 +162,7 @@ class Jumps(unittest.TestCase):
 
     def test_a_halt_does_not_accept_a_certificate_that_has_surely_expired(self):
         self.settle(["n2"], -31 * DAY)
-        until(lambda: "as its certificate shows" in self.status().out, 10, "n2 has renewed its certificate")
+        until(lambda: "its certificate is not valid now" in self.status().out, 10, "n2 has renewed its certificate")
         self.assertIn("n2: its certificate expired before", self.w.on("c1", "halt", "node/n2", code=4).err)
         self.settle(["n2"], 0)
         self.apply("--lift-halt", "node/n2")
@@ -218,7 +219,7 @@ class Jumps(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             started = pool.submit(w.node, "n2", "start")  # it returns when the node serves
             try:
-                until(lambda: "n2 has a clock that differs" in self.status().out, 3, "the status names the clock")
+                until(lambda: re.search("n2 .*its clock differs", self.status().out), 3, "the status names the clock")
                 self.assert_opens()
             finally:
                 w.wrong_s["n2"] = 0
