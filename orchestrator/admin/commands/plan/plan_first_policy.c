@@ -128,7 +128,7 @@ static int copy_policy(struct planning *p, const struct planned_policy *from, co
     return add(p, &path, &text, err);
 }
 
-/* A key that has policies already gets only a copy of the prefix's own policy. */
+/* A key that has policies already gets only a copy of the prefix's own policy, and from a file none. */
 static int copy_policies(struct planning *p, const struct prefix_policies *before, const struct root_owner *owner,
                          struct err *err)
 {
@@ -138,6 +138,9 @@ static int copy_policies(struct planning *p, const struct prefix_policies *befor
 
     const struct document *own = prefix_policies_own(before, former);
     const bool copies_all = !has_policy(p, owner->key.public, NULL);
+    if (!copies_all && plan_has_files(p))
+        return 0;
+
     const size_t count = p->policy_count;
     for (const struct planned_policy *draft = p->policies; draft < p->policies + count; draft++) {
         const bool is_own = own != NULL && str_equal(own->name, draft->document->name);
