@@ -8,6 +8,7 @@
 #include "common/documents/repair.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include <inttypes.h>
 #include <string.h>
@@ -225,9 +226,42 @@ static int check_envelope(void *arg, const struct indexed_envelope *indexed, str
     return rc;
 }
 
+/* A plan removes a node before its successor has joined only if that node was down. */
+static bool leaves_before_successor(const struct change *c, size_t phase, const struct roster_node *n)
+{
+    const struct roster_node *successor = change_repair_successor(c, n->name);
+    return is_missing_from(roster_after(c, phase + 1), n) && successor != NULL &&
+           is_missing_from(roster_after(c, phase), successor);
+}
+
+static int check_still_down(struct remote *r, const struct change *c, size_t phase, struct err *err)
+{
+    const struct document *roster = roster_after(c, phase);
+    const struct guard_question now = {.documents = &(struct loader){.shelf = r->shelf, .remote = r},
+                                       .before.roster = roster};
+    CLEANUP(guard_nodes_done) struct guard_nodes nodes = {.count = 0};
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
+        if (!leaves_before_successor(c, phase, n))
+            continue;
+
+        if (nodes.count == 0)
+            TRY(guard_nodes_ask(&now, &nodes, err));
+        if (guard_nodes_serves(&nodes, roster, shelf_last_status(r->shelf), n))
+            return err_set(err, ERR_BUSY,
+                           "waiting, because %s works again, and would be removed before its shares have moved. "
+                           "Cancel the change and propose it again, or stop that node",
+                           n->name);
+    }
+    return 0;
+}
+
 int change_repair_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
-    if (!removes_replaced_node(c, phase) || !change_repair_is_allowed(r->shelf))
+    if (!change_repair_is_allowed(r->shelf))
+        return 0;
+
+    TRY(check_still_down(r, c, phase, err));
+    if (!removes_replaced_node(c, phase))
         return 0;
 
     struct loader live;

@@ -87,6 +87,21 @@ class Obstacles(unittest.TestCase):
         self.add("--replace n3=n5 --nodes n5=carol", "n5")
         self.finish_replacement()
 
+    def test_returned_node(self):
+        """A node that is down gets removed before its successor is added, which is wrong once it is back."""
+        net, arguments = self.net, "--replace n3=n5 --nodes n5=carol"
+        self.join("n5", "carol")
+        lines = net.typed_for(f"enfilade add {arguments}")
+        net["n3"].run("enfilade node stop")
+        change = json.loads(net.do("alice", f"add {arguments} --json", stdin=lines, seconds=90).out)["id"]
+        net["n3"].run("enfilade node start", seconds=90)
+        net.do("carol", f"change sign {change} --wait 0", seconds=90)
+        self.assert_waits("n3 works again")
+
+        net.do("alice", f"change cancel {change}")
+        self.add(arguments, "n5")
+        self.finish_replacement()
+
     def test_revocation_and_objection(self):
         self.begin_replacement()
         self.net.do("c1", "revoke n5", code=None)
