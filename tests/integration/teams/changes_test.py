@@ -95,7 +95,7 @@ class Membership(unittest.TestCase):
         self.assertIn("does not keep what frank has signed for shop/late.", w.on("bob", "change", "show", w.planned).out)
         self.assertNotEqual(w.on("frank", "change", "cancel", w.planned, code=None).code, 0)
 
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
         self.assertNotEqual(w.on("alice", "change", "sign", pending, code=None).code, 0)
         self.assertNotEqual(w.put("mallory", "shop/frank", "forged", code=None).code, 0)
