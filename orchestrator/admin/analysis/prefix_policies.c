@@ -120,6 +120,14 @@ static bool claims(const struct prefix_policy *p, const struct root_owner *o)
     return p->claim.is_claimed && str_equal(p->claim.text, o->prefix);
 }
 
+size_t prefix_policies_count_claims(const struct prefix_policies *s, const struct root_owner *o)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->count; i++)
+        count += claims(&s->at[i], o) && prefix_policies_is_signed(s, &s->at[i], o);
+    return count;
+}
+
 static bool is_unclaimed_of(const struct prefix_policy *p, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     return !p->claim.is_claimed && policy_owners_find(p->document, key) != NULL;

@@ -41,6 +41,7 @@ size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uin
 /* Does the policy list the prefix's key, and has an owner of the prefix signed it? */
 bool prefix_policies_is_signed(const struct prefix_policies *s, const struct prefix_policy *p,
                                const struct root_owner *o);
+size_t prefix_policies_count_claims(const struct prefix_policies *s, const struct root_owner *o); /* signed ones */
 
 /* Returns the prefix's own policy, or NULL if it has none, or several have the same right. The owners may not have
  * signed a policy that claims nothing. */

@@ -449,9 +449,19 @@ static void describe_restore(const struct change *c, struct change_words *w)
     change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
 }
 
+static bool can_be_short(const struct change *c)
+{
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (const struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++)
+            if (d->next->type == DOCUMENT_POLICY && describe_policy_needs_conditions(c, d))
+                return false;
+    return true;
+}
+
 int describe_change(const struct change *c, const struct shelf *live, struct remote *r, struct change_words *w,
                     struct err *err)
 {
+    w->is_short &= can_be_short(c);
     if (c->restore_since_ms != 0)
         describe_restore(c, w);
 

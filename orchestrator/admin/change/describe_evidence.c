@@ -102,8 +102,9 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
     const char *source = describe_evidence_source(k, p, workload);
     found->has_enrolled_values |= source == NULL;
     if (source != NULL)
-        change_words_add(w, WORDS_ACCESS, "Policy %s accepts %s with the PCR values that policy %s has for it.",
-                         p->version[AFTER]->name, workload, source);
+        change_words_add(w, was != NULL ? WORDS_WEAKER : WORDS_ACCESS,
+                         "Policy %s accepts %s with the PCR values that policy %s has for it.", p->version[AFTER]->name,
+                         workload, source);
 }
 
 void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w)

@@ -33,6 +33,9 @@ void describe_former(const struct roster *before, const struct roster *next, str
 MUST_CHECK int describe_inventory(struct remote *r, const struct change_document *d, struct change_words *w,
                                   struct err *err);
 
+/* Would the short description hide what the change does with this policy? */
+bool describe_policy_needs_conditions(const struct change *c, const struct change_document *d);
+
 /* In the next three, `c` is NULL for a document that is already published. */
 MUST_CHECK int describe_roster(const struct change *c, const struct change_document *d, struct change_words *w,
                                struct err *err);

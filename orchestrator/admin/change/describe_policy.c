@@ -190,12 +190,21 @@ static void describe_claim(const struct document *policy, struct change_words *w
         change_words_add(w, WORDS_CHANGES, "Policy %s no longer says which names it serves.", policy->name);
 }
 
+bool describe_policy_needs_conditions(const struct change *c, const struct change_document *d)
+{
+    if (d->before == NULL)
+        return false;
+
+    /* A halted policy admits nobody, so only its conditions show what an edit will do once the halt is lifted. */
+    const bool is_halted = status_halts(c->base_status, BYTES_NONE, bytes_str(d->next->name));
+    return reason_to_show_all(c, d) != NULL || (is_halted && !bytes_equal(d->before->text, d->next->text));
+}
+
 int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w, struct err *err)
 {
     const char *reason = d->before != NULL ? reason_to_show_all(c, d) : "it is new";
     const bool is_edited = d->before != NULL && !bytes_equal(d->before->text, d->next->text);
     w->edits_unaccepted_policy |= is_edited && reason != NULL;
-    w->is_short &= d->before == NULL || reason == NULL;
     if (!policy_prefix_is_same(reason == NULL ? d->before : NULL, d->next))
         describe_claim(d->next, w);
     if (is_edited && !w->is_short)

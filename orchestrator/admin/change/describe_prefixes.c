@@ -1,6 +1,7 @@
 /* describe_prefixes: works out which prefixes each policy protects, before and after a change. */
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_compared.h"
@@ -46,9 +47,13 @@ static void add_further(const struct compared *k, const struct compared_policy *
     if (p->version[side] == NULL || policy_prefix_of(p->version[side]).is_claimed)
         return;
 
+    /* One that has lost its prefixes does not pass to another. */
     const bool is_known = json_object_size(p->prefixes[side]) > 0;
+    const bool had_prefixes = side == AFTER && json_object_size(p->prefixes[BEFORE]) > 0;
     for (const struct root_owner *o = s->root->owners; o != NULL && o < s->root->owners + s->root->owner_count; o++) {
-        if (policy_owners_find(p->version[side], o->key.public) == NULL)
+        const bool is_former = had_prefixes && policy_owners_find(p->version[BEFORE], o->key.public) != NULL &&
+                               json_object_get(p->prefixes[BEFORE], o->prefix) == NULL;
+        if (policy_owners_find(p->version[side], o->key.public) == NULL || is_former)
             continue;
         if (prefix_policies_count_prefixes(s, o->key.public) == 1 || (!is_known && prefix_policies_is_oldest(s, o)))
             (void)json_object_set_new(p->prefixes[side], o->prefix, json_true());
@@ -171,6 +176,53 @@ static size_t count_policies(const struct prefix_policies *s, const uint8_t key[
     return count;
 }
 
+static const struct root_owner *find_own_prefix(const struct prefix_policies *s, const char *policy)
+{
+    for (size_t i = 0; i < s->root->owner_count; i++) {
+        const struct document *own = prefix_policies_own(s, &s->root->owners[i]);
+        if (own != NULL && str_equal(own->name, policy))
+            return &s->root->owners[i];
+    }
+    return NULL;
+}
+
+/* A policy that claims nothing passes to the key's next prefix if the oldest one is removed. */
+static void describe_heir(const struct compared *k, const struct root_owner *o, const struct document *own,
+                          struct change_words *w)
+{
+    const struct root_owner *former = find_own_prefix(&k->in_force[BEFORE], own->name);
+    struct access_names workloads = {.count = 0};
+    if (former != NULL && !str_equal(former->prefix, o->prefix))
+        (void)access_workloads_each(&k->network[AFTER], &own->policy, NULL, access_names_add, &workloads);
+    if (workloads.count == 0)
+        return;
+
+    change_words_add(w, WORDS_WEAKER, "Policy %s passes from %s* to %s*, so %s can open each new secret there.",
+                     own->name, former->prefix, o->prefix, access_names_describe(&workloads).text);
+    change_words_add_grant(w, access_names_describe(&workloads).text, o->prefix, own->name);
+}
+
+static void describe_other_policy(const struct compared *k, const struct root_owner *o, struct change_words *w)
+{
+    const struct root_owner *was = owner_of(k, BEFORE, o->prefix);
+    const struct document *before = was != NULL ? prefix_policies_own(&k->in_force[BEFORE], was) : NULL;
+    const struct document *after = prefix_policies_own(&k->in_force[AFTER], o);
+    if (prefix_policies_count_claims(&k->in_force[AFTER], o) > 1)
+        change_words_add(w, WORDS_WARNINGS,
+                         "Several policies serve the names %s*, so `put` needs --policy until all but one are removed.",
+                         o->prefix);
+    if (after == NULL || (before != NULL && str_equal(before->name, after->name)))
+        return;
+
+    describe_heir(k, o, after, w);
+    for (const struct compared_policy *p = k->policies; p < k->policies + k->policy_count; p++)
+        if (p->version[AFTER] != after && json_object_get(p->prefixes[AFTER], o->prefix) != NULL)
+            change_words_add(w, WORDS_WARNINGS,
+                             "Secrets of %s* that are under policy %s stay there, and open for its workloads, until "
+                             "they are put again with --policy %s and their earlier versions are withdrawn.",
+                             o->prefix, p->version[AFTER]->name, after->name);
+}
+
 static void describe_prefix_for_put(const struct compared *k, const struct root_owner *o, struct change_words *w)
 {
     const struct prefix_policies *before = &k->in_force[BEFORE], *after = &k->in_force[AFTER];
@@ -191,6 +243,8 @@ static void describe_prefix_for_put(const struct compared *k, const struct root_
 void describe_prefixes_for_put(const struct compared *k, struct change_words *w)
 {
     const struct root *root = k->in_force[AFTER].root;
-    for (size_t i = 0; i < root->owner_count; i++)
+    for (size_t i = 0; i < root->owner_count; i++) {
         describe_prefix_for_put(k, &root->owners[i], w);
+        describe_other_policy(k, &root->owners[i], w);
+    }
 }

@@ -2,7 +2,9 @@
  *
  * A workload gains a prefix if a policy newly admits it, or if a policy that admits it newly protects that prefix. */
 #include "common/documents/devices.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
@@ -278,9 +280,20 @@ static void describe_losses(const struct compared_policy *p, const struct differ
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
 }
 
+static bool has_new_owner(const struct compared *both, const struct document *policy, json_t *prefixes)
+{
+    const struct root *root = both->in_force[AFTER].root;
+    for (EACH_MEMBER(i, prefixes)) {
+        const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, json_object_iter_key(i));
+        if (o == NULL || policy_owners_find(policy, o->key.public) == NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Describes the callers that stay admitted while the policy gains or loses a prefix. */
-static void describe_moved(const struct compared_policy *p, const struct difference *d, enum side side,
-                           struct change_words *w)
+static void describe_moved(const struct compared *both, const struct compared_policy *p, const struct difference *d,
+                           enum side side, struct change_words *w)
 {
     json_auto_t *prefixes = prefixes_only_on(p, side);
     const bool keeps_guests = admits_unenrolled(p->version[BEFORE]) && admits_unenrolled(p->version[AFTER]);
@@ -289,9 +302,10 @@ static void describe_moved(const struct compared_policy *p, const struct differe
 
     const struct description secrets = secrets_of(p->version[side], prefixes);
     const char *when = side == AFTER ? "now" : "no longer";
+    const bool is_pinned = side == BEFORE && has_new_owner(both, p->version[side], prefixes);
     if (d->kept.count > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can %s open %s.", access_names_describe(&d->kept).text, when,
-                         secrets.text);
+        change_words_add(w, WORDS_ACCESS, "%s can %s open %s%s.", access_names_describe(&d->kept).text, when,
+                         secrets.text, is_pinned ? ", except with the former owner's key in client.yaml" : "");
     if (keeps_guests)
         change_words_add(w, WORDS_ACCESS, "The policy's callers that are not enrolled can %s open %s.", when,
                          secrets.text);
@@ -300,6 +314,17 @@ static void describe_moved(const struct compared_policy *p, const struct differe
 
     change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
     note_grants(p, prefixes, &d->kept, w);
+}
+
+/* The signatures that a change needs follow from its documents alone, so the list of signers lacks these owners. */
+static void describe_further_signers(const struct compared_policy *p, struct change_words *w)
+{
+    const struct policy_prefix claim = policy_prefix_of(p->version[AFTER]);
+    for (EACH_MEMBER(i, p->prefixes[AFTER]))
+        if (claim.is_claimed && !str_equal(claim.text, json_object_iter_key(i)))
+            change_words_add(w, WORDS_WARNINGS,
+                             "An owner of %s* must sign too, because policy %s protects versions of that prefix.",
+                             json_object_iter_key(i), p->version[AFTER]->name);
 }
 
 static void describe_policy_difference(const struct compared *both, struct compared_policy *p,
@@ -311,10 +336,12 @@ static void describe_policy_difference(const struct compared *both, struct compa
     }
     if (p->version[AFTER] != NULL && p->has_new_rules)
         describe_evidence(both, p, w);
+    if (p->version[AFTER] != NULL && p->version[BEFORE] != NULL && p->version[AFTER] != p->version[BEFORE])
+        describe_further_signers(p, w);
     if (p->version[BEFORE] != NULL)
         describe_losses(p, d, w);
     for (enum side side = BEFORE; side < SIDES; side++)
-        describe_moved(p, d, side, w);
+        describe_moved(both, p, d, side, w);
 }
 
 void describe_workloads(const struct compared *both, struct change_words *w)

@@ -228,6 +228,56 @@ class Weaker(Case):
         self.assertEqual((net.can_open("web-1", "shop/db"), net.can_open("web-2", "shop/db")), (False, True))
 
 
+@story
+class Incidents(Case):
+    def lift(self, policy):
+        self.net.agree_to_plan(f"--lift-halt policy/{policy}")
+
+    def step_1_a_workload_leaves_a_halted_policy(self):
+        net = self.net
+        net.agree("add --team mail/=carol --workloads web-1 --for mail/")
+        net.put("mail/smtp")
+        net.learn_owners("web-1")
+        net.do("c1", "halt policy/mail")
+        self.assertRegex(net.agree("remove web-1 --for mail/")[0], "Policy mail: .*web-1")
+        self.assert_refused("add --workloads web-1 --for mail/", "policy mail of the names mail/* is halted", "--lift-halt policy/mail")
+        self.lift("mail")
+        self.assertFalse(net.can_open("web-1", "mail/smtp"))
+
+    def step_2_two_policies_for_one_prefix_are_pointed_out(self):
+        net = self.net
+        read = net.copy_policy("mail", "second", "s/^# Policy mail /# Policy second /")
+        self.assertIn("Several policies serve the names mail/*", read[0])
+        self.assert_refused("add --team mail/=carol --workloads web-1 --for mail/", "several policies serve the names mail/*")
+        net.agree("remove policy/second")
+
+    def step_3_a_new_prefix_does_not_take_stored_secrets_along(self):
+        net = self.net
+        net.agree("add --team =alice --workloads web-1 --for=")
+        net.put("other/key", who="alice")
+        self.assertIn("Secrets of other/* that are under policy alice stay there", net.agree("add --team other/=alice")[0])
+        net.export("bob")
+        net.do("bob", "plan --check exported/network.yaml")
+
+    def step_4_the_owner_of_a_version_under_the_policy_is_named(self):
+        net = self.net
+        net.put("mail/shared", "--policy carol")
+        self.assertIn("An owner of mail/* must sign too", net.attempt("remove web-1 --for shop/ --dry-run").out)
+
+    def step_5_a_former_owners_versions_keep_a_workload_from_leaving(self):
+        net = self.net
+        net.agree("add --team pay/=bob --workloads web-1 --for pay/")
+        net.put("pay/card", who="bob")
+        net.learn_owners("web-1")
+        net.new_person("dave")
+        self.assertIn("except with the former owner's key", net.agree("add --replace bob=dave", ("alice", "carol", "dave"))[0])
+        self.assert_refused("remove web-1 --for pay/", "could still open pay/card under policy bob", "remove policy/NAME --force")
+
+        net.agree("remove policy/bob --force", ("alice", "carol"))
+        net.agree("remove web-1 --for pay/", ("alice", "dave"))
+        self.assertFalse(net.can_open("web-1", "pay/card"))
+
+
 if __name__ == "__main__":
     machines.isolate()
     unittest.main()

@@ -58,6 +58,9 @@ class Upgrade(unittest.TestCase):
         net.agree("add --workloads web-2 --for shop/,mail/")
         net.agree("remove web-2")
 
+        done = net.attempt("remove team/shop/ --force")
+        self.assertEqual((done.code, "Policy carol passes from shop/* to mail/*" in done.out), (2, True), done.out + done.err)
+
     def step_3_they_are_separated_while_the_nodes_still_run_release_0_7(self):
         net = self.net
         give, move, take = blocks_of("Separate two prefixes", "guides/teams")
@@ -77,6 +80,7 @@ class Upgrade(unittest.TestCase):
             self.assertNotEqual(net.opens(workload, name).code, 0)
         self.assertEqual(self.sharing(), [])
         self.assertIn("under policy mail", net.put("mail/new").out)
+        self.assertNotIn("can now open", net.do("alice", "remove team/shop/ --force --dry-run").out)
 
     def step_4_release_0_7_still_reads_and_signs_the_policies(self):
         net = self.net

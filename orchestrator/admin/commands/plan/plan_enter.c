@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
+#include <stdio.h>
 #include <string.h>
 
 struct newcomer {
@@ -201,11 +202,25 @@ static int explain(const struct newcomer *n, const char *policy, const struct er
     return err_set(err, why->code, "%s cannot enter policy %s: %s. " PLAN_BY_HAND, n->device.id, policy, why->text);
 }
 
+static void hint_at_other_values(const struct newcomer *n, const char *policy, const json_t *own)
+{
+    for (EACH_MEMBER(i, n->sources))
+        if (!policy_entries_have_same_pcrs(own, json_object_iter_value(i))) {
+            (void)fprintf(stderr,
+                          "enfilade: policy %s names %s already. To add the PCR values that policy %s has for it, give "
+                          "--workloads %s=%s\n",
+                          policy, n->device.id, json_object_iter_key(i), n->device.id, json_object_iter_key(i));
+            return;
+        }
+}
+
 static int enter_policy(const struct newcomer *n, struct planned_policy *draft, struct err *err)
 {
     json_auto_t *entries = n->reported == NULL ? policy_entries_list(draft->document) : NULL;
-    if (json_object_get(entries, n->device.id) != NULL && n->chosen[0] == '\0')
+    if (json_object_get(entries, n->device.id) != NULL && n->chosen[0] == '\0') {
+        hint_at_other_values(n, draft->document->name, json_object_get(entries, n->device.id));
         return 0;
+    }
 
     json_t *source = NULL;
     const bool is_known = json_object_get(n->sources, draft->document->name) != NULL;

@@ -346,7 +346,7 @@ static int plan_prefix(struct planning *p, const struct prefix_policies *before,
     /* A command never gives a prefix a policy that its new key happens to have. The author of a file may mean that. */
     const struct document *own = prefix_policies_own(after, o);
     const bool has_new_key = former == NULL || !change_keys_include(&former->key, 1, o->key.public);
-    if (own != NULL && (plan_has_files(p) || !has_new_key || policy_prefix_of(own).is_claimed))
+    if (prefix_policies_count_claims(after, o) > 0 || (own != NULL && (plan_has_files(p) || !has_new_key)))
         return 0;
 
     const size_t count = p->policy_count;

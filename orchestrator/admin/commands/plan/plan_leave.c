@@ -4,11 +4,13 @@
 #include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/admin/remote/remote_stored.h"
@@ -35,7 +37,7 @@ static int leave_policy(const struct planning *p, const struct device *d, struct
 /* ---- versions under other policies */
 
 struct search {
-    const struct planning *plan;
+    struct planning *plan;
     const struct root_owner *owner;
     const struct device *device;
     json_t *found; /* {"SECRET under policy POLICY": the highest version} */
@@ -74,7 +76,7 @@ static void note_version(void *search, const struct document *d)
         (void)json_object_set_new(s->found, what.text, json_integer((json_int_t)d->version));
 }
 
-static int refuse(const struct search *s, struct err *err)
+static int refuse(const struct search *s, const char *advice, struct err *err)
 {
     size_t count = 0;
     for (EACH_MEMBER(i, s->found))
@@ -84,28 +86,63 @@ static int refuse(const struct search *s, struct err *err)
 
     return err_set(err, ERR_CONFIG,
                    "%s would keep access to %zu secret%s of %s* under other policies, including removed ones that can "
-                   "be restored. Put each again with the --policy of its prefix, and run `enfilade secret withdraw "
-                   "NAME --before N` with the new version. Or take the workload out of those policies too, by adding "
-                   "policy/NAME to --for",
-                   s->device->id, count, description_plural(count), s->owner->prefix);
+                   "be restored. %s",
+                   s->device->id, count, description_plural(count), s->owner->prefix, advice);
 }
 
-static int check_prefix(struct planning *p, const struct root_owner *o, const struct device *d, struct err *err)
+static int search_key(struct search *s, const uint8_t key[ED25519_PUBLIC_LEN], struct err *err)
 {
-    json_auto_t *found = json_object();
+    struct planning *p = s->plan;
     const char **names = alloc_in(&p->memory, p->policy_count + 1, sizeof(*names));
-    struct search s = {p, o, d, found};
-    struct remote_stored_search search = {o->key.public, names, 0, is_open, note_version, &s};
+    struct remote_stored_search search = {key, names, 0, is_open, note_version, s};
     for (const struct planned_policy *draft = p->policies; draft < p->policies + p->policy_count; draft++)
-        if (policy_owners_find(draft->document, o->key.public) != NULL && admits(p, draft, d))
+        if (policy_owners_find(draft->document, key) != NULL && admits(p, draft, s->device))
             names[search.policy_count++] = draft->document->name;
     if (search.policy_count == 0 || mutant("LEAVE_VERSIONS"))
         return 0;
 
     if (p->live->remote == NULL)
         return err_set(err, ERR_USAGE, "--for needs a connection, to check the stored versions");
-    TRY(remote_stored_each(p->live->remote, &search, err));
-    return json_object_size(found) > 0 ? refuse(&s, err) : 0;
+    return remote_stored_each(p->live->remote, &search, err);
+}
+
+/* A workload decides itself when it stops reading the values of a former owner. */
+static int search_former_keys(struct search *s, struct err *err)
+{
+    const struct shelf *shelf = s->plan->live->shelf;
+    const struct note_key *last = &s->owner->key;
+    for (size_t i = shelf_roots_count(shelf); i-- > 0;) {
+        const struct root *root = &shelf_roots_at(shelf, i)->root;
+        const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, s->owner->prefix);
+        if (o == NULL || change_keys_include(last, 1, o->key.public))
+            continue;
+
+        last = &o->key;
+        TRY(search_key(s, last->public, err));
+    }
+    return 0;
+}
+
+static int check_prefix(struct planning *p, const struct root_owner *o, const struct device *d, struct err *err)
+{
+    json_auto_t *found = json_object();
+    struct search s = {p, o, d, found};
+    TRY(search_key(&s, o->key.public, err));
+    if (json_object_size(found) > 0)
+        return refuse(&s,
+                      "Put each again with the --policy of its prefix, and run `enfilade secret withdraw NAME --before "
+                      "N` with the new version. Or take the workload out of those policies too, by adding policy/NAME "
+                      "to --for",
+                      err);
+
+    TRY(search_former_keys(&s, err));
+    if (json_object_size(found) > 0)
+        return refuse(&s,
+                      "A former owner has put them. Once the new owner has put what is still needed, close them with "
+                      "`enfilade remove policy/NAME --force`. If that policy protects other secrets too, add "
+                      "policy/NAME to --for instead, or have the former owner withdraw them",
+                      err);
+    return 0;
 }
 
 /* ---- all workloads */

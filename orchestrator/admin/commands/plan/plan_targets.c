@@ -1,6 +1,7 @@
 /* plan_targets: asks prefix_policies about the drafts. */
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "common/base/cleanup.h"
+#include "common/documents/revoked.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -8,7 +9,7 @@
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/cli/description.h"
 
-void plan_targets_open_policies(const struct planning *p, struct prefix_policies *ret)
+static void open_policies(const struct planning *p, bool has_halted, struct prefix_policies *ret)
 {
     if (p->policies == NULL) {
         prefix_policies_open(ret, p->live->shelf);
@@ -19,13 +20,21 @@ void plan_targets_open_policies(const struct planning *p, struct prefix_policies
     prefix_policies_init(ret, p->live->shelf, plan_final_root(p));
     for (const struct planned_policy *draft = p->policies; draft < p->policies + p->policy_count; draft++) {
         const char *name = draft->document->name;
-        if (plan_is_halted(p, "policy", name) || draft->document->expires_ms <= p->now_ms)
+        if ((!has_halted && plan_is_halted(p, "policy", name)) || draft->document->expires_ms <= p->now_ms)
+            continue;
+
+        if (revoked_is_removed_policy(p->status, bytes_str(name)))
             continue;
 
         const bool differs = plan_policy_differs(p, draft);
         prefix_policies_add(
             ret, differs ? draft->document : shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(name)), differs);
     }
+}
+
+void plan_targets_open_policies(const struct planning *p, struct prefix_policies *ret)
+{
+    open_policies(p, false, ret);
 }
 
 struct planned_policy *plan_targets_resolve(const struct planning *p, const struct prefix_policies *s,
@@ -49,9 +58,37 @@ static bool includes(const struct plan_targets *targets, const char *policy)
     return false;
 }
 
-/* Release 0.7 gave one policy to all prefixes of a key, and its `add` named them all. */
-static int check_shared(const struct prefix_policies *s, const struct root_owner *o, const struct plan_targets *found,
+/* A halt may be lifted, so a workload must also be able to leave a halted policy. */
+static struct planned_policy *resolve_halted(const struct planning *p, const char *target)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies all;
+    open_policies(p, true, &all);
+    struct planned_policy *draft = plan_targets_resolve(p, &all, target);
+    return draft != NULL && plan_is_halted(p, "policy", draft->document->name) ? draft : NULL;
+}
+
+static int check_claims(const struct planning *p, const struct prefix_policies *s, const struct root_owner *o,
                         struct err *err)
+{
+    if (prefix_policies_count_claims(s, o) > 1)
+        return err_set(err, ERR_CONFIG,
+                       "several policies serve the names %s*. Name one with --for policy/NAME, or remove the others "
+                       "with `enfilade remove policy/NAME`",
+                       o->prefix);
+
+    const struct planned_policy *halted = resolve_halted(p, o->prefix);
+    if (halted == NULL)
+        return 0;
+    return err_set(
+        err, ERR_CONFIG,
+        "policy %s of the names %s* is halted or removed. Lift a halt first, with `enfilade plan --lift-halt "
+        "policy/%s`. Only if it was removed for good, add --team %s=OWNER, which writes a new one",
+        halted->document->name, o->prefix, halted->document->name, o->prefix);
+}
+
+/* Release 0.7 gave one policy to all prefixes of a key, and its `add` named them all. */
+static int check_shared(const struct planning *p, const struct prefix_policies *s, const struct root_owner *o,
+                        const struct plan_targets *found, struct err *err)
 {
     struct description others = {""};
     for (size_t i = 0; i < s->count; i++) {
@@ -67,6 +104,7 @@ static int check_shared(const struct prefix_policies *s, const struct root_owner
         description_add(&others, " or ", "--for policy/%s", s->at[i].document->name);
     }
 
+    TRY(check_claims(p, s, o, err));
     const struct note_key *holders[TEAM_MEMBERS_MAX] = {&o->key};
     (void)team_members(s->root, o, TEAM_HOLDER, holders);
     return err_set(err, ERR_CONFIG,
@@ -87,6 +125,8 @@ int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targe
     for (EACH_MEMBER(i, targets)) {
         const char *target = json_object_iter_key(i);
         struct planned_policy *draft = plan_targets_resolve(p, &s, target);
+        if (draft == NULL && !needs_policies)
+            draft = resolve_halted(p, target);
         if (draft == NULL && plan_target_policy(target) != NULL)
             return err_set(err, ERR_CONFIG, "--for %s: the network has no such policy, or it is halted or has ended",
                            target);
@@ -97,7 +137,7 @@ int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targe
     for (EACH_MEMBER(i, targets)) {
         const struct root_owner *o = prefix_policies_find_prefix(&s, json_object_iter_key(i));
         if (needs_policies && o != NULL && prefix_policies_own(&s, o) == NULL)
-            TRY(check_shared(&s, o, ret, err));
+            TRY(check_shared(p, &s, o, ret, err));
     }
     return 0;
 }

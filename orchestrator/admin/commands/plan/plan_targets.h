@@ -20,8 +20,8 @@ struct plan_targets { /* in the plan's memory, without duplicates */
     size_t count;
 };
 
-/* Resolves options->access->targets. A prefix without its own policy is left out unless `needs_policies` is set. It
- * must then share another target's policy. ERR_CONFIG. */
+/* Resolves options->access->targets. With `needs_policies`, a prefix without its own policy in force must share
+ * another target's. Otherwise a halted policy counts too, and a prefix without any is left out. ERR_CONFIG. */
 MUST_CHECK int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targets *ret, struct err *err);
 
 #endif

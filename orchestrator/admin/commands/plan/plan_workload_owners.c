@@ -216,6 +216,21 @@ static void check_teams_apart(const struct checking *c, const struct file_owner 
                      policy->policy->name);
 }
 
+/* The empty prefix can only be named by its holder, which then means none of that holder's other prefixes. */
+static bool is_for(const struct network_file *f, const struct file_member *w, const struct file_owner *owner)
+{
+    for (size_t i = 0; i < w->owners_count; i++)
+        if (str_equal(w->owners[i], owner->parsed_prefix))
+            return true;
+    if (!network_file_is_for_prefix(w, owner))
+        return false;
+
+    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++)
+        if (o != owner && o->parsed_prefix[0] == '\0' && network_file_is_for_prefix(w, o))
+            return false;
+    return true;
+}
+
 static void check_prefix(const struct planning *p, const struct prefix_policies *s, const struct file_owner *owner,
                          const struct root_owner *o)
 {
@@ -238,7 +253,7 @@ static void check_prefix(const struct planning *p, const struct prefix_policies 
         const struct file_member *w = &f->workloads[i];
         const bool is_for_all = is_only_owner && w->owners_count == 0;
         const bool has_just_enrolled = p->requests != NULL && p->requests[i].body.len > 0;
-        if (network_file_is_for_prefix(w, owner) || (is_for_all && has_just_enrolled && c.count > 0))
+        if (is_for(f, w, owner) || (is_for_all && has_just_enrolled && c.count > 0))
             check_admitted(&c, w);
         else if (!is_for_all && has_key && may_be_admitted[i])
             check_refused(&c, w);

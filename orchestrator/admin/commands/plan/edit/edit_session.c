@@ -51,7 +51,10 @@ int edit_session_check_targets(const struct edit_session *e, struct err *err)
     for (EACH_MEMBER(i, e->access.targets)) {
         const char *target = json_object_iter_key(i);
         if (plan_target_policy(target) == NULL && network_edit_find(e->file, "owners", target) == NULL)
-            return err_set(err, ERR_NOT_FOUND, "nobody owns the prefix %s; name its owners with --team", target);
+            return err_set(
+                err, ERR_NOT_FOUND,
+                "the network has no prefix %s. Give one that `enfilade plan --export` lists, or add it with --team",
+                target);
     }
     return 0;
 }
@@ -251,13 +254,16 @@ static int check_grants(const struct edit_session *e, struct err *err)
         const bool is_named = json_object_get(e->access.targets, prefix) != NULL ||
                               json_object_get(e->access.targets, json_string_value(target)) != NULL ||
                               json_object_get(e->names, prefix) != NULL;
-        if (!is_named && !mutant("UNNAMED_PREFIX"))
-            return err_set(err, ERR_USAGE,
-                           "nothing was signed, because %.200s could also open secrets of %s* under policy %s, which "
-                           "your arguments do not name. If that is intended, add policy/%s to --for. Otherwise "
-                           "separate the prefixes first (manual: Separate two prefixes), or make that policy list its "
-                           "workloads by their exact names",
-                           workloads, prefix, policy, policy);
+        if (is_named || mutant("UNNAMED_PREFIX"))
+            continue;
+
+        const bool adds = json_object_size(e->access.entering) > 0;
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because %.200s could also open secrets of %s* under policy %s, which your "
+                       "arguments do not name. %s policy/%s%s. Otherwise separate the prefixes first (manual: Separate "
+                       "two prefixes), or make that policy list only its own workloads, by their exact names",
+                       workloads, prefix, policy, adds ? "If that is intended, add" : "If it is unused, also remove",
+                       policy, adds ? " to --for" : "");
     }
     return 0;
 }
@@ -281,7 +287,13 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
     if ((s->words.is_unchecked || s->words.has_unlisted_versions) && sees_secrets)
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was signed, because the secrets could not be checked; try again, or give --force");
-    if (s->words.outage_count > 0 && !s->words.is_unchecked)
+
+    const bool closes = s->words.outage_count > 0 && !s->words.is_unchecked;
+    if (closes && change_has_edit(c, CHANGE_HALT_POLICY, NULL))
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because secrets would close. Have the owners put them under another policy "
+                       "and withdraw the old versions, or remove them. --force accepts the loss");
+    if (closes)
         return err_set(
             err, ERR_USAGE,
             "nothing was signed, because secrets would close. If a node is down, start it. If one is halted, "
@@ -344,7 +356,10 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
     if (e->path != NULL) {
         TRY(change_session_write_file(s, e->path, err));
         change_signing_say_missing(s);
-        change_session_say(s, "Wrote %s. Each further signer runs the same command with that file.", e->path);
+        change_session_say(s, "Wrote %s.%s", e->path,
+                           change_signatures_are_complete(&s->chosen->signatures)
+                               ? ""
+                               : " Each further signer runs the same command with that file.");
         change_signing_say_last_step(s, e->path);
         return 0;
     }
