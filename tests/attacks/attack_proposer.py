@@ -116,7 +116,8 @@ class Proposer(unittest.TestCase):
         keys.offer_all(keys.sign(weaker, "alice", "bob"))
 
         status = text_of(keys.status("c1", revoked=["web-2"]))
-        status = status.replace(f"version: {version_of(policy)}\n    hash: {sha256(policy)}", f"version: {version_of(weaker)}\n    hash: {sha256(weaker)}")
+        status = status.replace(f"version: {version_of(policy)}\n    hash: {sha256(policy)}",
+                                f"version: {version_of(weaker)}\n    hash: {sha256(weaker)}")
         keys.offer_all(keys.sign(status, "c1"))
         self.assertIn("that an owner has signed is in force", w.on("dave", "secret", "restore", "shop/db", "--adopt", 2, code=3).err)
 

@@ -92,7 +92,8 @@ class Changes:
         source, name = self.random.choice(sorted(self.used())), f"further{next(self.numbers)}"
         prefix = self.policies[source].prefix
         read = self.net.copy_policy(source, name, people=self.signers())
-        self.policies[name] = Policy(prefix, False, prefix + name, {workload: set(values) for workload, values in self.policies[source].kernels.items()})
+        kernels = {workload: set(values) for workload, values in self.policies[source].kernels.items()}
+        self.policies[name] = Policy(prefix, False, prefix + name, kernels)
         self.net.put(prefix + name, f"--policy {name}", self.random.choice(self.owners[prefix]))
         return read
 

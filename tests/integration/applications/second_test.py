@@ -51,7 +51,8 @@ class SameOwner(Case):
         net.new_workload("mail-1")
         self.assertEqual(access_in(net.agree("add --workloads mail-1 --for mail/")[1]), {("mail-1", True, "mail/", "mail")})
         net.put("shop/key")
-        opened = {(workload, name) for workload in ("web-1", "mail-1", "nobody") for name in ("shop/key", "mail/smtp") if net.can_open(workload, name)}
+        opened = {(workload, name) for workload in ("web-1", "mail-1", "nobody") for name in ("shop/key", "mail/smtp")
+                  if net.can_open(workload, name)}
         self.assertEqual(opened, {("web-1", "shop/key"), ("nobody", "shop/key"), ("mail-1", "mail/smtp")})
 
     def step_4_a_stored_version_makes_a_policy_protect_another_prefix(self):

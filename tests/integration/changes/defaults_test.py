@@ -93,7 +93,8 @@ class Defaults(Case):
         done = self.w.on("c1", "plan", "--dry-run")
         line = next(number for number, text in enumerate((self.drafts / "paula.yaml").read_text().splitlines(), 1) if "pay-1" in text)
         self.assertRegex(done.err, rf"not applied: web-1 will not be admitted to the secrets of paula.*paula\.yaml, line {line}\.")
-        self.assertRegex(done.err, rf"not applied: web-1 stays admitted to the secrets of frank.*frank\.yaml, line {line}\. `enfilade remove web-1 --for ")
+        self.assertRegex(done.err, rf"not applied: web-1 stays admitted to the secrets of frank.*frank\.yaml, line {line}\. "
+                                   "`enfilade remove web-1 --for ")
         self.assertNotIn(wording.NO_CHANGES, done.out)
 
     def step_4_an_export_keeps_the_key(self):
