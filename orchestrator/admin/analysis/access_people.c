@@ -162,8 +162,9 @@ bool access_people_root_has(const struct root *root, const char *name)
     for (enum role role = 0; role < ROLE_COUNT; role++)
         has |= has_name(root->role[role].keys, root->role[role].count, name);
 
-    for (const struct root_owner *o = root->owners; !has && o < root->owners + root->owner_count; o++)
-        has = has_member(root, o, TEAM_HOLDER, name) || has_member(root, o, TEAM_WRITER, name);
+    for (size_t i = 0; !has && i < root->owner_count; i++)
+        has = has_member(root, &root->owners[i], TEAM_HOLDER, name) ||
+              has_member(root, &root->owners[i], TEAM_WRITER, name);
     return has;
 }
 

@@ -418,10 +418,10 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
                              struct change_words *w)
 {
     struct access_names names = {.count = 0};
-    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
-        for (size_t i = 0; i < phase->edit_count; i++)
-            if (phase->edits[i].kind == kind)
-                access_names_add(&names, phase->edits[i].name);
+    for (size_t j = 0; j < c->phase_count; j++)
+        for (size_t i = 0; i < c->phases[j].edit_count; i++)
+            if (c->phases[j].edits[i].kind == kind)
+                access_names_add(&names, c->phases[j].edits[i].name);
 
     if (names.count > 0)
         change_words_add(w, WORDS_WEAKER, "Only the administrators can undo the %s %s.", what,
@@ -451,10 +451,12 @@ static void describe_restore(const struct change *c, struct change_words *w)
 
 static bool can_be_short(const struct change *c)
 {
-    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
-        for (const struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++)
+    for (size_t i = 0; i < c->phase_count; i++)
+        for (size_t j = 0; j < c->phases[i].document_count; j++) {
+            const struct change_document *d = &c->phases[i].documents[j];
             if (d->next->type == DOCUMENT_POLICY && describe_policy_needs_conditions(c, d))
                 return false;
+        }
     return true;
 }
 

@@ -133,9 +133,9 @@ static void find_policies(struct comparison *k, struct change_words *w)
 /* The owners sign each new version, but not an unchanged one that the policy role signs again. */
 static bool is_planned(const struct change *c, const struct document *policy)
 {
-    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
-        if (d->next == policy)
-            return d->before == NULL || d->before->version != policy->version;
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next == policy)
+            return c->documents[i].before == NULL || c->documents[i].before->version != policy->version;
     return false;
 }
 
@@ -379,7 +379,8 @@ static bool loses_person(const struct document *before, const struct document *a
     for (size_t i = 0; i < administrators->count; i++)
         loses |= !access_people_root_has(&after->root, change_key_name(before->network, &administrators->keys[i]));
 
-    for (const struct root_owner *o = before->root.owners; o < before->root.owners + before->root.owner_count; o++) {
+    for (size_t j = 0; j < before->root.owner_count; j++) {
+        const struct root_owner *o = &before->root.owners[j];
         const struct note_key *holders[TEAM_MEMBERS_MAX];
         const size_t count = team_members(&before->root, o, TEAM_HOLDER, holders);
         for (size_t i = 0; i < count; i++)

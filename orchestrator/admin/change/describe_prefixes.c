@@ -50,7 +50,8 @@ static void add_further(const struct compared *k, const struct compared_policy *
     /* One that has lost its prefixes does not pass to another. */
     const bool is_known = json_object_size(p->prefixes[side]) > 0;
     const bool had_prefixes = side == AFTER && json_object_size(p->prefixes[BEFORE]) > 0;
-    for (const struct root_owner *o = s->root->owners; o != NULL && o < s->root->owners + s->root->owner_count; o++) {
+    for (size_t i = 0; i < s->root->owner_count; i++) {
+        const struct root_owner *o = &s->root->owners[i];
         const bool is_former = had_prefixes && policy_owners_find(p->version[BEFORE], o->key.public) != NULL &&
                                json_object_get(p->prefixes[BEFORE], o->prefix) == NULL;
         if (policy_owners_find(p->version[side], o->key.public) == NULL || is_former)

@@ -336,10 +336,13 @@ static void describe_policy_difference(const struct compared *both, struct compa
     }
     if (p->version[AFTER] != NULL && p->has_new_rules)
         describe_evidence(both, p, w);
-    if (p->version[AFTER] != NULL && p->version[BEFORE] != NULL && p->version[AFTER] != p->version[BEFORE])
-        describe_further_signers(p, w);
     if (p->version[BEFORE] != NULL)
         describe_losses(p, d, w);
+    if (p->version[BEFORE] == NULL || p->version[AFTER] == NULL)
+        return;
+
+    if (p->version[AFTER] != p->version[BEFORE])
+        describe_further_signers(p, w);
     for (enum side side = BEFORE; side < SIDES; side++)
         describe_moved(both, p, d, side, w);
 }

@@ -241,7 +241,8 @@ bool survey_secrets_is_closed(const struct survey_secret *secret)
 bool survey_secrets_awaits_workload(const struct survey *s, const struct envelope *e)
 {
     const struct msg_closure *found = NULL;
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+    for (size_t i = 0; i < s->node_count; i++) {
+        const struct survey_node *n = &s->nodes[i];
         if (n->health == NULL || (n->entry->roles & NODE_HSM) == 0)
             continue;
 

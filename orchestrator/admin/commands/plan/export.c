@@ -190,7 +190,8 @@ static void write_for(struct exporting *e, const char *workload)
     const struct root *root = &e->root->root;
     bool is_for[ROOT_OWNERS_MAX] = {false};
     size_t count = 0;
-    for (const struct prefix_policy *p = e->policies.at; p != NULL && p < e->policies.at + e->policies.count; p++) {
+    for (size_t i = 0; i < e->policies.count; i++) {
+        const struct prefix_policy *p = &e->policies.at[i];
         if (policy_devices_admission(p->document, workload) != DEVICE_ADMITTED)
             continue;
         for (size_t k = 0; k < root->owner_count; k++)

@@ -301,7 +301,8 @@ int plan_approvers(struct planning *p, struct err *err)
     TRY(plan_targets_find(p, false, &checked, err));
     TRY(find_policies(p, joining, replaced, err));
 
-    for (struct planned_policy *draft = p->policies; draft < p->policies + p->policy_count; draft++) {
+    for (size_t i = 0; i < p->policy_count; i++) {
+        struct planned_policy *draft = &p->policies[i];
         const struct document *d = draft->document;
         const struct edit e = {p, d, json_object_get(joining, d->name), json_object_get(replaced, d->name), found};
         const bool is_concerned = e.joining != NULL || (e.replaced != NULL && d->policy.approver_set_count > 0);

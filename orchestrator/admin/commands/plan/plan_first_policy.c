@@ -142,7 +142,8 @@ static int copy_policies(struct planning *p, const struct prefix_policies *befor
         return 0;
 
     const size_t count = p->policy_count;
-    for (const struct planned_policy *draft = p->policies; draft < p->policies + count; draft++) {
+    for (size_t i = 0; i < count; i++) {
+        const struct planned_policy *draft = &p->policies[i];
         const bool is_own = own != NULL && str_equal(own->name, draft->document->name);
         const bool is_further = !policy_prefix_of(draft->document).is_claimed;
         const struct note_key *old = policy_owners_find(draft->document, former->key.public);

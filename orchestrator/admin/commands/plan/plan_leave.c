@@ -95,9 +95,9 @@ static int search_key(struct search *s, const uint8_t key[ED25519_PUBLIC_LEN], s
     struct planning *p = s->plan;
     const char **names = alloc_in(&p->memory, p->policy_count + 1, sizeof(*names));
     struct remote_stored_search search = {key, names, 0, is_open, note_version, s};
-    for (const struct planned_policy *draft = p->policies; draft < p->policies + p->policy_count; draft++)
-        if (policy_owners_find(draft->document, key) != NULL && admits(p, draft, s->device))
-            names[search.policy_count++] = draft->document->name;
+    for (size_t i = 0; i < p->policy_count; i++)
+        if (policy_owners_find(p->policies[i].document, key) != NULL && admits(p, &p->policies[i], s->device))
+            names[search.policy_count++] = p->policies[i].document->name;
     if (search.policy_count == 0 || mutant("LEAVE_VERSIONS"))
         return 0;
 

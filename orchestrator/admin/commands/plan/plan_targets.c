@@ -18,7 +18,8 @@ static void open_policies(const struct planning *p, bool has_halted, struct pref
     }
 
     prefix_policies_init(ret, p->live->shelf, plan_final_root(p));
-    for (const struct planned_policy *draft = p->policies; draft < p->policies + p->policy_count; draft++) {
+    for (size_t i = 0; i < p->policy_count; i++) {
+        const struct planned_policy *draft = &p->policies[i];
         const char *name = draft->document->name;
         if ((!has_halted && plan_is_halted(p, "policy", name)) || draft->document->expires_ms <= p->now_ms)
             continue;

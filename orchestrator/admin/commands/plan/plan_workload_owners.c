@@ -206,8 +206,8 @@ static bool serves_only(const struct network_file *f, const struct document *pol
 static void check_teams_apart(const struct checking *c, const struct file_owner *owner, const struct owned *policy)
 {
     const struct network_file *f = c->plan->file;
-    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++)
-        if (network_file_is_same_owner(o, owner) && serves_only(f, policy->policy, o))
+    for (size_t i = 0; i < f->owners_count; i++)
+        if (network_file_is_same_owner(&f->owners[i], owner) && serves_only(f, policy->policy, &f->owners[i]))
             return;
 
     plan_not_applied(c->plan,
@@ -225,8 +225,9 @@ static bool is_for(const struct network_file *f, const struct file_member *w, co
     if (!network_file_is_for_prefix(w, owner))
         return false;
 
-    for (const struct file_owner *o = f->owners; o < f->owners + f->owners_count; o++)
-        if (o != owner && o->parsed_prefix[0] == '\0' && network_file_is_for_prefix(w, o))
+    for (size_t i = 0; i < f->owners_count; i++)
+        if (&f->owners[i] != owner && f->owners[i].parsed_prefix[0] == '\0' &&
+            network_file_is_for_prefix(w, &f->owners[i]))
             return false;
     return true;
 }

@@ -46,7 +46,8 @@ static struct candidates find_for_prefix(const struct prefix_policies *s, const 
 {
     const struct document *own = prefix_policies_own(s, o);
     struct candidates c = {.found = NULL};
-    for (const struct prefix_policy *p = s->at; p < s->at + s->count; p++) {
+    for (size_t i = 0; i < s->count; i++) {
+        const struct prefix_policy *p = &s->at[i];
         const bool is_claim = p->claim.is_claimed && str_equal(p->claim.text, o->prefix);
         const bool is_further = prefix_policies_is_further(s, p, n->owner);
         if (p->document == own || (own == NULL && is_claim) ||
@@ -68,7 +69,8 @@ static void open_policies(const struct remote *r, const struct named *n, struct 
         return;
 
     const struct status *status = &shelf_last_status(r->shelf)->status;
-    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+    for (size_t i = 0; i < status->document_count; i++) {
+        const struct status_entry *e = &status->documents[i];
         const struct document *policy = shelf_find_hash(r->shelf, DOCUMENT_POLICY, e->hash);
         if (policy != NULL && policy_owners_find(policy, n->owner) != NULL)
             prefix_policies_add(s, policy, false);
@@ -135,8 +137,9 @@ const char *put_policy_other_prefix(const struct remote *r, const struct named *
     if (own == policy || (own == NULL && is_inherited))
         return NULL;
 
-    for (const struct root_owner *other = s.root->owners; other < s.root->owners + s.root->owner_count; other++)
-        if (policy_owners_find(policy, other->key.public) != NULL && prefix_policies_own(&s, other) == policy)
-            return other->prefix;
+    for (size_t i = 0; i < s.root->owner_count; i++)
+        if (policy_owners_find(policy, s.root->owners[i].key.public) != NULL &&
+            prefix_policies_own(&s, &s.root->owners[i]) == policy)
+            return s.root->owners[i].prefix;
     return NULL;
 }

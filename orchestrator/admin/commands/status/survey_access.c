@@ -35,7 +35,8 @@ static int take_policy(struct survey *s, const struct document *policy, struct e
     TRY(access_open(&s->network, policy, &a, err));
 
     access_findings_add_policy(&s->access, &a);
-    for (struct survey_secret *secret = s->secrets; secret < s->secrets + s->secret_count; secret++) {
+    for (size_t i = 0; i < s->secret_count; i++) {
+        struct survey_secret *secret = &s->secrets[i];
         if (secret->policy != policy)
             continue;
         TRY(access_findings_add_secret(&s->access, &a, secret->envelope, &secret->envelope->envelope, err));

@@ -58,10 +58,10 @@ static int add_owner(struct sharing *k, const struct root_owner *o, struct err *
     const struct prefix_policies *s = k->policies;
     const char **names = alloc_in(&k->survey->memory, json_object_size(k->prefixes), sizeof(*names));
     struct remote_stored_search search = {o->key.public, names, 0, adds_prefix, add_version, k};
-    for (const struct prefix_policy *p = s->at; p < s->at + s->count; p++)
-        if (json_object_get(k->prefixes, p->document->name) != NULL &&
-            policy_owners_find(p->document, o->key.public) != NULL)
-            names[search.policy_count++] = p->document->name;
+    for (size_t i = 0; i < s->count; i++)
+        if (json_object_get(k->prefixes, s->at[i].document->name) != NULL &&
+            policy_owners_find(s->at[i].document, o->key.public) != NULL)
+            names[search.policy_count++] = s->at[i].document->name;
 
     return search.policy_count > 0 ? remote_stored_each(k->survey->remote, &search, err) : 0;
 }
@@ -70,7 +70,8 @@ static int add_owner(struct sharing *k, const struct root_owner *o, struct err *
 static int collect(struct sharing *k, struct err *err)
 {
     const struct root *root = k->policies->root;
-    for (const struct root_owner *o = root->owners; o < root->owners + root->owner_count; o++) {
+    for (size_t i = 0; i < root->owner_count; i++) {
+        const struct root_owner *o = &root->owners[i];
         const struct document *own = prefix_policies_own(k->policies, o);
         if (own != NULL)
             add_prefix(k, own->name, o->prefix);
@@ -78,9 +79,9 @@ static int collect(struct sharing *k, struct err *err)
     for (size_t i = 0; i < k->survey->secret_count; i++)
         add_version(k, k->survey->secrets[i].envelope);
 
-    for (const struct root_owner *o = root->owners; o < root->owners + root->owner_count; o++)
-        if (prefix_policies_is_oldest(k->policies, o)) /* once for each key */
-            TRY(add_owner(k, o, err));
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (prefix_policies_is_oldest(k->policies, &root->owners[i])) /* once for each key */
+            TRY(add_owner(k, &root->owners[i], err));
     return 0;
 }
 
@@ -92,9 +93,9 @@ static void note_policy(const struct sharing *k, const struct document *policy)
 
     const struct root *root = k->policies->root;
     struct description shared = {""};
-    for (const struct root_owner *o = root->owners; o < root->owners + root->owner_count; o++)
-        if (json_object_get(prefixes, o->prefix) != NULL)
-            description_add(&shared, " and ", "%s*", o->prefix);
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (json_object_get(prefixes, root->owners[i].prefix) != NULL)
+            description_add(&shared, " and ", "%s*", root->owners[i].prefix);
 
     struct access_names names = {.count = 0};
     (void)access_workloads_each(&k->survey->network, &policy->policy, NULL, access_names_add, &names);

@@ -459,11 +459,12 @@ static bool is_owner(const json_t *team, const char *name)
 static void find_teams_for_policies(struct adding *a)
 {
     json_t *teams = a->edit.access.teams;
-    for (const struct item *item = a->items; item < a->items + a->item_count; item++)
-        if (item->subject == TEAM && !a->edit.is_only_checked)
-            (void)json_object_set_new(teams, item->value, json_true());
+    for (size_t i = 0; i < a->item_count; i++)
+        if (a->items[i].subject == TEAM && !a->edit.is_only_checked)
+            (void)json_object_set_new(teams, a->items[i].value, json_true());
 
-    for (const struct item *item = a->items; item < a->items + a->item_count; item++) {
+    for (size_t i = 0; i < a->item_count; i++) {
+        const struct item *item = &a->items[i];
         if (item->subject != TEAM)
             continue;
 
