@@ -92,10 +92,11 @@ static bool can_use_share(const void *arg, const char *name)
     return false;
 }
 
-int impact_margin(const struct impact_state *s, const struct document *envelope)
+int impact_margin(const struct impact_state *s, const struct document *policy, const struct document *envelope)
 {
     struct tolerance t = {.margin = 0};
-    tolerance_add_envelope(&t, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
+    const struct chain_world w = {policy, envelope, s->roster, s->status};
+    tolerance_add_envelope(&t, &w, can_use_share, &(struct holders){s, &envelope->envelope});
     return t.margin;
 }
 
@@ -107,7 +108,8 @@ static int estimate(const struct impact_state *s, const struct document *policy,
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
 
     struct tolerance t = {.margin = 0};
-    tolerance_add_envelope(&t, envelope, can_use_share, &(struct holders){s, &envelope->envelope});
+    tolerance_add_envelope(&t, &(struct chain_world){.envelope = envelope}, can_use_share,
+                           &(struct holders){s, &envelope->envelope});
     if (t.margin < 0)
         return err_set(err, ERR_UNAVAILABLE, "%s", t.why);
     return 0;

@@ -40,8 +40,9 @@ MUST_CHECK int impact_opens(const struct impact_state *s, const struct document 
 MUST_CHECK int impact_opens_repaired(const struct impact_state *s, const struct document *policy,
                                      const struct document *envelope, struct err *err);
 
-/* Returns how many more node failures an effective envelope tolerates, or a negative number if members are missing. */
-int impact_margin(const struct impact_state *s, const struct document *envelope);
+/* Returns how many more node failures an effective envelope tolerates, or a negative number if members are missing.
+ * `policy` may be NULL. */
+int impact_margin(const struct impact_state *s, const struct document *policy, const struct document *envelope);
 
 enum impact_effect {
     IMPACT_NONE,       /* it still opens, or it did not open before */

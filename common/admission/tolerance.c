@@ -75,26 +75,76 @@ int tolerance_of_stage(unsigned need, int available, int unverified)
     return spare > unverified ? spare - unverified : 0;
 }
 
-void tolerance_add_envelope(struct tolerance *tolerance, const struct document *envelope,
+/* In the worst case, the nodes that share the most frequent values are the last to fail. */
+static int spares_for_trait(const struct roster_node *const *nodes, size_t count, enum trait trait, unsigned minimum)
+{
+    int groups_of_size[SLOT_MAX + 1] = {0}, groups = 0;
+    for (size_t i = 0; i < count; i++) {
+        size_t size = 0;
+        bool is_first = true;
+        for (size_t k = 0; k < count; k++) {
+            const bool is_same = str_equal(rules_trait(nodes[i], trait), rules_trait(nodes[k], trait));
+            size += is_same;
+            is_first &= !is_same || k >= i;
+        }
+        groups_of_size[size] += is_first;
+        groups += is_first;
+    }
+    if (groups < (int)minimum)
+        return groups - (int)minimum;
+
+    int failures = 0;
+    for (int size = 1; groups >= (int)minimum; size++)
+        for (; groups_of_size[size] > 0 && groups >= (int)minimum; groups_of_size[size]--, groups--)
+            failures += size;
+    return failures - 1;
+}
+
+void tolerance_add_diversity(struct tolerance *tolerance, const struct policy_template *t, size_t stage, unsigned need,
+                             const struct roster_node *const *nodes, size_t count)
+{
+    for (enum trait trait = 0; t != NULL && stage < t->stage_count && trait < TRAIT_COUNT; trait++) {
+        const unsigned minimum = (t->distinct & 1u << trait) != 0 ? need : rules_min_distinct(&t->stages[stage], trait);
+        if (minimum > 1)
+            limit(tolerance, spares_for_trait(nodes, count, trait, minimum),
+                  "stage %s needs members of %u different %ss, and some have the same one", t->stages[stage].name,
+                  minimum, trait_name(trait));
+    }
+}
+
+static void add_stage(struct tolerance *tolerance, const struct chain_world *w, const struct envelope_sharing *sharing,
+                      size_t stage, bool (*is_available)(const void *arg, const char *node), const void *arg)
+{
+    const struct envelope_stage *s = &sharing->stages[stage];
+    const struct roster_node *nodes[SLOT_MAX];
+    size_t listed = 0;
+    int reachable = 0, unverified = 0;
+    for (size_t i = 0; i < s->count; i++) {
+        if (!is_available(arg, s->members[i].node))
+            continue;
+        reachable++;
+        unverified += s->members[i].is_unverified;
+        nodes[listed] = w->roster != NULL ? roster_find(w->roster, bytes_str(s->members[i].node)) : NULL;
+        listed += nodes[listed] != NULL;
+    }
+
+    limit(tolerance, tolerance_of_stage(s->need, reachable, unverified),
+          "stage %s of %s needs %u of its members and has %d%s", s->name, w->envelope->envelope.operation, s->need,
+          reachable, unverified > 0 ? TOLERANCE_UNVERIFIED : "");
+    if (w->policy != NULL && w->roster != NULL)
+        tolerance_add_diversity(tolerance, policy_template(&w->policy->policy, sharing->template), stage, s->need,
+                                nodes, listed);
+}
+
+void tolerance_add_envelope(struct tolerance *tolerance, const struct chain_world *w,
                             bool (*is_available)(const void *arg, const char *node), const void *arg)
 {
-    const struct envelope *e = &envelope->envelope;
+    const struct envelope *e = &w->envelope->envelope;
     struct tolerance best = {.margin = 0};
     for (size_t k = 0; k < e->sharing_count; k++) { /* one usable template is enough */
-        const struct envelope_sharing *sharing = &e->sharings[k];
         struct tolerance own = {.margin = 0};
-        for (const struct envelope_stage *s = sharing->stages; s < sharing->stages + sharing->stage_count; s++) {
-            int reachable = 0, unverified = 0;
-            for (size_t i = 0; i < s->count; i++) {
-                bool is_there = is_available(arg, s->members[i].node);
-                reachable += is_there;
-                unverified += is_there && s->members[i].is_unverified;
-            }
-
-            limit(&own, tolerance_of_stage(s->need, reachable, unverified),
-                  "stage %s of %s needs %u of its members and has %d%s", s->name, e->operation, s->need, reachable,
-                  unverified > 0 ? TOLERANCE_UNVERIFIED : "");
-        }
+        for (size_t stage = 0; stage < e->sharings[k].stage_count; stage++)
+            add_stage(&own, w, &e->sharings[k], stage, is_available, arg);
 
         if (k == 0 || own.margin > best.margin)
             best = own;

@@ -3,7 +3,7 @@
 #ifndef ENFILADE_COMMON_ADMISSION_TOLERANCE_H
 #define ENFILADE_COMMON_ADMISSION_TOLERANCE_H
 
-#include "common/documents/document.h"
+#include "common/admission/chain.h"
 
 /* The tightest of the limits that were added so far. Zero it before adding the first. */
 struct tolerance {
@@ -20,8 +20,13 @@ void tolerance_add_policy(struct tolerance *tolerance, const struct document *po
  * has confirmed. Such a share may keep a stage open, but is never counted as a spare. */
 int tolerance_of_stage(unsigned need, int available, int unverified);
 #define TOLERANCE_UNVERIFIED ", but no walk has verified a rebuilt share yet"
-/* Adds the limit of a sealed secret, given which of its members are available. */
-void tolerance_add_envelope(struct tolerance *tolerance, const struct document *envelope,
+/* Adds the limits that the distinct regions, operators and vendors of a stage set. They matter once a member has
+ * another of these than when the secret was sealed. `nodes` are its available members, at most SLOT_MAX. */
+void tolerance_add_diversity(struct tolerance *tolerance, const struct policy_template *t, size_t stage, unsigned need,
+                             const struct roster_node *const *nodes, size_t count);
+/* Adds the limit of w->envelope, given which of its members are available. If w->policy or w->roster is NULL, the
+ * members are taken to be diverse enough. */
+void tolerance_add_envelope(struct tolerance *tolerance, const struct chain_world *w,
                             bool (*is_available)(const void *arg, const char *node), const void *arg);
 
 #endif

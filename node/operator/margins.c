@@ -189,7 +189,8 @@ static void evaluate(struct margins_context *context, const struct document *d, 
     if (!is_asked_for(context))
         return;
 
-    tolerance_add_envelope(context->all != NULL ? &own : context->least, d, is_available, context);
+    tolerance_add_envelope(context->all != NULL ? &own : context->least, &(struct chain_world){.envelope = d},
+                           is_available, context);
     if (context->all != NULL)
         add_margin(context, c, own.margin);
 }
@@ -236,7 +237,7 @@ void margins_add_record(struct margins_context *context, struct store_txn *t, co
         name_text lost[MARGINS_NAMED];
         if (!read_layout(context, t, newest))
             return;
-        tolerance_add_envelope(&own, sealed, is_available, context);
+        tolerance_add_envelope(&own, &(struct chain_world){.envelope = sealed}, is_available, context);
         *v = (struct cached_score){.is_set = true, .score = score(own.margin, name_lost(context, lost) > 0)};
         memcpy(v->layout, newest->layout, HASH_LEN);
     }

@@ -77,18 +77,23 @@ static bool is_usable(const void *arg, const char *name)
     return false;
 }
 
+static void add_envelope(const struct counting *c, struct tolerance *t)
+{
+    tolerance_add_envelope(t, &(struct chain_world){c->q->policy, c->q->envelope, c->q->roster, NULL}, is_usable, c);
+}
+
 static bool opens(struct counting *c, bool needs_mirrors)
 {
     struct tolerance t = {.margin = 0};
     c->needs_mirrors = needs_mirrors;
-    tolerance_add_envelope(&t, c->q->envelope, is_usable, c);
+    add_envelope(c, &t);
     return t.margin >= 0 && (c->copies.holder_count == 0 || count_left(c, c->copies.at, c->copies.holder_count) > 0);
 }
 
 static void count_nodes(const struct counting *c, struct tolerance *t)
 {
     const size_t copy_count = c->q->copy_count;
-    tolerance_add_envelope(t, c->q->envelope, is_usable, c);
+    add_envelope(c, t);
 
     if (copy_count > 0 && t->margin >= (int)copy_count) {
         t->margin = (int)copy_count - 1;

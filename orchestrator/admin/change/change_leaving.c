@@ -57,7 +57,8 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
         change_leaving_find(&pending, roster, is_leaving);
         for (size_t i = 0; i < roster->roster.count; i++)
             nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
-        stays_open = impact_margin(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, envelope) >= 0;
+        stays_open =
+            impact_margin(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, NULL, envelope) >= 0;
     }
     change_pending_done(&pending);
     free(is_leaving);

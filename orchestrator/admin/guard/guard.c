@@ -302,14 +302,15 @@ static void note_owner(const struct checking *k, struct compared_policy *p, cons
         p->has_envelope[owner - policy->policy.owners] = true;
 }
 
-static void find_margins(const struct checking *k, const struct document *repaired, struct guard_version *v)
+static void find_margins(const struct checking *k, const struct compared_policy *p, const struct document *repaired,
+                         struct guard_version *v)
 {
-    const struct impact_state *end = &k->settled[k->last];
-    v->margin_before =
-        impact_margin(&(struct impact_state){k->settled[0].roster, k->settled[0].status, NULL}, v->envelope);
+    const struct document *before = p != NULL ? p->versions[0] : NULL, *after = p != NULL ? p->versions[k->last] : NULL;
+    const struct impact_state *start = &k->settled[0], *end = &k->settled[k->last];
+    v->margin_before = impact_margin(&(struct impact_state){start->roster, start->status, NULL}, before, v->envelope);
     v->loses_member =
-        impact_margin(&(struct impact_state){end->roster, end->status, NULL}, repaired) < v->margin_before;
-    v->margin_after = impact_margin(end, repaired);
+        impact_margin(&(struct impact_state){end->roster, end->status, NULL}, after, repaired) < v->margin_before;
+    v->margin_after = impact_margin(end, after, repaired);
 }
 
 /* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
@@ -340,7 +341,7 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
         k->report->blames[p - k->policies] = true;
 
     if (q->on_version != NULL) {
-        find_margins(k, repaired, v);
+        find_margins(k, p, repaired, v);
         q->on_version(q->arg, v);
     }
     return 0;
@@ -410,7 +411,7 @@ static int judge_layout(struct checking *k, const struct document *d)
     if (worst_effect(k, p, d, d, &v.why) != IMPACT_NONE || worst_effect(k, NULL, d, d, &v.why) != IMPACT_NONE)
         return concerns_all_policies(k) ? ERR_UNAVAILABLE : add_owner(k, d->envelope.owner);
 
-    find_margins(k, d, &v);
+    find_margins(k, find_policy(k, &d->envelope), d, &v);
     const bool is_wanted = q->wants_versions != NULL && q->wants_versions(q->arg, &v);
     const bool may_be_absent = p != NULL && p->is_new && has_expired(d); /* for check_absent_owners */
     if (is_wanted || may_be_absent)

@@ -66,6 +66,7 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
     struct survey_stage result = {.serving_count = 0};
     enum audit_level audit = rules != NULL ? rules->audit : AUDIT_LOCAL;
     int spare_mirrors[SLOT_MAX];
+    const struct roster_node *serving[SLOT_MAX];
     for (size_t i = 0; i < stage->count; i++) {
         result.fault[i] = fault_of(s, rules, &stage->members[i]);
         const struct msg_closure *closure = result.fault[i] == NULL ? closure_at(s, secret, index, i) : NULL;
@@ -81,10 +82,17 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
 
         result.unverified_count += stage->members[i].is_unverified;
         const struct impact_node *impact = &s->impact[n - s->nodes];
+        serving[result.serving_count] = n->entry;
         spare_mirrors[result.serving_count++] = (int)impact->have - (int)impact_need(impact, audit);
     }
 
     result.margin = tolerance_of_stage(stage->need, result.serving_count, result.unverified_count);
+    if (rules != NULL)
+        tolerance_add_diversity(&result.diversity, policy_template(&secret->policy->policy, secret->sharing->template),
+                                index, stage->need, serving, (size_t)result.serving_count);
+    result.is_limited_by_diversity = result.diversity.why[0] != '\0' && result.diversity.margin < result.margin;
+    if (result.is_limited_by_diversity)
+        result.margin = result.diversity.margin;
     if (result.margin <= 0 || audit == AUDIT_LOCAL)
         return result;
 
@@ -126,6 +134,8 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
         else if (state.is_limited_by_mirrors)
             (void)snprintf(secret->why, sizeof(secret->why), "the members of stage %s have %d spare mirror%s",
                            stage->name, state.margin, state.margin == 1 ? "" : "s");
+        else if (state.is_limited_by_diversity)
+            (void)snprintf(secret->why, sizeof(secret->why), "%.200s", state.diversity.why);
         else
             (void)snprintf(secret->why, sizeof(secret->why), "stage %s needs %u of its %zu members and has %d%s",
                            stage->name, stage->need, stage->count, state.serving_count,

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_SECRETS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_SURVEY_SURVEY_SECRETS_H
 
+#include "common/admission/tolerance.h"
 #include "orchestrator/admin/survey/survey.h"
 #include "orchestrator/cli/description.h"
 
@@ -25,7 +26,8 @@ struct survey_stage {            /* one stage of survey_secret.sharing */
     int serving_count;
     int unverified_count; /* of those, the ones with a rebuilt share that no walk has verified */
     int margin;           /* negative: the number of members that are missing */
-    bool is_limited_by_mirrors;
+    bool is_limited_by_mirrors, is_limited_by_diversity;
+    struct tolerance diversity;
     int down_count;                    /* the members that are unreachable or removed */
     const struct msg_closure *closure; /* NULL, or why a member that works lets nobody pass */
 };
