@@ -1,8 +1,9 @@
-/* refusal_cause: marks the Refusal of a workload that no node is known to have granted. */
+/* refusal_cause: has the parts of a Refusal's `cause` that status recognises. */
 #ifndef ENFILADE_PROTO_REFUSAL_CAUSE_H
 #define ENFILADE_PROTO_REFUSAL_CAUSE_H
 
-/* Its `cause` begins with this text, which a reader may also show as it is. */
+/* The cause begins with this if no node is known to have granted the workload. A reader may show it as it is. */
 #define REFUSAL_CAUSE_NEVER "never granted: "
+#define REFUSAL_CAUSE_UNNAMED "the policy does not name this workload"
 
 #endif

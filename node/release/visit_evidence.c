@@ -9,6 +9,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/evidence_set.h"
 #include "node/release/visit_inside.h"
+#include "proto/refusal_cause.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +20,7 @@ static const char *refusal_text(const struct appraise_verdict *verdict, const st
     for (size_t i = 0; i < verdict->count; i++)
         if (verdict->leaf[i].code == ERR_DEVICE && !str_equal(verdict->leaf[i].name, "device_name"))
             lacks_only_name = false;
-    return lacks_only_name ? "the policy does not name this workload" : err_advice_text(verdict->code);
+    return lacks_only_name ? REFUSAL_CAUSE_UNNAMED : err_advice_text(verdict->code);
 }
 
 static struct bind_fields own_fields(const struct visit *v)

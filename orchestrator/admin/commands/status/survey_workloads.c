@@ -94,6 +94,17 @@ static const char *advice_for(struct bytes cause)
     return ". If an update has changed the PCRs, run `enfilade plan --admit PATTERN` with a name or a pattern of names";
 }
 
+/* If only the name is missing, as after `remove --for`, the stage and the factor add nothing. */
+static struct bytes shorten(struct bytes cause)
+{
+    const struct bytes unnamed = bytes_str(REFUSAL_CAUSE_UNNAMED);
+    if (cause.len > 0 && memmem(cause.p, cause.len, unnamed.p, unnamed.len) != NULL)
+        return unnamed;
+
+    const size_t mark = bytes_start_with(cause, REFUSAL_CAUSE_NEVER) ? strlen(REFUSAL_CAUSE_NEVER) : 0;
+    return mark > 0 ? BYTES(cause.p + mark, cause.len - mark) : cause;
+}
+
 static void add_refusal(struct survey *s, const struct refusal_list *l, size_t first)
 {
     const struct msg_refusal *r = l->at[first];
@@ -111,6 +122,7 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
         description_add(&who, " ", "(%s)", access_names_describe(&names).text);
 
     const char *verb = count == 1 ? "is" : "are";
+    const struct bytes cause = shorten(r->cause);
     if (r->is_unverified != 0)
         findings_add(s, SURVEY_WARNING, NULL,
                      "unverified, because anybody can send a copy: the certificate of %s is refused: %.*s", who.text,
@@ -121,14 +133,12 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
         findings_add(s, SURVEY_WARNING, NULL,
                      "%s %s only ever been refused under policy %.*s: %.*s. `enfilade audit explain --workload NAME` "
                      "says why%s",
-                     who.text, count == 1 ? "has" : "have", TEXT(r->policy),
-                     (int)(r->cause.len - strlen(REFUSAL_CAUSE_NEVER)),
-                     (const char *)r->cause.p + strlen(REFUSAL_CAUSE_NEVER), advice_for(r->cause));
+                     who.text, count == 1 ? "has" : "have", TEXT(r->policy), TEXT(cause), advice_for(r->cause));
     else
         findings_add(
             s, SURVEY_WARNING, NULL,
             "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit explain --workload NAME` says why%s",
-            who.text, TEXT(r->policy), verb, TEXT(r->cause), advice_for(r->cause));
+            who.text, TEXT(r->policy), verb, TEXT(cause), advice_for(r->cause));
 }
 
 static void find_refusals(struct survey *s)
