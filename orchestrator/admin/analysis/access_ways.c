@@ -364,7 +364,9 @@ static const struct access_way ways[] = {
     {"shares", ACCESS_READS, NULL, "by using the share in their node",
      "Its weakest template needs only one node, and `secret put --weakest` leaves that out", by_single_share},
     {"shares", ACCESS_READS, NULL, "by using the shares in their nodes",
-     "Add nodes of other operators, rotate the keys of any node that had another operator, and store the secrets again",
+     "Add nodes of other operators, rotate the keys of any node that had another operator, and store the secrets "
+     "again. "
+     "Their earlier versions keep their shares, so use new values",
      by_shares},
     {"recovery", ACCESS_READS, NULL, "by using their recovery keys",
      "Raise the `need` of `recovery`, and store the secrets again", by_recovery},

@@ -25,6 +25,8 @@
 
 struct comparison {
     struct compared both;
+    struct compared_policy *all; /* the policies without regard to halts, which take no share from anybody */
+    size_t all_count;
     struct document *envelopes[ENVELOPES_MAX];
     size_t envelope_count;
     bool has_more_envelopes;
@@ -62,31 +64,36 @@ static bool is_halted(const struct document *status, const char *policy)
     return false;
 }
 
+static struct compared_policy pair_of(const struct document *before, const struct document *after, bool is_left_out)
+{
+    struct compared_policy p = {
+        .version = {before, after}, .has_new_rules = before != after, .is_left_out = is_left_out};
+    if (before != NULL && after != NULL && before != after)
+        p.has_new_rules = !policy_body_is_same(before->text, after->text);
+    return p;
+}
+
 static void add_policy(struct comparison *k, const char *name, const struct document *before, bool is_left_out)
 {
     const struct change *c = k->both.change;
     const struct document *after = change_find(c, c->phase_count, DOCUMENT_POLICY, name);
     if (after == NULL || (before != NULL && hash_equal(after->hash, before->hash))) /* it stays */
         after = before;
+    k->all[k->all_count++] = pair_of(before, after, is_left_out);
+
     if (is_halted(k->both.network[BEFORE].status, name))
         before = NULL;
     if (is_halted(k->both.network[AFTER].status, name) || change_has_edit(c, CHANGE_HALT_POLICY, name))
         after = NULL;
-
-    struct compared_policy *p = &k->both.policies[k->both.policy_count];
-    *p = (struct compared_policy){
-        .version = {before, after}, .has_new_rules = before != after, .is_left_out = is_left_out};
-    if (before != NULL && after != NULL && before != after)
-        p->has_new_rules = !policy_body_is_same(before->text, after->text);
-    k->both.policy_count += before != NULL || after != NULL;
+    if (before != NULL || after != NULL)
+        k->both.policies[k->both.policy_count++] = pair_of(before, after, is_left_out);
 }
 
 static bool has_policy(const struct comparison *k, const char *name)
 {
-    for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++)
-        for (enum side side = BEFORE; side < SIDES; side++)
-            if (p->version[side] != NULL && str_equal(p->version[side]->name, name))
-                return true;
+    for (size_t i = 0; i < k->all_count; i++)
+        if (str_equal(k->all[i].version[AFTER]->name, name))
+            return true;
     return false;
 }
 
@@ -122,7 +129,9 @@ static void find_policies(struct comparison *k, struct change_words *w)
 {
     const struct change *c = k->both.change;
     const struct status *status = &c->base_status->status;
-    k->both.policies = alloc_zeroed(status->document_count + c->document_count + 1, sizeof(*k->both.policies));
+    const size_t most = status->document_count + c->document_count + 1;
+    k->both.policies = alloc_zeroed(most, sizeof(*k->both.policies));
+    k->all = alloc_zeroed(most, sizeof(*k->all));
 
     add_current_policies(k, w);
     for (size_t i = 0; i < c->document_count; i++)
@@ -220,9 +229,9 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     const char *edited[CHANGE_DOCUMENTS_MAX];
     size_t count = 0;
     bool has_secrets = false;
-    for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++) {
+    for (const struct compared_policy *p = k->all; p < k->all + k->all_count; p++) {
         if (p->has_new_rules && count < COUNT_OF(edited))
-            edited[count++] = p->version[p->version[AFTER] != NULL ? AFTER : BEFORE]->name;
+            edited[count++] = p->version[AFTER]->name;
         has_secrets |= p->version[BEFORE] != NULL && !p->is_left_out;
     }
 
@@ -246,23 +255,26 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
 enum moment { BEFORE_CHANGE, BEFORE_REPAIRS, AFTER_REPAIRS, MOMENTS };
 
 struct policy_comparison {
-    const struct document *version[MOMENTS]; /* NULL where the policy is not in force, or the moment does not occur */
+    const struct document *version[MOMENTS]; /* NULL where the policy does not exist, or the moment does not occur */
     struct access access[MOMENTS];
     struct access_findings before, after; /* about the policy and all its secrets */
 };
 
 /* A repair may choose another new node than the successor. If none is predicted, for example because of a halt, the
- * analysis gives the share to the successor that the roster names. */
+ * analysis gives the share to the successor that the roster names, unless the policy's rules forbid that. */
 static const struct envelope *predict_repairs(struct comparison *k, const struct document *policy,
-                                              const struct document *envelope)
+                                              const struct document *envelope, bool *ret_is_forbidden)
 {
     const struct change *c = k->both.change;
     const struct chain_world w = {policy, envelope, change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, ""),
                                   k->both.network[AFTER].status};
     const struct document *repaired = NULL;
     struct err why = {0};
-    return change_repair_predict(&k->repairs, &w, &repaired, &why, &why) == 0 ? &repaired->envelope
-                                                                              : &envelope->envelope;
+    if (change_repair_predict(&k->repairs, &w, &repaired, &why, &why) != 0)
+        return &envelope->envelope;
+
+    *ret_is_forbidden = why.code == ERR_CHAIN;
+    return &repaired->envelope;
 }
 
 /* A NULL secret stands for any secret of the policy. */
@@ -281,7 +293,15 @@ static int find_people(struct comparison *k, struct policy_comparison *p, const 
         return 0;
     }
 
-    const struct envelope *e = when == AFTER_REPAIRS ? predict_repairs(k, p->version[when], secret) : &secret->envelope;
+    bool is_forbidden = false;
+    const struct envelope *repaired = &secret->envelope;
+    if (when != BEFORE_CHANGE)
+        repaired = predict_repairs(k, p->version[when], secret, &is_forbidden);
+
+    /* A forbidden repair leaves nothing to wait for. */
+    if (is_forbidden)
+        k->both.network[AFTER].before_repairs = NULL;
+    const struct envelope *e = when == AFTER_REPAIRS || is_forbidden ? repaired : &secret->envelope;
     return access_findings_add_secret(found, &p->access[when], secret, e, err);
 }
 
@@ -329,12 +349,11 @@ static int compare_people(struct comparison *k, const struct compared_policy *po
 
     TRY(compare_secret(k, &p, NULL, err));
     for (size_t i = 0; i < k->envelope_count; i++)
-        if (str_equal(k->envelopes[i]->envelope.policy_name, (after != NULL ? after : before)->name))
+        if (str_equal(k->envelopes[i]->envelope.policy_name, after->name))
             TRY(compare_secret(k, &p, k->envelopes[i], err));
 
     add_findings(&k->remaining, &p.after, NULL);
-    if (after != NULL) /* a halt or the end of a policy takes no share from anybody */
-        add_findings(&k->lost, &p.before, &p.after);
+    add_findings(&k->lost, &p.before, &p.after);
     return 0;
 }
 
@@ -485,7 +504,7 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
     fetch_envelopes(k, r);
     if (k->both.network[AFTER].inventory->parts != NULL)
         parts_share(k->both.network[AFTER].inventory->parts, k->both.network[BEFORE].inventory->parts);
-    for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++)
+    for (const struct compared_policy *p = k->all; p < k->all + k->all_count; p++)
         if (!p->is_left_out)
             TRY(compare_people(k, p, err));
     describe_people(k, w);
@@ -530,6 +549,7 @@ int describe_access(const struct change *c, const struct shelf *live, struct rem
     close_side(&k.both, BEFORE);
     close_side(&k.both, AFTER);
     free(k.both.policies);
+    free(k.all);
     change_repair_done(&k.repairs);
     access_history_done(&k.history);
     return rc;

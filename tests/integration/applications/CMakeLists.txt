@@ -9,4 +9,5 @@ enf_test(applications.upgrade PYTHON upgrade_test.py TIMEOUT 1800 PROPERTIES SKI
 enf_test(applications.choice PYTHON choice_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.status PYTHON status_test.py ARGS Status TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.workload PYTHON status_test.py ARGS Workload TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(applications.each_person PYTHON each_person_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(applications.each_person PYTHON each_person_test.py ARGS -k each_person_gets TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(applications.forbidden_repair PYTHON each_person_test.py ARGS -k forbidden_repair TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

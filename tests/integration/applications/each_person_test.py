@@ -239,8 +239,14 @@ class EachPerson(unittest.TestCase):
 
     def hand_a_host_over_and_back(self):
         everything = {"carol": list(self.values)}
-        self.hand_over("n2", "carol")
-        self.check("Bob hands his host to Carol", everything)
+        self.net.do("c1", "halt policy/carol")
+        said = self.hand_over("n2", "carol")
+        self.net.agree_to_plan("--lift-halt policy/carol")
+        self.check("Bob hands his host to Carol during a halt", everything)
+        with self.subTest("two members with one operator are no spare for each other"):
+            self.assertIn("tolerates 0 node failures instead of 1", said)
+            self.assertIn("tolerates 0 node failures", self.net.do("bob", "secret show shop/db").out)
+            self.assertIn("2 secrets tolerate no further node failure", self.warnings())
 
         said = self.hand_over("n2", "bob")
         self.put("shop/bob")
@@ -257,6 +263,8 @@ class EachPerson(unittest.TestCase):
         self.put("shop/db", who="carol")
         self.put("shop/bob")
         self.check("the secrets have new values", {"carol": [KEY]})
+        with self.subTest("Carol's shares of the old values are outside the analysis"):
+            self.assertIn("Earlier versions of secrets were not examined.", self.said("network status")["access"]["summary"])
 
     def give_carol_a_second_share(self):
         self.announced = {("carol", USE, "release")}
@@ -306,6 +314,15 @@ class EachPerson(unittest.TestCase):
         self.net["carol"].run("cat >draft.yaml", stdin=yaml.safe_dump(draft, sort_keys=False).encode())
         with self.subTest("a build signer's key is named like the only owner"):
             self.assertRegex(" ".join(remark["text"] for remark in self.linted("draft.yaml")), "alice alone can read .*, by signing code")
+
+    def test_a_forbidden_repair_gives_nobody_a_share(self):
+        self.net.add("n5", 15).run("apt-get install enfilade-node")
+        self.join("n5", "bob")
+        command = "add --replace n3=n5 --nodes n5=bob"
+        said = " ".join(self.net.do("alice", f"{command} --dry-run --full", stdin=self.net.typed_for(f"enfilade {command}")).out.split())
+        self.assertIn("cannot be repaired", said)
+        self.assertNotIn("bob alone can read a secret under", said)
+        self.assertIn("From now on, alice alone can destroy", said)
 
     def test_each_person_gets_exactly_what_is_reported(self):
         self.put("shop/bob")

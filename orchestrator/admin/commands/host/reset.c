@@ -125,7 +125,8 @@ static void describe_shares(const struct host *h, struct buf *out)
     buf_init(&names, ERR_TEXT_MAX);
     struct dependents d = {.node = h->name, .names = &names};
     if (list_dependents(h, &d, &(struct err){0}) != 0) {
-        buf_str(out, ". This command cannot tell which secrets need it, so they may close for good without its shares");
+        buf_str(out, ". This command cannot tell which secrets need it, so they may close for good without its shares. "
+                     "If the node is stopped, start it and try again");
         return;
     }
     if (d.count == 0) {
@@ -156,6 +157,9 @@ static void describe_loss(const struct host *h, enum standing standing, struct b
 {
     if (standing == STANDING_LEFT) {
         buf_printf(out, "Node %s has left the network, so its keys are no longer in use", h->name);
+        if (h->is_hsm)
+            buf_str(out, ". It cannot check whether its shares had moved, which `enfilade network status` shows "
+                         "on an administrator's machine");
         return;
     }
 

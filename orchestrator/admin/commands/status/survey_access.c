@@ -81,6 +81,14 @@ static bool is_complete(const struct survey *s)
     return s->secrets_error.code == 0 && s->secret_count >= s->secret_total;
 }
 
+static bool has_earlier_versions(const struct survey *s)
+{
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (s->secrets[i].envelope->version > 1)
+            return true;
+    return false;
+}
+
 static bool is_first_of_person(const struct access_findings *all, size_t index)
 {
     for (size_t i = 0; i < index; i++)
@@ -128,6 +136,8 @@ static struct description summary_of(const struct survey *s)
     else
         description_add(&text, "", ACCESS_NOBODY "%s.", scope);
 
+    if (has_earlier_versions(s))
+        description_add(&text, " ", "Earlier versions of secrets were not examined.");
     if (s->network.root != NULL && s->network.root->root.team_line_count > 0)
         description_add(&text, " ", ACCESS_WITHIN_TEAM);
     return text;
