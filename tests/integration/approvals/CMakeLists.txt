@@ -13,5 +13,5 @@ enf_test(approvals.approvals.quick PYTHON approvals_test.py LABELS integration q
          ARGS --key-files-only two_people_approve one_says_no restart a_watcher_is_told a_release_train another_session forged_signature)
 enf_test(approvals.first_command PYTHON first_command_test.py TIMEOUT 300)
 enf_test(approvals.break_glass PYTHON break_glass_test.py ARGS BreakGlass TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(approvals.successors PYTHON break_glass_test.py ARGS Successors TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(approvals.break_glass.successors PYTHON break_glass_test.py ARGS Successors TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(approvals.by_name PYTHON by_name_test.py TIMEOUT 300)
