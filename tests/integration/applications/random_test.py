@@ -175,6 +175,17 @@ class Changes:
         self.policies[name].kernels[workload] = accepted
         return self.agree(command)
 
+    def left_behind(self, workload, name, command):
+        """Returns the policies of ended longer prefixes for which the command refuses, because their secrets can be restored."""
+        ended = {other for other, policy in self.policies.items()
+                 if not policy.secret and policy.prefix.startswith(self.policies[name].prefix) and workload in policy.kernels}
+        if not ended:
+            return []
+
+        named = set(re.findall(r"could still open \S+ under policy ([^\s,]+)", self.net.attempt(f"{command} --dry-run").err))
+        assert named <= ended, named
+        return sorted(named)
+
     def do_removal(self):
         workload, name = self.choose_pair(is_admitted=True)
         if workload is None:
@@ -187,9 +198,14 @@ class Changes:
         if len(names) > 1:
             assert "could still open" in self.net.attempt(f"remove {workload} --for {self.target(name)}").err
 
+        targets = [*map(self.target, names)]
+        for other in self.left_behind(workload, name, f"remove {workload} --for {','.join(targets)}"):
+            names.append(other)
+            targets.append(f"policy/{other}")
+
         for other in names:
             del self.policies[other].kernels[workload]
-        return self.agree(f"remove {workload} --for {','.join(map(self.target, names))}")
+        return self.agree(f"remove {workload} --for {','.join(targets)}")
 
     def do_kernel_update(self):
         workload, _ = self.choose_pair(is_admitted=True)

@@ -183,7 +183,7 @@ class Members(unittest.TestCase):
         w.team.update(holders=["ivan"])
         w.plan("alice")
         w.put("heidi", "shop/too-late", "value", "--allow-outage")
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
         until(lambda: "set aside" not in w.on("alice", "network", "status", code=None).out, 20, "the status asks no holder to adopt it")
         self.assertRegex(w.on("ivan", "audit", "report", "--secret", "shop/taken", code=None).out, r"(?m) remove .* signed by \S*heidi$")
@@ -238,7 +238,7 @@ class Powers(unittest.TestCase):
         w.plan_removal("frank")
         w.put("frank", "shop/db", "late", "--allow-outage")
         w.on("carol", "recover", "export", "copies")
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
         w.on("carol", "recover", "export", "copies")
 
