@@ -38,8 +38,9 @@ static const char usage[] =
     "  enfilade-node export-salts --config FILE\n"
     "      Print the salts that open the commitments in the node's own log entries.\n"
     "  enfilade-node erase-salts --config FILE --below N\n"
-    "      Erase the salts of the entries below N. The entries remain, but their commitments can\n"
-    "      never be opened again. Stop the node first.\n"
+    "      Erase the salts of the entries below N. It also erases this node's copies of other\n"
+    "      nodes' names from before that entry, or all of them if N is beyond the log's end. The\n"
+    "      entries remain. The names are gone once every HSM node has done this. Stop the node first.\n"
     "  enfilade-node --version | --help\n"
     "\n"
     "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n";

@@ -55,6 +55,8 @@
  *       TokenPublic.counts_fault; SaltsGet.with_details = 3, TokenPublicGet.only_workers = 2;
  *       a root's line `# clock-resets`, a change's `reset-clock` with a root, a FRONTIER entry's count
  *   7   release 0.7, for connections only: Request.caller
+ *   8   release 0.8, for connections only: SegmentGet.names and .former, Names, Segment.named_size;
+ *       SaltsGet.author, Salts.author, Salt.holders; Health.copies
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -65,7 +67,7 @@
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
 #define LEVEL_NEWEST 6u /* of a network */
-#define LEVEL_NEWEST_CONNECTION 7u
+#define LEVEL_NEWEST_CONNECTION 8u
 
 /* The first level that has each feature. It is the network's level, unless the comment says "of a connection". */
 #define LEVEL_ENTRY_RELEASE 2u /* a START entry names its release */
@@ -133,6 +135,7 @@
 #define LEVEL_COUNTS 6u           /* of tokend: it says whether it counts its releases */
 
 #define LEVEL_REQUEST_CALLER 7u /* of a connection: a request for approval has its evidence */
+#define LEVEL_NAMES 8u /* of a connection: nodes copy the names of entries, and the logs of nodes that have left */
 
 /* Refuses a feature below its level. Returns 0 if the network's level `present` is at least `needed`, and otherwise
  * `code`, with a text that names both levels and says how to raise the level. `feature` is a printf format for the

@@ -98,7 +98,7 @@ enum repair_action {
     X(EXPOSURES, 0x37, exposures, 2 * 1024 * 1024)                                                                     \
     X(HEADS_GET, 0x3a, heads_get, 16)                                                                                  \
     X(HEADS, 0x3b, heads, 64 * 1024)                                                                                   \
-    X(SALTS_GET, 0x3c, salts_get, 64)                                                                                  \
+    X(SALTS_GET, 0x3c, salts_get, 256)                                                                                 \
     X(SALTS, 0x3d, salts, 2 * 1024 * 1024)                                                                             \
     X(DENIALS_GET, 0x3e, denials_get, 64)                                                                              \
     X(DENIALS, 0x3f, denials, 2 * 1024 * 1024)                                                                         \
@@ -130,6 +130,7 @@ enum repair_action {
     X(GOSSIP_OK, 0x5c, gossip_ok, 64)                                                                                  \
     X(PEER_STATE_GET, 0x5d, peer_state_get, 8 * 1024)                                                                  \
     X(PEER_STATE, 0x5e, peer_state, 8 * 1024)                                                                          \
+    X(NAMES, 0x5f, names, 512 * 1024)                                                                                  \
     X(INTRODUCE, 0x60, introduce, 64)                                                                                  \
     X(LOGIN, 0x61, login, 8 * 1024)                                                                                    \
     X(LOGGED_IN, 0x62, logged_in, 64)                                                                                  \

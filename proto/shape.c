@@ -1,5 +1,6 @@
 /* shape: the tables of all messages. */
 #include "proto/shape.h"
+#include "proto/salts_get.h"
 #include "proto/enfilade.pb-c.h"
 #include <stddef.h>
 
@@ -198,10 +199,12 @@ DEFINE(gossip_proof, B(gossip_proof, nonce, NONCE_MAX), B(gossip_proof, leaf, CE
 DEFINE(gossip_session, B(gossip_session, session, SESSION_MAX), SINCE(2, gossip_session, release, STRING, RELEASE_MAX, NULL))
 DEFINE(segment, B(segment, session, SESSION_MAX), S(segment, author, WORD_MAX), U(segment, from),
        L(segment, entries, entry_bytes, 4096), L(segment, proof, hash, 63), B(segment, note, CHECKPOINT_MAX),
-       B(segment, confirmed, CHECKPOINT_MAX), L(segment, range, hash, 63), SINCE(3, segment, is_spare, U64, 0, NULL))
+       B(segment, confirmed, CHECKPOINT_MAX), L(segment, range, hash, 63), SINCE(3, segment, is_spare, U64, 0, NULL),
+       SINCE(LEVEL_NAMES, segment, named_size, U64, 0, NULL))
 DEFINE(segment_answer, U(segment_answer, result), U(segment_answer, size), B(segment_answer, cosignature, SEALED_MAX),
        U(segment_answer, retry_after_ms))
-DEFINE(segment_get, B(segment_get, session, SESSION_MAX), S(segment_get, author, WORD_MAX), U(segment_get, from))
+DEFINE(segment_get, B(segment_get, session, SESSION_MAX), S(segment_get, author, WORD_MAX), U(segment_get, from),
+       SINCE(LEVEL_NAMES, segment_get, names, BYTES, NAMES_WINDOW / 8, NULL), SINCE(LEVEL_NAMES, segment_get, former, U64, 0, NULL))
 DEFINE(frontier, B(frontier, session, SESSION_MAX), S(frontier, after, WORD_MAX), U(frontier, with_notes),
        L(frontier, items, frontier_item, 1024))
 DEFINE(frontier_answer, L(frontier_answer, items, frontier_item, 1024), S(frontier_answer, next, WORD_MAX))
@@ -239,13 +242,16 @@ DEFINE(health_line, T(health_line, text))
 DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX), U(closure, stage), T(closure, cause),
        U(closure, awaits_enrolment))
 DEFINE(refusal, S(refusal, policy, WORD_MAX), T(refusal, cause), S(refusal, workload, WORD_MAX), U(refusal, is_unverified))
+DEFINE(log_copy, S(log_copy, node, WORD_MAX), U(log_copy, size), U(log_copy, keeps_names), U(log_copy, from), U(log_copy, to),
+       U(log_copy, missing), U(log_copy, is_late))
 DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
        T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64),
        L(health, in_host, health_line, 1000), SINCE(LEVEL_VERDICT, health, no_cosign, TEXT, TEXT_MAX, NULL),
        SINCE(LEVEL_VERDICT, health, closures, LIST, 1024, &shape_closure),
        SINCE(LEVEL_VERDICT, health, refusals, LIST, 256, &shape_refusal),
        SINCE(LEVEL_VERDICT, health, issuers, BYTES, 20000 * 48, NULL), SINCE(LEVEL_TEAMS, health, set_aside_count, U64, 0, NULL),
-       SINCE(LEVEL_TEAMS, health, set_aside, LIST, 64, &shape_health_line), SINCE(LEVEL_TEAMS, health, users, BYTES, 20000 * 41, NULL))
+       SINCE(LEVEL_TEAMS, health, set_aside, LIST, 64, &shape_health_line), SINCE(LEVEL_TEAMS, health, users, BYTES, 20000 * 41, NULL),
+       SINCE(LEVEL_NAMES, health, copies, LIST, LOG_COPIES_MAX, &shape_log_copy))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128),
        SINCE(LEVEL_ROTATION, margins_get, seal, BYTES, POINT_MAX, NULL))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
@@ -273,10 +279,10 @@ DEFINE(heads, B(heads, newest, CHECKPOINT_MAX), B(heads, confirmed, CHECKPOINT_M
        B(heads, witnesses, CHECKPOINT_MAX))
 DEFINE(salts_get, U(salts_get, from), SINCE(3, salts_get, with_inputs, U64, 0, NULL),
        SINCE(LEVEL_OWNER_RECORDS, salts_get, with_details, U64, 0, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, salts_get, secret_id, BYTES, ID_MAX, NULL))
+       SINCE(LEVEL_OWNER_RECORDS, salts_get, secret_id, BYTES, ID_MAX, NULL), SINCE(LEVEL_NAMES, salts_get, author, STRING, WORD_MAX, NULL))
 DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX),
        SINCE(3, salt, input, BYTES, CHAIN_MAX + 2 * BODY_MAX, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, salt, details, BYTES, BODY_MAX, NULL))
+       SINCE(LEVEL_OWNER_RECORDS, salt, details, BYTES, BODY_MAX, NULL), SINCE(LEVEL_NAMES, salt, holders, STRING, HOLDERS_MAX_LEN, NULL))
 DEFINE(entry_details, B(entry_details, owner, HASH_MAX), B(entry_details, id, ID_MAX), S(entry_details, name, DETAIL_MAX),
        U(entry_details, version), S(entry_details, operation, WORD_MAX), S(entry_details, device, WORD_MAX),
        B(entry_details, device_key, HASH_MAX), T(entry_details, subject), S(entry_details, action, WORD_MAX),
@@ -285,7 +291,8 @@ DEFINE(entry_details, B(entry_details, owner, HASH_MAX), B(entry_details, id, ID
        SINCE(LEVEL_CALLERS, entry_details, evidence, LIST, 8, &shape_health_line),
        SINCE(LEVEL_DOCUMENT_DETAILS, entry_details, type, STRING, WORD_MAX, NULL),
        SINCE(LEVEL_CALLERS, entry_details, stage, U64, 0, NULL))
-DEFINE(salts, L(salts, salts, salt, 4096))
+DEFINE(salts, L(salts, salts, salt, 4096), SINCE(LEVEL_NAMES, salts, author, STRING, WORD_MAX, NULL))
+DEFINE(names, L(names, salts, salt, NAMES_WINDOW))
 DEFINE(denials_get, B(denials_get, after, ID_MAX))
 DEFINE(denials, L(denials, records, note, 1024))
 DEFINE(history_get, U(history_get, skip))

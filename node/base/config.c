@@ -298,6 +298,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
     c->documents = resolve(path, raw->documents);
     c->identity = resolve(path, raw->identity);
     c->identity_key = resolve(path, raw->identity_key);
+    c->names_are_local = resolve(path, "keep-names-local");
     c->socket = raw->token != NULL ? resolve(path, raw->token->socket) : NULL;
     for (unsigned i = 0; i < raw->listen_count; i++) {
         struct sockaddr_storage to;
@@ -313,7 +314,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
     TRY(read_metrics(path, raw->metrics_listen, c, err));
     TRY(read_witnesses(path, raw, c, err));
     TRY(read_witness_door(path, raw, c, err));
-    if (c->state == NULL || c->root == NULL || c->identity == NULL)
+    if (c->state == NULL || c->root == NULL || c->identity == NULL || c->names_are_local == NULL)
         return err_nomem(err);
     return 0;
 }
@@ -361,7 +362,7 @@ void node_config_free(struct node_config *c)
 {
     if (c == NULL)
         return;
-    char *paths[] = {c->state, c->root, c->documents, c->identity, c->identity_key, c->socket};
+    char *paths[] = {c->state, c->root, c->documents, c->identity, c->identity_key, c->socket, c->names_are_local};
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
         free(paths[i]);
     for (size_t i = 0; i < c->listen_count; i++)

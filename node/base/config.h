@@ -14,6 +14,7 @@ struct node_config {
     char network[NAME_MAX_LEN + 1], name[NAME_MAX_LEN + 1];
     bool hsm;                                                          /* else role config */
     char *state, *root, *documents, *identity, *identity_key, *socket; /* absolute paths; NULL when absent */
+    char *names_are_local; /* if this file exists, no other node gets the names of this node's entries */
     uint8_t root_hash[HASH_LEN];
     char *listen[NODE_LISTEN_MAX];
     size_t listen_count;

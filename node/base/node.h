@@ -48,7 +48,8 @@ struct node {
     /* The store's largest limit of the last three to six days, in bytes. Pruning goes by it, so that nothing is deleted
      * because another program fills the disk for a while. */
     uint64_t lasting_store_limit;
-    size_t closed_count; /* published secrets that cannot be opened (node/documents/closed_secrets.h) */
+    unsigned percent_with_names; /* how full the store is, if the copies of names count too */
+    size_t closed_count;         /* published secrets that cannot be opened (node/documents/closed_secrets.h) */
     /* Describes the stored envelopes (node/documents/envelope_summary.h). It is NULL until they have been counted. */
     const struct envelope_summary *envelope_summary;
 

@@ -1,6 +1,7 @@
 /* departed_logs: prunes a long copy in steps, then deletes the rest and its metadata in one transaction. */
 #include "node/ledger/departed_logs.h"
 #include "node/ledger/held.h"
+#include "node/ledger/names.h"
 #include "node/ledger/retention.h"
 #include <stdio.h>
 #include <string.h>
@@ -122,6 +123,8 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
 
     if (rc == 0 && c.prune_to > 0)
         rc = mirror_prune(s, bytes_str(c.author), c.prune_to, err);
+    if (rc == 0 && c.is_removed)
+        rc = names_erase(s, bytes_str(c.author), UINT64_MAX, err);
 
     if (rc != 0 || c.prune_to == 0)
         memcpy(round->after, c.author, sizeof(c.author));

@@ -112,6 +112,9 @@ MUST_CHECK int segment_begin(struct store_txn *t, struct bytes author, uint64_t 
                              size_t *ret_count, struct err *err);
 MUST_CHECK int segment_read(struct store *s, struct bytes author, uint64_t from, uint64_t to, struct segment_out *ret,
                             struct err *err);
+/* The same of another node's log towards its confirmed checkpoint. */
+MUST_CHECK int segment_read_confirmed(struct store *s, struct bytes author, uint64_t from, struct segment_out *ret,
+                                      struct err *err);
 /* The same of the own log towards one very head, whatever was signed since: so that all mirrors sign the same bytes.
  * from == its size gives a segment without entries. ERR_NOT_FOUND: below the minimum and not 0; ERR_PROOF: no such
  * checkpoint is kept, or it does not go that far. */

@@ -3,6 +3,7 @@
  * They go in batches: the dirty pages of a million entries would not fit in one transaction. */
 #include "node/ledger/held.h"
 #include "node/ledger/mirror.h"
+#include "node/ledger/names.h"
 #include "node/ledger/tree_rows.h"
 #include "node/store/store_erase.h"
 #include <inttypes.h>
@@ -99,5 +100,6 @@ int mirror_prune(struct store *s, struct bytes author, uint64_t minimum, struct 
     else
         store_abort(t);
     TRY(rc);
+    TRY(names_erase(s, author, minimum, err));
     return remove_below(s, author, minimum, err);
 }

@@ -18,6 +18,11 @@ unsigned retention_percent(const struct store_fill *fill)
     return fill->used < fill->limit ? (unsigned)(100 * fill->used / fill->limit) : 100;
 }
 
+unsigned retention_percent_with_names(const struct store_fill *fill)
+{
+    return retention_percent(&(struct store_fill){.used = fill->used + fill->names, .limit = fill->limit});
+}
+
 uint64_t retention_default_ms(const struct store_fill *fill)
 {
     unsigned percent = retention_percent(fill);

@@ -6,7 +6,7 @@
  * (keep_ms 0). Store thread only; reads only: mirror_prune removes.
  *
  * Nothing is pruned while the documents in force have expired by this node's clock: a clock that
- * runs ahead would destroy salts that no other node has. A salt is removed before its entry.
+ * runs ahead would destroy salts on every node. A salt is removed before its entry.
  * After a crash the PRUNE entry (root, size, minimum) is found again; there is no other state. A
  * mirror learns that it is confirmed with the author's next entry, at most four times a second. */
 #ifndef ENFILADE_NODE_LEDGER_RETENTION_H
@@ -29,6 +29,7 @@
 #define RETENTION_WARN_PERCENT 50u
 bool retention_is_default(uint64_t retention_days, bool is_store_new, unsigned level);
 unsigned retention_percent(const struct store_fill *fill);
+unsigned retention_percent_with_names(const struct store_fill *fill);
 uint64_t retention_default_ms(const struct store_fill *fill); /* a keep_ms */
 /* Returns true if a copy may begin with this snapshot. If the roster sets no retention (retention_days is 0), a peer
  * whose snapshot begins with recent entries is withholding some. */

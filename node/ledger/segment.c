@@ -167,18 +167,34 @@ static void segment_init(struct segment_out *o)
     buf_init(&o->confirmed, CHECKPOINT_MAX);
 }
 
-int segment_read(struct store *store, struct bytes author, uint64_t from, uint64_t to, struct segment_out *ret,
-                 struct err *err)
+static int read_towards(struct store *store, struct bytes author, uint64_t from, uint64_t to, bool is_confirmed,
+                        struct segment_out *ret, struct err *err)
 {
     struct source s;
     segment_init(ret);
     int rc = source_open(store, author, false, &s, err);
+    if (rc == 0 && is_confirmed) {
+        s.note = s.record.confirmed.note;
+        s.head = s.record.confirmed.head;
+    }
     if (rc == 0)
         rc = read_segment(&s, from, to, ret, err);
     source_close(&s);
     if (rc != 0)
         segment_done(ret);
     return rc;
+}
+
+int segment_read(struct store *store, struct bytes author, uint64_t from, uint64_t to, struct segment_out *ret,
+                 struct err *err)
+{
+    return read_towards(store, author, from, to, false, ret, err);
+}
+
+int segment_read_confirmed(struct store *store, struct bytes author, uint64_t from, struct segment_out *ret,
+                           struct err *err)
+{
+    return read_towards(store, author, from, 0, true, ret, err);
 }
 
 /* The checkpoint of just this head, as it was signed: what is confirmed has others' lines too. */

@@ -1,8 +1,15 @@
-/* erase: removes the salts of own ledger entries, from the tables and from the file. */
+/* erase: removes the salts of own entries and the copies of the same period, from the tables and from the file. */
 #include "node/operator/erase.h"
+#include "common/base/cleanup.h"
+#include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/ledger/entry.h"
 #include "node/base/refusals.h"
+#include "node/documents/roster_history.h"
+#include "node/ledger/names.h"
+#include "node/ledger/tree_rows.h"
 #include "node/store/salts.h"
 #include "node/store/store_rewrite.h"
 #include <errno.h>
@@ -16,6 +23,52 @@ static int erase_last_grants(const struct node_config *config, struct err *err)
     char path[PATH_MAX];
     TRY(file_join(config->state, REFUSALS_FILE, path, sizeof(path), err));
     return unlink(path) == 0 || errno == ENOENT ? 0 : file_fault(path, errno, "deleted", err);
+}
+
+/* The copies are erased up to the time of entry `below`, and all of them if the log has no such entry yet. */
+static int erase_copies(struct store *store, uint64_t below, struct err *err)
+{
+    CLEANUP_POINTER(message_free) struct message *first_kept = NULL;
+    struct store_txn *t = NULL;
+    struct bytes entry;
+    uint64_t size = 0;
+    TRY(store_begin(store, false, &t, err));
+    int rc = tree_size(t, &size, err);
+    if (rc == 0 && below > 0 && below < size && tree_entry(t, below, &entry) == 0)
+        rc = entry_parse(entry, &first_kept, err);
+    store_abort(t);
+    TRY(rc);
+
+    const bool erases_all = below > 0 && below >= size;
+    struct names_erasure e = {.own_index = min_u64(below, size), .time_ms = erases_all ? clock_system_now_ms() : 0};
+    if (first_kept != NULL)
+        e.time_ms = first_kept->entry.time_ms;
+    return names_apply_erasure(store, e, erases_all, err);
+}
+
+static bool keep_last(void *last, struct bytes note)
+{
+    *(struct bytes *)last = note;
+    return true;
+}
+
+static void name_other_holders(struct store *store, const char *own_name)
+{
+    CLEANUP_POINTER(document_unref) struct document *roster = NULL;
+    struct store_txn *t = NULL;
+    struct bytes note = BYTES_NONE, text;
+    if (store_begin(store, false, &t, NULL) == 0 && roster_history_each(t, keep_last, &note) == 0 &&
+        note_text(note, &text, NULL) == 0)
+        (void)!document_parse(text, "store", &roster, NULL);
+
+    (void)fputs("enfilade-node: these names are gone only once every other HSM node has erased its copies too\n",
+                stderr);
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *n = &roster->roster.nodes[i];
+        if ((n->roles & NODE_HSM) != 0 && !str_equal(n->name, own_name))
+            (void)fprintf(stderr, "  %s, whose operator is %s\n", n->name, n->operator_);
+    }
+    store_abort(t);
 }
 
 int erase_run(const struct node_config *config, uint64_t below, struct err *err)
@@ -32,8 +85,12 @@ int erase_run(const struct node_config *config, uint64_t below, struct err *err)
     size_t map_bytes = (size_t)config->store_gib << 30;
     if (rc == 0)
         rc = store_open(text, map_bytes, false, &store, err);
+    if (rc == 0 && !mutant("COPIES_ERASED"))
+        rc = erase_copies(store, below, err);
     if (rc == 0 && !mutant("SALTS_ERASED"))
         rc = salts_erase(store, 0, below, &count, err);
+    if (rc == 0)
+        name_other_holders(store, config->name);
     if (rc == 0)
         rc = store_rewrite(store, text, map_bytes, err);
     if (rc == 0)

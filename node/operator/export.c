@@ -5,10 +5,11 @@
 #include "common/ledger/entry.h"
 #include "common/ledger/policy_file.h"
 #include "common/ledger/tiles.h"
+#include "node/ledger/names.h"
 #include "node/ledger/own_checkpoints.h"
 #include "node/ledger/tree_rows.h"
-#include "node/store/salts.h"
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include <unistd.h>
 
 #define SALTS_AT_ONCE 1024u
+#define SALT_LINE_MAX 96u
 #define ROWS_AT_ONCE 4096u
 #define PROGRESS_MS 1000u
 
@@ -211,83 +213,45 @@ int export_until(const struct node_config *config, const char *folder, enum chec
 
 /* ---- salts */
 
-struct salts {
-    uint64_t next; /* the first index that was not looked at */
-    unsigned count;
-    bool is_damaged;
-    struct {
-        uint64_t index;
-        uint8_t salt[SALT_LEN];
-    } at[SALTS_AT_ONCE];
-};
-
-static bool take_salt(void *arg, struct bytes key, struct bytes value)
+/* Prints the salts of some rows from *io_from on, and sets that to UINT64_MAX after the last. A slow reader of the
+ * output must not hold a transaction open. */
+static int print_salts(struct store *store, uint64_t *io_from, struct err *err)
 {
-    struct salts *s = arg;
-    struct cursor c = {key};
-    uint64_t index = 0;
-    struct bytes salt, details;
-    s->is_damaged = cursor_u64be(&c, &index) != 0 || c.left.len != 0 || value.len < SALT_LEN;
-    if (s->is_damaged)
-        return false;
+    CLEANUP(buf_done) struct buf lines;
+    buf_init(&lines, (size_t)SALTS_AT_ONCE * SALT_LINE_MAX);
+    struct held_log log = {.author = OWN_LOG};
+    TRY(store_begin(store, false, &log.txn, err));
 
-    salts_split(value, &salt, &details);
-    if (salt.len == 0)
-        return true;
+    int rc = 0;
+    for (unsigned i = 0; i < SALTS_AT_ONCE && rc == 0; i++) {
+        struct names_row r;
+        rc = names_next(&log, *io_from, &r);
+        *io_from = rc == 0 ? r.row.views.index + 1 : UINT64_MAX;
+        if (rc != 0 || r.row.views.salt.len == 0)
+            continue;
 
-    s->at[s->count].index = index;
-    memcpy(s->at[s->count].salt, salt.p, SALT_LEN);
-    s->next = index + 1;
-    return ++s->count < SALTS_AT_ONCE;
-}
-
-static int read_salts(struct store *store, struct salts *s, struct err *err)
-{
-    uint8_t from[8];
-    struct store_txn *t = NULL;
-    tree_key(s->next, from);
-    s->count = 0;
-
-    TRY(store_begin(store, false, &t, err));
-    int rc = store_scan(t, STORE_SALTS, BYTES_OF(from), take_salt, s);
-    store_abort(t);
-    if (rc != 0 || s->is_damaged)
-        return err_set(err, ERR_INTEGRITY, "the table of salts is damaged");
-    return 0;
-}
-
-static int print_salts(const struct salts *s, struct err *err)
-{
-    for (unsigned i = 0; i < s->count; i++) {
-        char text[2 * SALT_LEN + 1];
-        hex_encode(BYTES_OF(s->at[i].salt), text);
-        (void)printf("%llu %s\n", (unsigned long long)s->at[i].index, text);
+        rc = r.row.views.salt.len == SALT_LEN ? 0 : ERR_INTEGRITY;
+        buf_printf(&lines, "%" PRIu64 " ", r.row.views.index);
+        buf_hex(&lines, r.row.views.salt);
+        buf_str(&lines, "\n");
     }
-    if (fflush(stdout) != 0)
-        return err_set(err, ERR_IO, "cannot write: %s", strerror(errno));
-    return 0;
-}
+    store_abort(log.txn);
 
-static int print_all_salts(struct store *store, struct salts *s, struct err *err)
-{
-    do {
-        TRY(read_salts(store, s, err));
-        TRY(print_salts(s, err));
-    } while (s->count == SALTS_AT_ONCE);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return err_set(err, ERR_INTEGRITY, "the table of salts is damaged");
+    if (!buf_ok(&lines))
+        return err_nomem(err);
+    if ((lines.len > 0 && fwrite(lines.p, 1, lines.len, stdout) != lines.len) || fflush(stdout) != 0)
+        return err_set(err, ERR_IO, "cannot write: %s", strerror(errno));
     return 0;
 }
 
 int export_salts(const struct node_config *config, struct err *err)
 {
-    struct salts *s = calloc(1, sizeof(*s));
-    if (s == NULL)
-        return err_nomem(err);
-
     struct store *store = NULL;
     int rc = open_store(config, &store, err);
-    if (rc == 0)
-        rc = print_all_salts(store, s, err);
+    for (uint64_t from = 0; rc == 0 && from != UINT64_MAX;)
+        rc = print_salts(store, &from, err);
     store_close(store);
-    free(s);
     return rc;
 }

@@ -140,4 +140,9 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
     m->no_cosign = bytes_str(mesh_fault(mesh)->text);
     m->peers.count = mesh_levels(mesh, ret->peers, HEALTH_PEERS_MAX);
     fill_losses(p->node, mesh, ret);
+
+    /* The control socket has no levels, so an older command could not read them there. */
+    m->copies.at = ret->copies;
+    if (who != NULL && (who->rights & CALLER_LOCAL) == 0)
+        m->copies.count = mesh_copies(mesh, ret->copies, LOG_COPIES_MAX);
 }

@@ -7,6 +7,7 @@
 #include "node/documents/papers.h"
 #include "node/documents/set_aside_report.h"
 #include "node/replication/mesh.h"
+#include "proto/salts_get.h"
 
 #define HEALTH_PEERS_MAX 1000u
 
@@ -20,6 +21,7 @@ struct health {
     struct message message; /* points into this struct, the papers and the mesh */
     struct msg_health_peer peers[HEALTH_PEERS_MAX];
     struct msg_health_line left_out[3 * SKIPPED_LISTED + 1], in_host[HEALTH_PEERS_MAX];
+    struct msg_log_copy copies[LOG_COPIES_MAX];
     struct tolerance losses;
     struct err unconfirmed, missing_list;
     struct refusals_report refusals;

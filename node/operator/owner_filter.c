@@ -2,7 +2,6 @@
 #include "node/operator/owner_filter.h"
 #include "common/base/mutant.h"
 #include "node/base/membership.h"
-#include "node/ledger/tree_rows.h"
 
 static bool has_owner(const struct owner_filter *f, struct bytes details)
 {
@@ -21,40 +20,35 @@ static bool has_owner(const struct owner_filter *f, struct bytes details)
 static bool commits_to_secret(const struct owner_filter *f, struct bytes salt, struct bytes entry)
 {
     struct message *m = NULL;
-    uint8_t commitment[HASH_LEN];
-    struct th *hash = th_begin("commit-secret");
-    th_add(hash, salt);
-    th_add(hash, BYTES_OF(f->owner));
-    th_add(hash, BYTES_OF(f->id));
-    th_finish(hash, commitment);
-
-    bool commits =
-        message_unpack(MESSAGE_ENTRY, entry, &m, NULL) == 0 && bytes_equal(m->entry.secret, BYTES_OF(commitment));
+    const bool commits =
+        message_unpack(MESSAGE_ENTRY, entry, &m, NULL) == 0 &&
+        entry_row_commits_to(m->entry.secret, "commit-secret", salt, BYTES_OF(f->owner), BYTES_OF(f->id));
     message_free(m);
     return commits;
 }
 
-bool owner_filter_admits_entry(const struct owner_filter *f, struct store_txn *t, uint64_t index)
+bool owner_filter_admits_entry(const struct owner_filter *f, const struct held_log *log, uint64_t index)
 {
-    uint8_t key[sizeof(index)];
-    struct bytes row, salt, details, entry;
-    tree_key(index, key);
-    if (store_get(t, STORE_SALTS, BYTES_OF(key), &row) != 0)
+    struct names_row stored;
+    if (log->author.len > 0 && mutant("OWNER_FILTER_COPIES"))
+        return true;
+    if (names_get(log, index, &stored) != 0)
         return false;
 
-    salts_split(row, &salt, &details);
-    if (details.len > 0)
-        return has_owner(f, details) || mutant("OWNER_FILTER");
+    const struct msg_salt *row = &stored.row.views;
+    if (row->details.len > 0)
+        return has_owner(f, row->details) || mutant("OWNER_FILTER");
 
+    struct bytes entry;
     const bool may_match = f->has_id && membership_holds(f->root, f->owner, f->owner, "");
-    return may_match && store_get(t, STORE_ENTRIES, BYTES_OF(key), &entry) == 0 && commits_to_secret(f, salt, entry);
+    return may_match && held_entry(log, index, &entry) == 0 && commits_to_secret(f, row->salt, entry);
 }
 
 bool owner_filter_admits_denial(const struct owner_filter *f, struct store_txn *t, struct bytes explain)
 {
     struct message *m = NULL;
     bool admits = message_unpack(MESSAGE_EXPLAIN, explain, &m, NULL) == 0 &&
-                  owner_filter_admits_entry(f, t, m->explain.entry_index);
+                  owner_filter_admits_entry(f, &(struct held_log){t, OWN_LOG}, m->explain.entry_index);
     message_free(m);
     return admits;
 }

@@ -1,9 +1,9 @@
-/* owner_filter: decides whether one of this node's log entries is about a secret that a given key holds. */
+/* owner_filter: decides whether a log entry is about a secret that a given key holds. */
 #ifndef ENFILADE_NODE_OPERATOR_OWNER_FILTER_H
 #define ENFILADE_NODE_OPERATOR_OWNER_FILTER_H
 
 #include "common/documents/types.h"
-#include "node/store/salts.h"
+#include "node/ledger/names.h"
 
 struct owner_filter {
     struct document *root;
@@ -14,7 +14,7 @@ struct owner_filter {
 };
 
 /* These return false if the entry's salt was erased, and after any error. */
-bool owner_filter_admits_entry(const struct owner_filter *f, struct store_txn *t, uint64_t index);
+bool owner_filter_admits_entry(const struct owner_filter *f, const struct held_log *log, uint64_t index);
 bool owner_filter_admits_denial(const struct owner_filter *f, struct store_txn *t, struct bytes explain);
 
 #endif

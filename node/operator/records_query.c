@@ -4,10 +4,8 @@
 #include "common/base/minmax.h"
 #include "common/ledger/policy_file.h"
 #include "node/ledger/own_checkpoints.h"
-#include "node/ledger/tree_rows.h"
 #include "node/operator/owner_filter.h"
 #include "node/release/denial.h"
-#include "node/store/salts.h"
 #include "proto/salts_get.h"
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +20,8 @@ struct query {
     enum message_type type; /* of the answer */
     uint8_t from[DENIAL_ID_LEN + 1];
     size_t from_len;
+    uint64_t first_index; /* of a SaltsGet, as is the next */
+    name_text author;
     struct checkpoint_set newest;
     struct message *explanation;
     struct buf values;
@@ -50,13 +50,15 @@ static void query_free(struct query *r)
 
 static bool add_row(struct query *r, struct msg_salt row)
 {
-    if (row.salt.len + row.approvals.len + row.input.len + row.details.len > BYTES_MAX - r->values.len)
+    if (row.salt.len + row.approvals.len + row.input.len + row.details.len + row.holders.len >
+        BYTES_MAX - r->values.len)
         return false;
 
     buf_put(&r->values, row.salt);
     buf_put(&r->values, row.approvals);
     buf_put(&r->values, row.input);
     buf_put(&r->values, row.details);
+    buf_put(&r->values, row.holders);
     r->salts[r->count] = row;
     return ++r->count < ROWS_MAX;
 }
@@ -84,17 +86,6 @@ static bool take_denial(void *arg, struct bytes key, struct bytes value)
     return false;
 }
 
-struct row {
-    uint64_t index; /* UINT64_MAX: there is none */
-    struct bytes value;
-};
-
-static bool take_first(void *arg, struct bytes key, struct bytes value)
-{
-    *(struct row *)arg = (struct row){tree_index(key), value};
-    return false;
-}
-
 /* A reader refuses details with a field that it does not know, and would report them as false. */
 static int adapt_details(const struct query *r, struct msg_salt *row, struct buf *storage)
 {
@@ -113,26 +104,27 @@ static int adapt_details(const struct query *r, struct msg_salt *row, struct buf
     return 0;
 }
 
-/* Merges two tables, because an approver's refusal has a signed text but no salt. */
 static int read_salts(struct query *r, struct store_txn *t)
 {
-    for (;;) {
-        struct row salt = {.index = UINT64_MAX}, approvals = salt;
-        TRY(store_scan(t, STORE_SALTS, BYTES(r->from, r->from_len), take_first, &salt));
-        TRY(store_scan(t, STORE_APPROVED, BYTES(r->from, r->from_len), take_first, &approvals));
-        uint64_t index = min_u64(salt.index, approvals.index);
+    const bool is_own = r->author[0] == '\0' || str_equal(r->author, r->node->config->name);
+    const struct held_log log = {t, is_own ? OWN_LOG : bytes_str(r->author)};
+    for (uint64_t from = r->first_index;;) {
+        struct names_row stored;
+        const int rc = names_next(&log, from, &stored);
+        if (rc != 0)
+            return rc == ERR_NOT_FOUND ? 0 : rc;
 
-        struct msg_salt row = {.index = index, .approvals = approvals.index == index ? approvals.value : BYTES_NONE};
-        int rc = r->with_inputs ? salts_get_input(t, index, &row.input) : 0;
-        if (rc != 0 && rc != ERR_NOT_FOUND)
-            return rc;
-        if (salt.index == index)
-            salts_split(salt.value, &row.salt, &row.details);
+        struct msg_salt row = stored.row.views;
+        const uint64_t index = row.index;
+        if (!r->with_inputs)
+            row.input = BYTES_NONE;
         if (!r->with_details)
             row.details = BYTES_NONE;
+        if (r->author[0] == '\0')
+            row.holders = BYTES_NONE; /* the reader may be of an earlier release */
 
         /* An owner learns only the index of an entry that is about somebody else's secret. */
-        if (r->is_filtered && !owner_filter_admits_entry(&r->filter, t, index))
+        if (r->is_filtered && !owner_filter_admits_entry(&r->filter, &log, index))
             row = (struct msg_salt){.index = index};
 
         CLEANUP(buf_done) struct buf adapted;
@@ -141,13 +133,13 @@ static int read_salts(struct query *r, struct store_txn *t)
 
         /* Only an entry about a document has details and no salt. Every SKIPPED_MAX-th other row ends the page. */
         const bool is_skipped = r->is_only_documents && (row.salt.len > 0 || row.details.len == 0);
-        if (index == UINT64_MAX || (!is_skipped && !add_row(r, row)))
+        if (!is_skipped && !add_row(r, row))
             return 0;
         if (is_skipped && ++r->skipped_count == SKIPPED_MAX) {
             (void)add_row(r, (struct msg_salt){.index = index});
             return 0;
         }
-        tree_key(index + 1, r->from);
+        from = index + 1;
     }
 }
 
@@ -197,14 +189,15 @@ static struct message answer_of(struct query *r)
         row->approvals.p = row->salt.p + row->salt.len;
         row->input.p = row->approvals.p + row->approvals.len;
         row->details.p = row->input.p + row->input.len;
-        next = row->details.p + row->details.len;
+        row->holders.p = row->details.p + row->details.len;
+        next = row->holders.p + row->holders.len;
         r->notes[i].text = row->salt;
     }
 
     if (r->type == MESSAGE_EXPLAIN)
         return *r->explanation;
     if (r->type == MESSAGE_SALTS)
-        return (struct message){.type = r->type, .salts = {.salts = {r->salts, r->count}}};
+        return (struct message){.type = r->type, .salts = {{r->salts, r->count}, bytes_str(r->author)}};
     if (r->type == MESSAGE_DENIALS)
         return (struct message){.type = r->type, .denials = {.records = {r->notes, r->count}}};
 
@@ -237,8 +230,8 @@ static void take_question(struct query *r, const struct message *question)
         memcpy(r->from, question->explain_get.denial_id.p, DENIAL_ID_LEN);
     } else if (question->type == MESSAGE_SALTS_GET) {
         r->type = MESSAGE_SALTS;
-        tree_key(question->salts_get.from, r->from);
-        r->from_len = sizeof(uint64_t);
+        r->first_index = question->salts_get.from;
+        WORDS_COPY_BYTES(r->author, question->salts_get.author);
         r->with_inputs = question->salts_get.with_inputs != 0;
         r->with_details = question->salts_get.with_details != 0;
         r->is_only_documents = question->salts_get.with_details == SALTS_ONLY_DOCUMENTS;
@@ -261,6 +254,9 @@ int records_query_start(const struct node *n, const struct message *question, co
                         void (*done)(void *arg, const struct message *answer, const struct err *err), void *arg)
 {
     if (question->type == MESSAGE_EXPLAIN_GET && question->explain_get.denial_id.len != DENIAL_ID_LEN)
+        return ERR_FORMAT;
+    if (question->type == MESSAGE_SALTS_GET && question->salts_get.author.len > 0 &&
+        !name_ok(question->salts_get.author))
         return ERR_FORMAT;
     if (!n->config->hsm)
         return ERR_NOT_FOUND;

@@ -1,6 +1,6 @@
-/* records_query: returns the data that only this node has about its own log entries, for exports and reports.
+/* records_query: returns what this node stores beside the logs, for exports and reports.
  *
- * These are the cosigned checkpoints, the salts, and the explanations of denials. */
+ * These are its own cosigned checkpoints and explanations of denials, and the salts and names of any log. */
 #ifndef ENFILADE_NODE_OPERATOR_RECORDS_QUERY_H
 #define ENFILADE_NODE_OPERATOR_RECORDS_QUERY_H
 

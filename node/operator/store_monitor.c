@@ -64,6 +64,7 @@ static void on_measured(struct worker_job *job, bool cancelled)
     c->store_limited_by_disk = m->fill.is_disk;
     c->store_overfull = c->store_percent >= OVERFULL_PERCENT;
     c->store_cannot_prune = m->cannot_prune;
+    m->node->percent_with_names = retention_percent_with_names(&m->fill);
     remember_limit(m);
 }
 

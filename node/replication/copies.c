@@ -80,16 +80,19 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
 
 /* ---- a peer's segment */
 
+bool copies_allow_snapshot(const struct mesh *m, const struct msg_segment *s)
+{
+    const bool follows_restore = s->from == restore_floor_log_index(restore_floor_of(m->roster->version));
+    return follows_restore ||
+           retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock));
+}
+
 /* A snapshot counts as a segment from index 0 if this node holds nothing of the log, and if the log was restored or may
  * have been pruned. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
 {
     struct gossip_author a;
-    bool follows_restore = s->from == restore_floor_log_index(restore_floor_of(m->roster->version));
-    if (s->range.count == 0)
-        return s->from;
-    if (!follows_restore &&
-        !retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock)))
+    if (s->range.count == 0 || !copies_allow_snapshot(m, s))
         return s->from;
 
     gossip_author(m->gossip, author, &a);
@@ -106,19 +109,25 @@ static bool wants_confirmed(const struct mesh *m, struct member *o, const struct
     return s->confirmed.len > 0 && (o->prune_size > o->quorum_size || mesh_now(m) >= o->quorum_at_ms);
 }
 
+struct mirror_segment copies_describe(const struct mesh *m, const struct msg_segment *s)
+{
+    const struct document *status = shelf_last_status(m->node->shelf);
+    return (struct mirror_segment){.author = s->author,
+                                   .note = s->note,
+                                   .from = s->from,
+                                   .entries = s->entries.at,
+                                   .count = s->entries.count,
+                                   .proof = s->proof.at,
+                                   .proof_count = s->proof.count,
+                                   .clock_resets = status != NULL ? status->status.clock_resets : 0};
+}
+
 static void prepare_storing(struct mesh_job *j, bool cosign)
 {
     struct mesh *m = j->mesh;
     const struct msg_segment *s = &j->message->segment;
-    struct mirror_segment in = {.author = bytes_str(j->name),
-                                .note = s->note,
-                                .from = s->from,
-                                .entries = s->entries.at,
-                                .count = s->entries.count,
-                                .proof = s->proof.at,
-                                .proof_count = s->proof.count};
-    const struct document *status = shelf_last_status(m->node->shelf);
-    in.clock_resets = status != NULL ? status->status.clock_resets : 0;
+    struct mirror_segment in = copies_describe(m, s);
+    in.author = bytes_str(j->name);
 
     if (copies_from(m, j->author, s) < s->from) {
         in.range = s->range.at;

@@ -9,7 +9,8 @@
  * One is written only when another's log has gained an entry that is no FRONTIER itself. It names
  * what has changed since the last one, by name, and as much as fits: the next goes on after its
  * last name. Its root is that of an RFC 6962 tree over the newest of everything that has been named
- * since the last START entry, in order of names (context_frontier). */
+ * since the last START entry, in order of names (context_frontier). The log of a node that has left
+ * is named at once when a peer asks for it (former_logs.c). */
 #include "common/walk/context.h"
 #include "node/replication/inside.h"
 #include "proto/level.h"
@@ -22,7 +23,7 @@
 struct frontier_entry {
     struct log_append append;
     struct mesh *mesh;
-    uint32_t node[MESH_FRONTIER_ITEMS];
+    struct mesh_log *log[MESH_FRONTIER_ITEMS];
     struct tree_head head[MESH_FRONTIER_ITEMS];
     struct msg_frontier_item items[MESH_FRONTIER_ITEMS];
     size_t count;
@@ -56,9 +57,21 @@ void frontier_news(struct mesh *m, uint32_t author, const struct message *segmen
     }
 }
 
+bool frontier_name(struct mesh *m, struct mesh_log *log, const struct tree_head *head)
+{
+    if (head_equal(&log->listed, head))
+        return true;
+
+    if (head->size > log->to_list.size) {
+        log->to_list = *head;
+        m->has_log_to_list = true;
+        m->frontier_ms = min_u64(m->frontier_ms, mesh_now(m));
+    }
+    return false;
+}
+
 struct by_name {
-    const struct mesh *mesh;
-    uint32_t node;
+    struct mesh_log *log;
     struct tree_head held;
     bool is_chosen;
 };
@@ -66,7 +79,7 @@ struct by_name {
 static int compare(const void *a, const void *b)
 {
     const struct by_name *x = a, *y = b;
-    return strcmp(x->mesh->members[x->node]->name, y->mesh->members[y->node]->name);
+    return strcmp(x->log->name, y->log->name);
 }
 
 /* Those that have changed, from the one after the last that was named on, in circles: where more change than fit, each
@@ -74,19 +87,22 @@ static int compare(const void *a, const void *b)
 static void choose(struct mesh *m, struct by_name *order, size_t count)
 {
     size_t chosen = 0, first = 0;
-    while (first < count && strcmp(m->members[order[first].node]->name, m->frontier_last) <= 0)
+    while (first < count && strcmp(order[first].log->name, m->frontier_last) <= 0)
         first++;
     for (size_t i = 0; i < count; i++) {
         struct by_name *at = &order[(first + i) % count];
-        struct member *o = m->members[at->node];
-        struct gossip_author a;
-        gossip_author(m->gossip, at->node, &a);
-        at->held = a.held;
-        bool is_changed = !head_equal(&a.held, &o->listed) && a.held.size > 0;
+        const struct mesh_log *o = at->log;
+        struct gossip_author a = {.active = false};
+        if (o->member != GOSSIP_NONE)
+            gossip_author(m->gossip, o->member, &a);
+        at->held = o->to_list.size > a.held.size ? o->to_list : a.held;
+        bool is_changed = !head_equal(&at->held, &o->listed) && at->held.size > 0;
         at->is_chosen = is_changed && chosen < MESH_FRONTIER_ITEMS;
+        m->has_log_to_list |= is_changed && !at->is_chosen && o->is_former;
         if (is_changed && !at->is_chosen)
             continue;
-        o->news = false;
+        if (o->member != GOSSIP_NONE)
+            m->members[o->member]->news = false;
         if (!at->is_chosen)
             continue;
         chosen++;
@@ -100,13 +116,14 @@ static void collect(struct mesh *m, struct by_name *order, size_t count)
     struct merkle_range range;
     merkle_range_init(&range);
     f->count = 0;
+    m->has_log_to_list = false;
     choose(m, order, count);
     for (size_t i = 0; i < count; i++) {
-        const struct member *o = m->members[order[i].node];
+        const struct mesh_log *o = order[i].log;
         struct tree_head now = o->listed;
         uint8_t inner[HASH_LEN], leaf[HASH_LEN];
         if (order[i].is_chosen) {
-            f->node[f->count] = order[i].node;
+            f->log[f->count] = order[i].log;
             now = f->head[f->count++] = order[i].held;
         }
         if (now.size == 0)
@@ -117,15 +134,13 @@ static void collect(struct mesh *m, struct by_name *order, size_t count)
     }
     merkle_range_root(&range, f->root);
     for (size_t i = 0; i < f->count; i++)
-        f->items[i] = (struct msg_frontier_item){.node = bytes_str(m->members[f->node[i]]->name),
-                                                 .size = f->head[i].size,
-                                                 .root = BYTES_OF(f->head[i].root)};
+        f->items[i] = (struct msg_frontier_item){
+            .node = bytes_str(f->log[i]->name), .size = f->head[i].size, .root = BYTES_OF(f->head[i].root)};
 }
 
-static void not_written(struct mesh *m, const struct frontier_entry *f)
+static void not_written(struct mesh *m)
 {
-    for (size_t i = 0; i < f->count; i++)
-        m->members[f->node[i]]->news = true;
+    m->has_log_to_list = true;
     m->frontier_ms = mesh_now(m) + MESH_FRONTIER_MS;
 }
 
@@ -135,10 +150,12 @@ static void on_written(struct log_append *a, const struct err *err)
     struct mesh *m = f->mesh;
     m->frontier_writing = false;
     if (err != NULL && err->code != ERR_TOKEN)
-        not_written(m, f);
+        not_written(m);
     else
-        for (size_t i = 0; i < f->count; i++)
-            m->members[f->node[i]]->listed = f->head[i];
+        for (size_t i = 0; i < f->count; i++) {
+            f->log[i]->listed = f->head[i];
+            f->log[i]->listed_size = a->entry_index + 1;
+        }
     if ((err == NULL || err->code == ERR_TOKEN) && f->count < MESH_FRONTIER_ITEMS) {
         m->news_count = 0;
         m->news_ms = mesh_now(m);
@@ -181,7 +198,7 @@ static void write_entry(struct mesh *m)
     m->frontier_writing = node_log_append(m->node->log, &f->append) == 0;
     m->busy += m->frontier_writing;
     if (!m->frontier_writing)
-        not_written(m, f);
+        not_written(m);
 }
 
 void frontier_tick(struct mesh *m)
@@ -189,15 +206,15 @@ void frontier_tick(struct mesh *m)
     uint64_t now = mesh_now(m);
     if (m->phase != MESH_OPEN || !m->told || m->node->draining || m->frontier_writing || now < m->frontier_ms)
         return;
-    if (!has_news(m) || !is_worth_it(m))
+    if (!m->has_log_to_list && (!has_news(m) || !is_worth_it(m)))
         return;
-    struct by_name *order = calloc(m->member_count + 1, sizeof(*order));
+    struct by_name *order = calloc(m->log_count + 1, sizeof(*order));
     if (m->frontier == NULL)
         m->frontier = calloc(1, sizeof(*m->frontier));
     m->frontier_ms = now + MESH_FRONTIER_MS;
     size_t count = 0;
-    for (uint32_t i = 1; order != NULL && i < m->member_count; i++)
-        order[count++] = (struct by_name){.mesh = m, .node = i};
+    for (size_t i = MESH_ME + 1; order != NULL && i < m->log_count; i++)
+        order[count++] = (struct by_name){.log = m->logs[i]};
     if (order != NULL && m->frontier != NULL) {
         qsort(order, count, sizeof(*order), compare);
         collect(m, order, count);

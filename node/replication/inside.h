@@ -6,10 +6,13 @@
 #ifndef ENFILADE_NODE_MESH_INSIDE_H
 #define ENFILADE_NODE_MESH_INSIDE_H
 
+#include "common/base/minmax.h"
+#include "common/documents/former_nodes.h"
 #include "node/base/leaf.h"
 #include "node/ledger/departed_logs.h"
 #include "node/ledger/figures.h"
 #include "node/ledger/mirror.h"
+#include "node/ledger/names.h"
 #include "node/ledger/retention.h"
 #include "node/replication/carrier/hello.h"
 #include "node/replication/carrier/nng.h"
@@ -55,6 +58,40 @@
 #define MESH_FRONTIER_MS 1000u                      /* before a FRONTIER entry for what the last one left out */
 #define MESH_FRONTIER_ITEMS 64u                     /* in one FRONTIER entry */
 #define MESH_ANSWER_BYTES (RECORD_PEER_MAX - 4096u) /* of items in one frontier */
+
+#define MESH_LOGS_MAX (GOSSIP_NODES_MAX + 2 * FORMER_NODES_MAX)
+#define MESH_COPY_MS 1000u         /* from a new entry to the request for its row, and the first pause of a retry */
+#define MESH_COPY_MAX_MS 3600000u  /* the longest such pause */
+#define MESH_COPY_SILENT_MS 10000u /* a peer that has not answered such a request is skipped for this long */
+
+struct retry {
+    uint64_t at_ms, wait_ms;
+};
+
+struct mesh_log { /* this node's copy of the log of a present or former member; it stays until the node stops */
+    char name[NAME_MAX_LEN + 1];
+    uint32_t member;  /* GOSSIP_NONE if it left before this node started */
+    bool is_former;   /* the roster lists it as such */
+    bool is_unwanted; /* it is a former log that is past the retention period, or has forked */
+    bool keeps_names;
+
+    struct tree_head listed;  /* its last head in a FRONTIER entry since the start; size 0: none */
+    uint64_t listed_size;     /* that of the own log with this entry */
+    struct tree_head to_list; /* of a former log, if a peer needs it to be named */
+
+    bool is_loaded;            /* `size` and `names` were read from the store */
+    bool must_read, must_save; /* `size` may have changed there, and `names` here */
+    uint64_t size;             /* of the own log, only the entries from before the start count */
+    struct names_position names;
+    uint64_t behind_ms; /* the time of the last examined entry if more follow, or else 0 */
+    uint64_t round, failed_until_ms;
+    bool is_retrying;
+    struct names_position retried; /* how far that retry has come */
+    struct retry gap_retry;
+
+    uint64_t former_size; /* from which a former log is fetched */
+    struct retry former_retry;
+};
 
 struct note_seen {
     struct tree_head head;
@@ -123,8 +160,11 @@ struct member { /* one node, indexed by the core's number; a number never change
     bool grown_said;          /* a warning that it grows too fast was logged */
     bool is_ahead_logged;     /* a warning that its entries are dated in the future was logged */
 
-    struct tree_head listed; /* its last head in a FRONTIER entry since the start; size 0: none */
-    uint64_t told, told_ms;  /* size of the last confirmed head that this session was sent, and when */
+    bool keeps_same_names;     /* in a large network, it keeps the names of some log that this node keeps too */
+    bool has_sent_false_names; /* which was logged */
+    uint64_t copy_at_ms;       /* it is not asked for names or former logs before this time */
+
+    uint64_t told, told_ms; /* size of the last confirmed head that this session was sent, and when */
 };
 
 struct incoming { /* a request that is not answered yet */
@@ -293,6 +333,16 @@ struct mesh {
     uint64_t news_count, news_ms;         /* entries of others since the last one, and when the first came */
     char frontier_last[NAME_MAX_LEN + 1]; /* the last that was named in a FRONTIER entry */
 
+    bool has_log_to_list; /* the next one is due even without news */
+
+    struct mesh_log *logs[MESH_LOGS_MAX]; /* the own log comes first */
+    size_t log_count;
+    struct former_pass *former_pass;
+    struct names_fetch *names_fetch;
+    size_t names_turn;                 /* the log that was examined last */
+    uint64_t names_round, names_at_ms; /* the second is when the next round begins, or 0 if there is no news */
+    uint64_t evict_at_ms;
+
     struct scrub *scrub;
     struct pruning *pruning;
     /* prune_said: this round has seen or is waiting on a PRUNE entry, so the next round comes soon. */
@@ -315,6 +365,16 @@ static inline void mesh_leave(struct mesh *m)
     assert(m->busy > 0);
     m->busy--;
 }
+
+/* ---- logs.c */
+MUST_CHECK int logs_follow_roster(struct mesh *m); /* ERR_NOMEM, ERR_FULL */
+struct mesh_log *logs_find(const struct mesh *m, struct bytes name);
+void logs_ask_again(struct mesh *m); /* a peer may have what was missing */
+void logs_retry_later(const struct mesh *m, struct retry *r);
+bool logs_may_ask(const struct mesh *m, uint32_t peer);
+bool logs_is_revoked(const struct mesh *m, uint32_t peer); /* also true without a status */
+bool logs_are_names_local(const struct mesh *m);
+void logs_done(struct mesh *m);
 
 /* ---- members.c */
 MUST_CHECK int members_roster(struct mesh *m, struct err *err); /* adopts the shelf's roster */
@@ -414,12 +474,18 @@ void recover_done(struct mesh *m);
 /* ---- frontier.c */
 void frontier_tick(struct mesh *m);
 void frontier_news(struct mesh *m, uint32_t author, const struct message *segment);
+/* Returns true if this head of a former log is its last one in a FRONTIER entry. Otherwise it soon will be. */
+bool frontier_name(struct mesh *m, struct mesh_log *log, const struct tree_head *head);
 void frontier_done(struct mesh *m);
 
 /* ---- copies.c */
 void copies_store(struct mesh *m, const struct gossip_action *a);
 /* Returns the index at which the segment begins, for the core. That is 0 for an acceptable snapshot. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s);
+bool copies_allow_snapshot(const struct mesh *m,
+                           const struct msg_segment *s); /* may the log have been pruned so far? */
+struct mirror_segment copies_describe(const struct mesh *m,
+                                      const struct msg_segment *s);          /* without range and confirmed */
 void copies_damaged(struct mesh *m, uint32_t author, const struct err *err); /* nothing unless ERR_INTEGRITY */
 void copies_cosign(struct mesh *m, const struct gossip_action *a);
 /* Takes over the segment that `call` has returned, and keeps it for the STORE action that may follow. Returns false if
@@ -428,6 +494,16 @@ MUST_CHECK bool copies_offer(struct mesh *m, uint64_t call, struct message *segm
 void copies_drop_offers(struct mesh *m); /* the core has decided */
 /* A job's `run`. It fills j->segment with the entries from j->from on, towards j->note or j->head. */
 void copies_read_run(struct mesh_job *j);
+
+/* ---- former_logs.c */
+void former_logs_serve(struct mesh *m, struct incoming *in);
+void former_logs_tick(struct mesh *m);
+void former_logs_done(struct mesh *m);
+
+/* ---- names_serve.c and names_fetch.c */
+void names_serve(struct mesh *m, struct incoming *in);
+void names_fetch_tick(struct mesh *m);
+void names_fetch_done(struct mesh *m);
 
 /* ---- send.c */
 void send_segment(struct mesh *m, const struct gossip_action *a);

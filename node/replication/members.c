@@ -114,5 +114,7 @@ int members_roster(struct mesh *m, struct err *err)
     document_unref(m->roster);
     m->roster = roster;
     hello_roster(m->hello, roster);
-    return 0;
+
+    rc = logs_follow_roster(m);
+    return rc == 0 ? 0 : err_set(err, rc, "cannot list the logs of the roster: %s", err_advice_text(rc));
 }

@@ -269,6 +269,9 @@ static void free_mesh(struct mesh *m)
     frontier_done(m);
     scrub_done(m);
     prune_done(m);
+    former_logs_done(m);
+    names_fetch_done(m);
+    logs_done(m);
     members_done(m);
     hello_free(m->hello);
     gossip_free(m->gossip);
@@ -387,6 +390,8 @@ void mesh_tick(struct mesh *m)
     search_tick(m);
     recover_tick(m);
     frontier_tick(m);
+    former_logs_tick(m);
+    names_fetch_tick(m);
     scrub_tick(m);
     prune_tick(m);
     prune_departed_tick(m);

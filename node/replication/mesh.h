@@ -80,6 +80,8 @@ void mesh_set_fault(struct mesh *m, const struct err *fault);
 const struct err *mesh_fault(const struct mesh *m);
 /* The peers that are connected, at most max; how many. Views live until the loop goes on. */
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max);
+/* Describes the logs that this node would keep, and their names. The same applies. */
+size_t mesh_copies(const struct mesh *m, struct msg_log_copy *ret, size_t max);
 bool mesh_is_peer_down(const struct mesh *m, const char *node); /* it is called in vain, or cannot release */
 const char *mesh_state(const struct mesh *m);                   /* "starting", "recovering", "ready", "halted" */
 /* What it waits for: "waiting for 2 of 4 mirrors: n2 n5; …" (all that have not answered), an address of its own; why it

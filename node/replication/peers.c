@@ -22,7 +22,7 @@
 static bool is_called(const struct mesh *m, uint32_t peer)
 {
     uint32_t list[COSIGN_MIRRORS_MAX + GOSSIP_DEGREE], theirs[COSIGN_MIRRORS_MAX];
-    if (m->member_count <= GOSSIP_DIRECT_MAX)
+    if (m->member_count <= GOSSIP_DIRECT_MAX || m->members[peer]->keeps_same_names)
         return true;
 
     size_t count = gossip_mirrors(m->gossip, MESH_ME, list);
@@ -288,6 +288,8 @@ static void on_session(struct mesh_call *c, struct message *answer)
     o->owes_since_ms = 0;
     o->lacks_pruned = false;
     o->state_asked_ms = mesh_now(m);
+    o->copy_at_ms = 0;
+    logs_ask_again(m);
     gossip_connected(m->gossip, c->peer, mesh_now(m));
 }
 

@@ -14,6 +14,11 @@ static void forget(struct mesh *m, const char *name)
 {
     uint32_t author = gossip_number(m->gossip, bytes_str(name));
     log_info("%s left the roster and the retention period has passed: deleted the copy of its log", name);
+    struct mesh_log *log = logs_find(m, bytes_str(name));
+    if (log != NULL) {
+        log->is_unwanted = log->must_read = true;
+        log->to_list.size = log->former_size = 0;
+    }
     if (author == GOSSIP_NONE)
         return;
 

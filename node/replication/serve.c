@@ -55,7 +55,11 @@ static void on_segment_get(struct mesh *m, struct incoming *in)
 {
     const struct msg_segment_get *g = &in->message->segment_get;
     uint32_t author = gossip_number(m->gossip, g->author);
-    if (author == GOSSIP_NONE)
+    if (g->names.len > 0)
+        names_serve(m, in);
+    else if (g->former != 0)
+        former_logs_serve(m, in);
+    else if (author == GOSSIP_NONE)
         incoming_answer_segment(m, in->request, GOSSIP_UNKNOWN);
     else
         gossip_on_get(m->gossip, in->peer, in->request, author, g->from, mesh_now(m));

@@ -1,6 +1,7 @@
 /* salts: rows of STORE_SALTS. */
 #include "node/store/salts.h"
 #include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "node/store/store_erase.h"
 #include <inttypes.h>
 #include <string.h>
@@ -69,11 +70,39 @@ int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, str
     return store_put(t, STORE_INPUTS, BYTES_OF(key), input, true, err);
 }
 
-int salts_get_input(struct store_txn *t, uint64_t index, struct bytes *ret_input)
+struct row {
+    uint64_t index; /* UINT64_MAX if there is none */
+    struct bytes value;
+};
+
+static bool take_first(void *arg, struct bytes key, struct bytes value)
+{
+    struct row *r = arg;
+    r->value = value;
+    (void)!cursor_u64be(&(struct cursor){key}, &r->index);
+    return false;
+}
+
+/* An approver's refusal has a signed text but no salt, so two tables are searched. */
+int salts_next(struct store_txn *t, uint64_t from, struct msg_salt *ret_views)
 {
     uint8_t key[KEY_LEN];
-    u64be_put(index, key);
-    return store_get(t, STORE_INPUTS, BYTES_OF(key), ret_input);
+    struct row salt = {.index = UINT64_MAX}, approvals = salt, input = salt;
+    u64be_put(from, key);
+    TRY(store_scan(t, STORE_SALTS, BYTES_OF(key), take_first, &salt));
+    TRY(store_scan(t, STORE_APPROVED, BYTES_OF(key), take_first, &approvals));
+    TRY(store_scan(t, STORE_INPUTS, BYTES_OF(key), take_first, &input));
+
+    const uint64_t index = min_u64(salt.index, approvals.index);
+    if (index == UINT64_MAX)
+        return ERR_NOT_FOUND;
+
+    *ret_views = (struct msg_salt){.index = index,
+                                   .approvals = approvals.index == index ? approvals.value : BYTES_NONE,
+                                   .input = input.index == index ? input.value : BYTES_NONE};
+    if (salt.index == index)
+        salts_split(salt.value, &ret_views->salt, &ret_views->details);
+    return 0;
 }
 
 int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count, struct err *err)

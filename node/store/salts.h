@@ -1,4 +1,5 @@
-/* salts: stores the salts that open the commitments in this node's log entries. They are never sent to other nodes.
+/* salts: stores the salts that open the commitments in this node's log entries.
+ * Other nodes keep copies of these rows (node/ledger/names.h).
  *
  *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes, and at level 4 an EntryDetails after them.
  *                                                  An entry without commitments has zeros in place of the salt.
@@ -38,7 +39,9 @@ MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const st
                                    struct err *err);
 /* The same for a packed KeyInput, which shows what was signed or decrypted, and for which device. */
 MUST_CHECK int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err);
-MUST_CHECK int salts_get_input(struct store_txn *t, uint64_t index, struct bytes *ret_input);
+
+/* Reads all three tables for the first entry from `from` on that has a row in any. ERR_NOT_FOUND, ERR_STORAGE. */
+MUST_CHECK int salts_next(struct store_txn *t, uint64_t from, struct msg_salt *ret_views);
 
 /* Erases the salts, notes and inputs of the entries [from, to), in transactions of bounded size. *ret_count is the
  * number of salts. After an error some may be gone, and the call can be repeated. Errors: ERR_STORAGE, ERR_NOMEM. */

@@ -42,6 +42,7 @@ static const char *const names[STORE_TABLE_COUNT] = {
     [STORE_RESERVATIONS] = "reservations",
     [STORE_ITEMS] = "items",
     [STORE_REPAIRS] = "repairs",
+    [STORE_NAMES] = "names",
 };
 
 struct store {
@@ -160,7 +161,7 @@ static int open_tables(struct store *s, bool read_only, struct err *err)
         unsigned table = i < STORE_MIRROR_ENTRIES ? i : STORE_MIRROR_ENTRIES;
         (void)snprintf(name, sizeof(name), "%s%.0u", names[table], i - table); /* no digit for 0 */
         rc = GUARDED(mdb_dbi_open(txn, name, read_only ? 0u : MDB_CREATE, &s->database[i]));
-        if (rc == MDB_NOTFOUND && table >= STORE_HOLDERS && table <= STORE_REPAIRS)
+        if (rc == MDB_NOTFOUND && table >= STORE_HOLDERS && table <= STORE_NAMES)
             rc = 0; /* an older store that is only read: LMDB refuses the handle 0 */
         if (rc != 0) {
             mdb_txn_abort(txn);
@@ -403,6 +404,8 @@ int store_scan(struct store_txn *t, enum store_table table, struct bytes from,
     bool more = true;
     if (t->dead)
         return ERR_STORAGE;
+    if (*database == 0)
+        return 0; /* an older store that is only read lacks this table */
     for (size_t i = 0; i < (from.len > 0 ? 1 : database_count(table)) && more; i++)
         TRY(scan(t, database[i], from, visit, arg, &more));
     return 0;
@@ -426,18 +429,36 @@ int store_check_reserve(struct store_txn *t, struct err *err)
     return ERR_STORAGE;
 }
 
+static int measure_table(struct store *s, enum store_table table, uint64_t *ret_bytes)
+{
+    MDB_txn *txn = NULL;
+    MDB_stat st;
+    int rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
+    if (rc == 0)
+        rc = mdb_stat(txn, s->database[table], &st);
+    if (rc == 0)
+        *ret_bytes = (uint64_t)(st.ms_branch_pages + st.ms_leaf_pages + st.ms_overflow_pages) * st.ms_psize;
+    mdb_txn_abort(txn);
+    return rc;
+}
+
 int store_fill(struct store *s, struct store_fill *ret, struct err *err)
 {
     struct store_space room;
     struct statvfs fs;
+    uint64_t names_bytes = 0;
     int rc = GUARDED(store_space_measure(s->env, UINT64_MAX, &room));
+    if (rc == 0)
+        rc = GUARDED(measure_table(s, STORE_NAMES, &names_bytes));
     if (rc != 0)
         return storage_error(s, rc, "its free pages", err);
     if (fstatvfs(s->folder, &fs) != 0)
         return err_errno(err, ERR_STORAGE, s->path);
     const uint64_t left = (uint64_t)fs.f_bavail * fs.f_frsize, reserve = 2 * (uint64_t)STORE_FREE_MIN;
     uint64_t disk = room.file + (left > reserve ? left - reserve : 0);
-    *ret = (struct store_fill){.used = room.map - room.free - room.kept,
+    const uint64_t used = room.map - room.free - room.kept;
+    *ret = (struct store_fill){.used = used > names_bytes ? used - names_bytes : 0,
+                               .names = names_bytes,
                                .limit = disk < room.map ? disk : room.map,
                                .is_disk = disk < room.map};
     return 0;

@@ -46,6 +46,7 @@ enum store_table {
     STORE_RESERVATIONS,   /* likewise */
     STORE_ITEMS,          /* likewise */
     STORE_REPAIRS,        /* likewise */
+    STORE_NAMES,          /* since release 0.8; likewise */
     STORE_MIRROR_ENTRIES, /* keys: u8 length ‖ name ‖ …; in order among those of one name only */
     STORE_TABLE_COUNT
 };
@@ -79,6 +80,7 @@ MUST_CHECK int store_begin_nested(struct store_txn *t, struct store_txn **ret, s
 MUST_CHECK int store_check_reserve(struct store_txn *t, struct err *err);
 struct store_fill {
     uint64_t used, limit; /* bytes. limit: the map, or what the disk leaves of it until mirroring stops */
+    uint64_t names;       /* bytes of STORE_NAMES. They are not in `used`, because they give way to all else. */
     bool is_disk;         /* the disk sets the limit */
 };
 /* By the last commit; any thread of the process that writes. ERR_STORAGE. */

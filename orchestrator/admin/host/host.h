@@ -13,7 +13,8 @@
 #define HOST_MOVED "node.yaml.moved" /* node.yaml, once the node has left */
 #define HOST_RESTORED "restored"     /* the checksums of the backup that it came from */
 /* Other files in `etc`, on a host that is connected. */
-#define HOST_FETCHED "fetched" /* a directory with what the nodes sent, while a command runs */
+#define HOST_FETCHED "fetched"              /* a directory with what the nodes sent, while a command runs */
+#define HOST_LOCAL_NAMES "keep-names-local" /* the operator's choice that no other node gets this node's names */
 #define HOST_KEYS "keys"
 #define HOST_STATUS_KEY HOST_KEYS "/status.pem"
 #define HOST_FOUNDING_KEY "founding.pem"

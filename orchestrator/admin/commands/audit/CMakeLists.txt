@@ -40,6 +40,7 @@ target_sources(enfilade-admin PRIVATE
   proof_summary.c
   proof_verify.c
   proof_walks.c
+  row_finder.c
   temp_file.c
   verify_continuity.c
   verify_copies.c

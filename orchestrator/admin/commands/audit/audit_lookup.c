@@ -112,8 +112,8 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
     if (c->stats.unknown_use_count > 0) {
         (void)snprintf(gap.text, sizeof(gap.text),
                        "Not found, but the input of %" PRIu64 " granted walks is not known here, because their salts "
-                       "are on other hosts or were erased, or because release 0.2 served them. Run this on the host of "
-                       "the key's node with --node NAME, or skip older walks with --since.",
+                       "were erased or lost, are on nodes that were not asked, or because release 0.2 served them. "
+                       "Limit the search with --secret NAME, --node NAME or --since.",
                        c->stats.unknown_use_count);
         (void)fprintf(stderr, "enfilade: MISSING: %s\n", gap.text);
         if (j != NULL)

@@ -149,6 +149,7 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
     put_statements(j, "evidence", p, STATEMENT_EVIDENCE);
     put_statements(j, "other_subjects", p, STATEMENT_SUBJECT);
     put_statements(j, "other_addresses", p, STATEMENT_ADDRESS);
+    put_statements(j, "supplied_by", p, STATEMENT_HOLDER);
     put_known(j, "reason", p->reason);
     if (p->builds != NULL)
         put_builds(j, p);
@@ -381,7 +382,8 @@ static int judge_logs(const struct walk_history *c, int exit_code)
         exit_code = EXIT_INTEGRITY;
     }
     if (c->stats.false_details_count > 0) {
-        (void)fprintf(stderr, "enfilade: a node has stored details of an entry that do not match the logs\n");
+        (void)fprintf(stderr, "enfilade: %s has stored details of an entry that do not match the logs\n",
+                      c->false_holder != NULL ? c->false_holder : "a node");
         exit_code = EXIT_INTEGRITY;
     }
     if (c->stats.invalid_approval_count > 0) {
@@ -409,6 +411,8 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
 
     TRY(history_load_with_names(shelf, g->since != NULL, &c->history, err));
     coverage_init(&c->coverage, &c->history, &g->without);
+    c->coverage.since_ms = c->filter.since_ms;
+    c->coverage.until_ms = c->filter.until_ms;
     c->has_details = c->history.status != NULL && c->history.status->status.level >= LEVEL_OWNER_RECORDS;
 
     walk_history_changes_begin(c);

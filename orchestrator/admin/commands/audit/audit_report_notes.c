@@ -94,6 +94,12 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 "The caller of %" PRIu64 " granted walks is not known, so the filter omits them. Their nodes have "
                 "lost, erased or withheld the names. To skip older walks, use --since.",
                 c->stats.unknown_caller_count);
+    if (c->stats.nameless_count > 0 && !node_access_was_refused())
+        add_gap(&g, false,
+                "%" PRIu64
+                " of the listed openings lack their names, because no node that answered has shown them. They "
+                "were erased or lost, or are kept only on a node that is down.",
+                c->stats.nameless_count);
     if (names_note(c) != NULL)
         add_gap(&g, false, "%s", names_note(c));
     note_period(c, &g);

@@ -3,6 +3,7 @@
 #include "common/base/arena.h"
 #include "common/base/cleanup.h"
 #include "common/documents/devices.h"
+#include "common/documents/entry_row.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -140,25 +141,12 @@ void candidates_ask(struct candidates *c, const struct client_node *node)
     message_free(m);
 }
 
-bool candidates_match(const char *label, struct bytes salt, struct bytes a, struct bytes b,
-                      const uint8_t hash[HASH_LEN])
-{
-    uint8_t tried[HASH_LEN];
-    struct th *t = th_begin(label);
-    th_add(t, salt);
-    th_add(t, a);
-    th_add(t, b);
-    th_finish(t, tried);
-
-    return hash_equal(tried, hash);
-}
-
 /* A match moves to the front, because the same device or secret is likely to appear again. */
 static const struct candidate *find_match(struct candidate_list *all, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
     for (size_t i = 0; i < all->count; i++) {
         const struct candidate one = all->at[i];
-        if (!candidates_match(all->label, salt, one.a, one.b, hash))
+        if (!entry_row_commits_to(BYTES(hash, HASH_LEN), all->label, salt, one.a, one.b))
             continue;
 
         memmove(&all->at[1], &all->at[0], i * sizeof(one));
@@ -184,8 +172,8 @@ struct trial {
 static bool header_matches(void *arg, const struct envelope_header *header)
 {
     const struct trial *t = arg;
-    return candidates_match(t->candidates->secrets.label, t->salt, BYTES_OF(header->owner), BYTES_OF(header->id),
-                            t->hash);
+    return entry_row_commits_to(BYTES(t->hash, HASH_LEN), t->candidates->secrets.label, t->salt,
+                                BYTES_OF(header->owner), BYTES_OF(header->id));
 }
 
 /* Walks point to envelopes on the shelf, so the shelf must never get full enough to evict one. */

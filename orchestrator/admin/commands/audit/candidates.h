@@ -17,9 +17,6 @@ struct candidates;
 struct candidates *candidates_new(struct history *h, const char *name);
 /* Returns the candidates for that name. They are valid until the next call of candidates_secret. */
 const struct candidate *candidates_named(const struct candidates *c, size_t *ret_count);
-/* Is this the commitment TH(label, salt, a, b)? */
-bool candidates_match(const char *label, struct bytes salt, struct bytes a, struct bytes b,
-                      const uint8_t hash[HASH_LEN]);
 /* Adds the secrets that the node at this control socket holds. */
 void candidates_ask(struct candidates *c, const struct client_node *node);
 /* Returns the secret's newest envelope on the shelf, or NULL. With a lazy history, it asks this node once for it. */

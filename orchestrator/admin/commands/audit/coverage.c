@@ -12,7 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REPLICATION_MS 120000u /* an entry that another node held this long ago must have reached this host too */
+#define SERVICE_MARGIN_MS 600000u /* for clocks that differ, and for the time that a new roster takes to arrive */
+#define REPLICATION_MS 120000u    /* an entry that another node held this long ago must have reached this host too */
 
 struct covered_log *coverage_find(const struct coverage *c, struct bytes name)
 {
@@ -50,6 +51,7 @@ static void add_roster(struct coverage *c, const struct document *roster, uint64
         if (log == NULL)
             continue;
 
+        log->joined_ms = roster->issued_ms; /* the oldest roster is added last */
         if (log->author == NULL) {
             log->author = n;
             log->left_ms = left_ms;
@@ -126,7 +128,7 @@ static void add_known_to(struct coverage *c, const struct client_node *n, const 
 void coverage_init(struct coverage *c, const struct history *h, const struct cli_list *without)
 {
     const struct client_config *config = h->shelf->config;
-    *c = (struct coverage){.history = h, .without = without, .now_ms = cli_now_s_ms()};
+    *c = (struct coverage){.history = h, .without = without, .now_ms = cli_now_s_ms(), .until_ms = UINT64_MAX};
     c->logs = alloc_zeroed(COVERAGE_LOGS_MAX, sizeof(*c->logs));
 
     add_roster(c, h->roster, UINT64_MAX);
@@ -173,6 +175,7 @@ void coverage_add_entry(struct coverage *c, struct bytes entry)
         if (log == NULL)
             continue;
 
+        log->named_ms = max_u64(log->named_ms, m->entry.time_ms);
         bool has_left = log->left_ms != UINT64_MAX;
         if (has_left || m->entry.time_ms + REPLICATION_MS < c->now_ms)
             log->recorded_size = max_u64(log->recorded_size, item->size);
@@ -195,6 +198,20 @@ static bool is_past_retention(const struct coverage *c, const struct covered_log
 {
     uint64_t days = c->history->roster->roster.retention_days;
     return days > 0 && log->left_ms < c->now_ms && (c->now_ms - log->left_ms) / DAY_MS >= days;
+}
+
+/* A roster is dated before it is published, so the other logs show for how much longer a node has served. A missing
+ * roster or a reset of the clock makes the time of joining uncertain. */
+static bool is_outside_period(const struct coverage *c, const struct covered_log *log)
+{
+    const uint64_t last_ms = max_u64(log->left_ms, mutant("LOST_LOG_NAMED") ? 0 : log->named_ms);
+    if (last_ms < c->since_ms && c->since_ms - last_ms > SERVICE_MARGIN_MS)
+        return true;
+
+    const struct document *status = c->history->status;
+    const bool is_certain =
+        find_unlisted_left_ms(c->history) == 0 && status != NULL && status->status.clock_resets == 0;
+    return is_certain && log->joined_ms > c->until_ms && log->joined_ms - c->until_ms > SERVICE_MARGIN_MS;
 }
 
 /* A restore empties every store, so only the logs of the nodes in its roster continue. */
@@ -265,6 +282,11 @@ static bool find_gap(const struct coverage *c, const struct covered_log *log, st
         (void)snprintf(ret->text, sizeof(ret->text),
                        "The log of %s is not covered: that node left the roster more than retention_days ago.",
                        log->name);
+    else if (is_outside_period(c, log))
+        (void)snprintf(
+            ret->text, sizeof(ret->text),
+            "The log of %s is missing or incomplete, but that node did not serve in the period of this check.",
+            log->name);
     else
         ret->is_missing = !mutant("MISSING_LOG");
     return true;

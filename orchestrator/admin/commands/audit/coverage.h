@@ -13,6 +13,8 @@ struct covered_log {
     name_text name;
     const struct roster_node *author; /* NULL: its key is not known */
     uint64_t left_ms;                 /* it had left the roster by this time; UINT64_MAX if it may still be listed */
+    uint64_t joined_ms;               /* no roster had it before this time; 0 if that is not known */
+    uint64_t named_ms;                /* the last time at which another log is known to have named it */
     bool has_two_keys;                /* it has left, and the rosters disagree on its key */
     bool is_held;                     /* a node of this host lists a copy */
     bool is_read;
@@ -27,6 +29,7 @@ struct coverage {
     struct covered_log *logs;       /* those with a key first */
     size_t keyed_count, count;
     uint64_t now_ms, unlisted_left_ms; /* the second is the left_ms of a log that no known roster lists */
+    uint64_t since_ms, until_ms;       /* a missing log that cannot have entries of this period is only a note */
     bool may_hold_more;                /* a node of this host cannot list its copies */
     bool is_full;                      /* there are more names than fit */
 };

@@ -3,9 +3,8 @@
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
-#include "common/documents/secret_name.h"
+#include "common/documents/entry_row.h"
 #include "common/ledger/entry.h"
-#include "orchestrator/admin/commands/audit/candidates.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include <inttypes.h>
 #include <string.h>
@@ -188,38 +187,14 @@ void follow_print_change(struct follow *f, const struct follow_change *c, struct
 
 /* ---- details */
 
-static bool is_grant(const struct msg_entry *e)
-{
-    return e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
-}
-
-static bool details_fit(const struct follow *f, const struct follow_entry *e, const struct msg_entry_details *d)
-{
-    const struct msg_entry *entry = &e->parsed->entry;
-    if (d->type.len > 0)
-        return entry->type == ENTRY_DOCUMENT;
-    if (d->owner.len != ED25519_PUBLIC_LEN || d->id.len != ENVELOPE_ID_LEN || d->name.len > SECRET_NAME_MAX)
-        return false;
-
-    char name[SECRET_NAME_MAX + 1];
-    uint8_t id[ENVELOPE_ID_LEN];
-    WORDS_COPY_BYTES(name, d->name);
-    secret_name_id(f->network, d->owner.p, name, id);
-    if (d->name.len > 0 && !bytes_equal(d->id, BYTES_OF(id)))
-        return false;
-
-    return !is_grant(entry) ||
-           (candidates_match("commit-secret", e->row.salt, d->owner, d->id, entry->secret.p) &&
-            candidates_match("commit-subject", e->row.salt, d->device, d->device_key, entry->subject.p));
-}
-
 /* Returns NULL if there are none, or if they are false. */
 static struct message *open_details(struct follow *f, const struct follow_log *log, const struct follow_entry *e)
 {
     struct message *m = NULL;
     if (e->row.details.len == 0)
         return NULL;
-    if (message_unpack(MESSAGE_ENTRY_DETAILS, e->row.details, &m, NULL) == 0 && details_fit(f, e, &m->entry_details))
+    if (message_unpack(MESSAGE_ENTRY_DETAILS, e->row.details, &m, NULL) == 0 &&
+        entry_row_details_fit(f->network, &e->parsed->entry, e->row.salt, &m->entry_details))
         return m;
 
     message_free(m);
@@ -351,7 +326,7 @@ static void make_entry_id(const struct follow_log *log, const struct follow_entr
 bool follow_print_entry(struct follow *f, const struct follow_log *log, const struct follow_entry *e, bool is_copy)
 {
     const struct msg_entry *entry = &e->parsed->entry;
-    const bool is_visit = is_grant(entry) || entry->type == ENTRY_DENY;
+    const bool is_visit = entry_is_grant(entry) || entry->type == ENTRY_DENY;
     CLEANUP_POINTER(message_free) struct message *details = open_details(f, log, e);
     char id[ID_MAX_LEN];
     if (entry->type != ENTRY_DOCUMENT)
@@ -379,5 +354,5 @@ bool follow_print_entry(struct follow *f, const struct follow_log *log, const st
 
     if (has_false_approver)
         follow_print_altered(f, log, e->index, log->covered->name, "an approver's signature does not verify");
-    return details != NULL || !is_grant(entry);
+    return details != NULL || !entry_is_grant(entry);
 }

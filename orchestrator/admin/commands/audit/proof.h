@@ -7,6 +7,7 @@
 
 #include "common/base/duration.h"
 #include "common/documents/document.h"
+#include "common/documents/entry_row.h"
 #include "common/ledger/checkpoint.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
@@ -37,17 +38,18 @@ struct proof_log {
     struct checkpoint head, confirmed; /* a size of 0: there is none */
     struct merkle_range range;         /* of the entries that were skipped or read so far */
     struct entry_order order;
-    uint64_t from;                     /* the first entry in the proof */
-    size_t roots_at;                   /* in proof.tree_roots, the offset of the root that ends with that entry */
-    uint64_t first_ms, begin_ms;       /* the time of that entry, and the time from which the log covers the period */
-    uint64_t confirmed_ms;             /* of the last confirmed entry */
-    uint64_t frontier_ms;              /* of the last complete and confirmed FRONTIER entry */
-    uint64_t reset_ms;                 /* of a CLOCK entry that makes a gap, or 0 */
-    uint64_t missing_salts;            /* only those that make a gap */
-    bool is_member;                    /* of the newest roster */
-    uint64_t lost_until_ms;            /* the proof shows that its node cannot supply the salts from before this time */
-    uint64_t start_ms, roster_version; /* of its last START entry, and of the newest roster that it has logged */
-    bool is_new;                       /* the proof has its very first entry, or the first after a restore */
+    uint64_t from;               /* the first entry in the proof */
+    size_t roots_at;             /* in proof.tree_roots, the offset of the root that ends with that entry */
+    uint64_t first_ms, begin_ms; /* the time of that entry, and the time from which the log covers the period */
+    uint64_t confirmed_ms;       /* of the last confirmed entry */
+    uint64_t frontier_ms;        /* of the last complete and confirmed FRONTIER entry */
+    uint64_t reset_ms;           /* of a CLOCK entry that makes a gap, or 0 */
+    uint64_t missing_salts;      /* only those that make a gap */
+    bool is_member;              /* of the newest roster */
+    uint64_t lost_until_ms;      /* the proof shows that its node cannot supply the salts from before this time */
+    uint64_t start_ms;           /* of its last START entry */
+    uint64_t root_version, roster_version; /* the newest that it has logged */
+    bool is_new;                           /* the proof has its very first entry, or the first after a restore */
     uint64_t new_until_ms;
 
     /* What the other logs say about it. A time is UINT64_MAX if there is no such FRONTIER entry. */
@@ -120,11 +122,6 @@ struct proof {
     struct buf tree_roots; /* for each entry, the root of its log up to and including it */
     struct arena memory;
 };
-
-static inline bool proof_is_grant(const struct msg_entry *e)
-{
-    return e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
-}
 
 /* proof_read.c: verifies the file, and finds its walks and gaps. ERR_UNAVAILABLE: it does not answer this question,
  * lacks a log's key, or exceeds a limit. ERR_INTEGRITY: it was altered. ERR_IO, ERR_NOMEM. */

@@ -58,18 +58,18 @@ static void end_log(struct proof *p)
     }
 }
 
-/* A node that starts with an empty store has lost its salts, and logs its roster a second time. */
-static void add_document(const struct proof *p, struct proof_log *log, const struct msg_entry *e)
+/* A node that starts with an empty store has lost its salts, and logs its root or its roster a second time. */
+static void add_document(struct proof_log *log, const struct msg_entry *e, struct document *const *all, size_t count,
+                         uint64_t *io_version)
 {
-    for (size_t i = 0; i < p->roster_count; i++) {
-        const struct document *roster = p->rosters[i];
-        if (!bytes_equal(e->document_hash, BYTES_OF(roster->hash)))
+    for (size_t i = 0; i < count; i++) {
+        if (!bytes_equal(e->document_hash, BYTES_OF(all[i]->hash)))
             continue;
 
-        const bool is_old = roster->version <= log->roster_version || roster->issued_ms < log->first_ms;
+        const bool is_old = all[i]->version <= *io_version || all[i]->issued_ms < log->first_ms;
         if (is_old && e->time_ms < log->start_ms + NEW_LOG_MS)
             log->lost_until_ms = log->start_ms;
-        log->roster_version = max_u64(log->roster_version, roster->version);
+        *io_version = max_u64(*io_version, all[i]->version);
     }
 }
 
@@ -82,8 +82,10 @@ int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entr
 
     if (e->type == ENTRY_START)
         log->start_ms = e->time_ms;
-    if (e->type == ENTRY_DOCUMENT)
-        add_document(p, log, e);
+    if (e->type == ENTRY_DOCUMENT) {
+        add_document(log, e, p->roots, p->root_count, &log->root_version);
+        add_document(log, e, p->rosters, p->roster_count, &log->roster_version);
+    }
     if (e->type == ENTRY_CLOCK) {
         const bool is_old_reset = e->time_ms >= log->order.last_ms && e->time_ms < log->new_until_ms;
         if (e->time_ms >= p->since_ms && !is_old_reset)
@@ -222,9 +224,8 @@ static void judge_salts(struct proof *p, uint64_t named_until_ms)
         if (log->missing_salts > 0)
             add_gap(p, "salt", log->name,
                     "%" PRIu64 " grants of %s lack their salts, the values that reveal their secrets and workloads. "
-                    "Only that node has them, unless they were erased, and it "
-                    "shows them only to an auditor or the secret's owner. If it has just stopped, make the proof again "
-                    "later",
+                    "They were erased or lost, or no node that has them has answered. Nodes show them only to an "
+                    "auditor or the secret's owner. If a node has just stopped, make the proof again later",
                     log->missing_salts, log->name);
 }
 

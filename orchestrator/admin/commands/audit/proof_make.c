@@ -11,6 +11,7 @@
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/progress.h"
 #include "orchestrator/admin/commands/audit/proof.h"
+#include "orchestrator/admin/commands/audit/row_finder.h"
 #include "proto/frame.h"
 #include "proto/level.h"
 #include "proto/salts_get.h"
@@ -46,10 +47,9 @@ struct making {
     uint64_t entry_count;         /* according to the heads that were written */
     struct proof *proof;
 
-    size_t log;            /* the one that is being copied */
-    struct message *salts; /* the last page of its salts */
-    size_t next_salt;      /* in that page */
-    bool has_no_salts;
+    size_t log; /* the one that is being copied */
+    struct row_finder rows;
+    const char *false_holder; /* of the last warning */
 };
 
 static int write_frame(const struct making *m, const struct message *frame, struct err *err)
@@ -310,31 +310,6 @@ static int write_policy(struct making *m, const uint8_t hash[HASH_LEN], bool *re
 
 /* ---- entries */
 
-/* Returns NULL if the log's author does not supply it. The indexes of successive calls ascend. */
-static const struct msg_salt *find_salt(struct making *m, uint64_t index)
-{
-    const struct client_node *author = audit_node(m->history.shelf->config, m->coverage.logs[m->log].name);
-    while (m->salts != NULL && m->next_salt < m->salts->salts.salts.count &&
-           m->salts->salts.salts.at[m->next_salt].index < index)
-        m->next_salt++;
-
-    if (m->salts == NULL || m->next_salt == m->salts->salts.salts.count) {
-        const struct message question = {MESSAGE_SALTS_GET,
-                                         .salts_get = {.from = index, .with_details = SALTS_LEVEL_6_DETAILS}};
-        message_free(m->salts);
-        m->salts = NULL;
-        m->next_salt = 0;
-        m->has_no_salts = m->has_no_salts || author == NULL ||
-                          node_access_ask(author, &question, MESSAGE_SALTS, &m->salts, NULL) != 0 ||
-                          m->salts->salts.salts.count == 0;
-    }
-    if (m->has_no_salts)
-        return NULL;
-
-    const struct msg_salt *row = &m->salts->salts.salts.at[m->next_salt];
-    return row->index == index && row->salt.len > 0 && row->details.len > 0 ? row : NULL;
-}
-
 static int write_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)
 {
     struct making *m = arg;
@@ -353,11 +328,19 @@ static int write_entry(void *arg, uint64_t index, struct bytes entry, struct err
         err));
 
     const bool is_in_period = e->time_ms >= q->since_ms && e->time_ms < q->until_ms;
-    const struct msg_salt *row = is_wanted && is_in_period && proof_is_grant(e) ? find_salt(m, index) : NULL;
-    if (row == NULL)
+    if (!is_wanted || !is_in_period || !entry_is_grant(e))
         return 0;
 
-    struct msg_salt shown = {index, row->salt, .details = row->details}; /* without what the approvers wrote */
+    struct found_row found;
+    row_finder_find(&m->rows, e, ROW_DETAILS | ROW_NAME, &found);
+    if (found.false_holder != NULL && m->false_holder != found.false_holder)
+        (void)fprintf(stderr, "enfilade: warning: %s has sent names that do not match the logs\n", found.false_holder);
+    if (found.false_holder != NULL)
+        m->false_holder = found.false_holder;
+    if ((found.row.parts & ROW_DETAILS) == 0)
+        return 0;
+
+    struct msg_salt shown = {index, found.row.views.salt, .details = found.row.views.details}; /* no approver's text */
     return write_frame(m, &(struct message){MESSAGE_SALTS, .salts.salts = {&shown, 1}}, err);
 }
 
@@ -365,9 +348,8 @@ static int write_entries(struct making *m, struct err *err)
 {
     const struct source *s = &m->sources[m->log];
     const char *name = m->coverage.logs[m->log].name;
-    message_free(m->salts);
-    m->salts = NULL;
-    m->has_no_salts = false;
+    row_finder_done(&m->rows);
+    row_finder_init(&m->rows, &m->history, name, (struct msg_salts_get){.with_details = SALTS_LEVEL_6_DETAILS});
 
     TRY(audit_read_entries(s->holder, name, s->from, s->size, write_entry, m, err));
     if (s->from < s->size)
@@ -497,7 +479,7 @@ static void making_free(struct making *m)
 
     for (size_t i = 0; i < m->coverage.keyed_count; i++)
         message_free(m->sources[i].subtrees);
-    message_free(m->salts);
+    row_finder_done(&m->rows);
     coverage_done(&m->coverage);
     history_done(&m->history);
     free(m);

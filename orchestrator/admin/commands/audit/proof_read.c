@@ -4,7 +4,6 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
-#include "common/documents/secret_name.h"
 #include "common/ledger/cosign.h"
 #include "common/ledger/subtrees.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -350,36 +349,6 @@ static int keep(struct proof *p, struct bytes data, struct bytes *ret, struct er
     return 0;
 }
 
-static bool commits_to(struct bytes commitment, const char *label, struct bytes salt, struct bytes a, struct bytes b)
-{
-    uint8_t hash[HASH_LEN];
-    struct th *t = th_begin(label);
-    th_add(t, salt);
-    th_add(t, a);
-    th_add(t, b);
-    th_finish(t, hash);
-    return bytes_equal(commitment, BYTES_OF(hash));
-}
-
-static bool opens(const struct proof *p, const struct msg_entry *e, struct bytes salt,
-                  const struct msg_entry_details *d)
-{
-    const bool has_keys = d->owner.len == ED25519_PUBLIC_LEN && d->device_key.len == HASH_LEN;
-    if (salt.len != SALT_LEN || !has_keys || d->id.len != ENVELOPE_ID_LEN || d->name.len > SECRET_NAME_MAX)
-        return false;
-
-    if (d->name.len > 0) {
-        char name[SECRET_NAME_MAX + 1] = "";
-        uint8_t id[ENVELOPE_ID_LEN];
-        memcpy(name, d->name.p, d->name.len);
-        secret_name_id(p->roster->network, d->owner.p, name, id);
-        if (strlen(name) != d->name.len || !bytes_equal(d->id, BYTES_OF(id)))
-            return false;
-    }
-    return commits_to(e->secret, "commit-secret", salt, d->owner, d->id) &&
-           commits_to(e->subject, "commit-subject", salt, d->device, d->device_key);
-}
-
 static int read_salt(struct reading *r, const struct msg_entry *e, struct proof_event *event, struct err *err)
 {
     const struct msg_salt *row = r->frame->salts.salts.at;
@@ -389,7 +358,8 @@ static int read_salt(struct reading *r, const struct msg_entry *e, struct proof_
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &m, err));
     const struct msg_entry_details *d = &m->entry_details;
-    if (!opens(r->proof, e, row->salt, d) && !mutant("PROOF_SALT"))
+    const bool has_lengths = row->salt.len == SALT_LEN && d->device_key.len == HASH_LEN;
+    if (!(has_lengths && entry_row_details_fit(r->proof->roster->network, e, row->salt, d)) && !mutant("PROOF_SALT"))
         return err_set(err, ERR_INTEGRITY, "it does not commit to the secret and the workload that the proof states");
 
     const struct message proven = {.type = MESSAGE_ENTRY_DETAILS,
@@ -417,7 +387,7 @@ static int read_event(struct reading *r, struct proof_log *log, const struct msg
         return advance(r, err);
 
     struct proof_event event = {
-        .time_ms = e->time_ms, .is_grant = proof_is_grant(e), .log = log, .policy = find_policy(p, e->policy_hash.p)};
+        .time_ms = e->time_ms, .is_grant = entry_is_grant(e), .log = log, .policy = find_policy(p, e->policy_hash.p)};
     if (event.policy != NULL ? event.policy->is_other : mutant("PROOF_POLICY"))
         return advance(r, err);
 

@@ -7,6 +7,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
 #include <stdlib.h>
 #include <string.h>
@@ -135,6 +136,23 @@ static void check_size(struct verifying *v, const struct covered_log *log, uint6
     verifying_tell(v, log->name, is_rollback ? EXIT_INTEGRITY : EXIT_UNAVAILABLE, text);
 }
 
+/* A run answers for the time since the last one, which has already reported a log that was lost before. A former log
+ * that the last run still had is reported now. Its checkpoint is set aside once every node has said that it lacks it.
+ */
+static void note_lost_log(struct verifying *v, struct covered_log *log, uint64_t verified_size)
+{
+    if (!log->is_held && verified_size == 0)
+        return;
+    log->named_ms = v->coverage.now_ms;
+
+    const struct history *h = v->coverage.history;
+    bool is_lost = !log->is_held && !log->is_read && log->left_ms != UINT64_MAX && node_access_is_connected();
+    for (size_t i = 0; i < h->shelf->config->node_count; i++)
+        is_lost &= h->nodes[i].held != NULL;
+    if (is_lost)
+        verify_state_set_aside(&v->verified, &log->author->log, current_root(v)->version);
+}
+
 void verify_continuity_finish(struct verifying *v)
 {
     const struct verify_continuity *c = &v->continuity;
@@ -142,12 +160,14 @@ void verify_continuity_finish(struct verifying *v)
     struct verify_last_run run = {.root_version = root->version, .time_ms = v->coverage.now_ms};
 
     for (size_t i = 0; i < v->coverage.keyed_count; i++) {
-        const struct covered_log *log = &v->coverage.logs[i];
+        struct covered_log *log = &v->coverage.logs[i];
         check_size(v, log, c->sizes[i]);
+        note_lost_log(v, log, c->sizes[i]);
         if (!log->is_read && c->sizes[i] > 0 && log->left_ms == UINT64_MAX)
             run.time_ms = c->last.time_ms; /* what is remembered of this log is as old as before */
     }
 
+    v->coverage.since_ms = c->last.is_known ? c->last.time_ms : 0;
     memcpy(run.root_hash, root->hash, HASH_LEN);
     if (c->follows_last_root)
         verify_state_write_last_run(&v->verified, root->network, &run);

@@ -8,7 +8,8 @@
  *   STATE/verified/LOG.checkpoint   LOG and COPY are prefixes of the SHA-256 of the log's key and of the copy's name
  *   STATE/verified/LOG-COPY.place   u8 1 ‖ u64 since_ms ‖ u64 pruned ‖ files ‖ u64 size ‖ hashes ‖ SHA-256 of these
  *   STATE/verified/NETWORK.run      u64 version of the root ‖ its hash ‖ u64 time_ms, of the last run
- *   STATE/verified/LOG.checkpoint.before-VERSION   the last checkpoint before the restore with that root version */
+ *   STATE/verified/LOG.checkpoint.before-VERSION   the last checkpoint before the log was lost, or before the restore
+ * with that root version */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_VERIFY_STATE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_VERIFY_STATE_H
 

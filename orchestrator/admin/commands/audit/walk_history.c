@@ -3,6 +3,7 @@
 #include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
@@ -253,16 +254,44 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
     return 0;
 }
 
-int walk_history_read_logs(struct walk_history *c, struct err *err)
+/* Returns 0 unless the node shows a checkpoint that the author has signed. */
+static uint64_t signed_size(const struct client_node *holder, const struct roster_node *author)
+{
+    struct merkle_range range = {0};
+    struct audit_copy copy = {.range = &range};
+    struct checkpoint c;
+    const bool is_signed = node_access_exists(holder) && audit_read_head(holder, author->name, &copy, NULL) == 0 &&
+                           checkpoint_open(buf_view(&copy.note), &author->log, &c, &(struct err){0}) == 0;
+    buf_done(&copy.note);
+    return is_signed && !mutant("READER_LONGEST") ? c.size : 0;
+}
+
+/* The longest copy is tried first, so that one node cannot hide the end of a log whose author is gone. */
+static int read_copies(struct walk_history *c, size_t node, const struct client_node *own, struct err *err)
 {
     const struct client_config *config = c->shelf->config;
+    uint64_t *ranks = alloc_in(&c->memory, config->node_count + 1, sizeof(*ranks)); /* 0 once it was tried */
+    for (size_t k = 0; k < config->node_count; k++)
+        ranks[k] = &config->nodes[k] == own ? 0 : 1 + signed_size(&config->nodes[k], c->coverage.logs[node].author);
+
+    for (size_t best = 0; c->source[node].holder == NULL; ranks[best] = 0) {
+        for (size_t k = 0; k < config->node_count; k++)
+            best = ranks[k] > ranks[best] ? k : best;
+        if (config->node_count == 0 || ranks[best] == 0)
+            break;
+        TRY(read_log(c, node, &config->nodes[best], err));
+    }
+    return 0;
+}
+
+int walk_history_read_logs(struct walk_history *c, struct err *err)
+{
     c->span = (struct time_span){UINT64_MAX, 0};
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
-        const struct client_node *own = audit_node(config, c->coverage.logs[i].name);
+        const struct client_node *own = audit_node(c->shelf->config, c->coverage.logs[i].name);
         TRY(read_log(c, i, own, err));
-        for (size_t k = 0; k < config->node_count; k++)
-            if (&config->nodes[k] != own)
-                TRY(read_log(c, i, &config->nodes[k], err));
+        if (c->source[i].holder == NULL)
+            TRY(read_copies(c, i, own, err));
     }
     return 0;
 }

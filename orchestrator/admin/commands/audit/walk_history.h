@@ -1,8 +1,8 @@
 /* walk_history: reconstructs walks, with their devices, secrets and outcomes, from the nodes' verified logs.
  *
  * Times, walk ids and decisions come from signed entries. The device and operation of a grant are found by trying
- * the known ones against the entry's commitments, with the salt that its node has stored. The text of a denial comes
- * from its node's own record, which is not signed.
+ * the known ones against the entry's commitments, with the salt that its node or a mirror has stored. The text of a
+ * denial comes from its node's own record, which is not signed.
  *
  * Memory use does not grow with the logs. Their events are written to a temporary file and processed in batches, and
  * only the statistics and the listed walks are kept. */
@@ -14,6 +14,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/commands/audit/coverage.h"
+#include "orchestrator/admin/commands/audit/row_finder.h"
 #include "orchestrator/admin/commands/audit/temp_file.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_secret.h"
@@ -58,10 +59,17 @@ struct walk_build { /* a statement, or a signed PCR 11, by which a node admitted
     struct walk_build *next;
 };
 
-enum statement_kind { STATEMENT_SUBJECT, STATEMENT_ADDRESS, STATEMENT_EVIDENCE, STATEMENT_KIND_COUNT };
+enum statement_kind {
+    STATEMENT_SUBJECT,
+    STATEMENT_ADDRESS,
+    STATEMENT_EVIDENCE,
+    STATEMENT_HOLDER,
+    STATEMENT_KIND_COUNT
+};
 const char *walk_history_statement_name(enum statement_kind kind);
 
-/* What a node says about a walk's caller, beyond the `subject` and `address` of the record. Nothing verifies it. */
+/* What a node says about a walk's caller, beyond the `subject` and `address` of the record. Nothing verifies it.
+ * STATEMENT_HOLDER names the nodes that have supplied such details in place of the entry's author. */
 struct walk_statement {
     enum statement_kind kind;
     size_t node;
@@ -100,6 +108,7 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     bool has_details, has_false_details; /* has_details: those of a grant, which match its commitments */
 
     bool has_salt;    /* a node still has the salt of one of its grants, whether or not it showed it */
+    bool is_hidden;   /* the nodes do not show it to this owner */
     bool is_deferred; /* to the next batch */
     bool is_wanted;   /* it is processed in this batch, and may match the filter */
     bool wants_names;
@@ -151,6 +160,7 @@ struct walk_stats {
     struct outcome_counts column[TIME_STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* ring buffers of the newest slots */
     struct denial_stats reason[CODES_MAX];                                       /* of denials, by code */
     uint64_t invalid_approval_count, false_input_count, false_details_count;
+    uint64_t nameless_count;        /* granted walks whose names were looked for and not found */
     uint64_t unknown_secret_count;  /* granted walks that a filter by name could not decide */
     uint64_t unknown_caller_count;  /* likewise for a filter by workload or subject */
     uint64_t unknown_use_count;     /* granted walks that a filter by use or input could not decide */
@@ -214,7 +224,8 @@ struct walk_history {
     struct walk_record *walk_records; /* the newest walks that match the filter, newest first */
     size_t walk_record_count;
     struct secret_changes changes;
-    bool has_details; /* the network's level has EntryDetails */
+    const char *false_holder; /* the first node that sent false details, or NULL */
+    bool has_details;         /* the network's level has EntryDetails */
     struct walk_stats stats;
     struct arena memory;
     struct candidates *candidates;
@@ -268,9 +279,9 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p);
 /* walk_history_names.c: resolves the names of walks with wants_names, and the approvers of walks with is_wanted. */
 MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
 
-/* walk_history_details.c: checks the EntryDetails in a node's row against the entry, and adds them to its walk. */
-MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct msg_salt *row,
-                                         struct err *err);
+/* walk_history_details.c: adds the EntryDetails of a verified row to the entry's walk. */
+MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e,
+                                         const struct found_row *found, struct err *err);
 
 /* walk_history_changes.c */
 /* Decides whether the filter wants changes. With a filter by secret, it creates c->candidates and fetches `held`. Call

@@ -181,6 +181,7 @@ static int finish_batch(struct walk_history *c, struct err *err)
             continue;
 
         walk_history_count(&c->stats, p);
+        c->stats.nameless_count += p->outcome == OUTCOME_GRANTED && p->wants_names && !p->is_opened && !p->is_hidden;
         if (!may_be_listed(c, p, added))
             continue;
         copy_record(c, p, &c->walk_records[c->walk_record_count + added]);

@@ -1,5 +1,5 @@
 /* walk_history_details: names a walk or a document from the details that a node has stored with its entry. */
-#include "common/documents/secret_name.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/candidates.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
@@ -9,41 +9,9 @@
 
 const char *walk_history_statement_name(enum statement_kind kind)
 {
-    static const char *const names[STATEMENT_KIND_COUNT] = {"other subject", "other address", "evidence"};
+    static const char *const names[STATEMENT_KIND_COUNT] = {"other subject", "other address", "evidence",
+                                                            "supplied by"};
     return names[kind];
-}
-
-static bool is_name_of_id(const struct walk_history *c, const struct msg_entry_details *d)
-{
-    const char *network = c->shelf->config->network;
-    char name[SECRET_NAME_MAX + 1] = "";
-    uint8_t id[ENVELOPE_ID_LEN];
-    if (d->name.len == 0)
-        return true;
-    if (d->name.len > SECRET_NAME_MAX)
-        return false;
-
-    memcpy(name, d->name.p, d->name.len);
-    secret_name_id(network, d->owner.p, name, id);
-    return bytes_equal(d->id, BYTES_OF(id));
-}
-
-static bool fits_entry(const struct walk_history *c, const struct log_event *e, struct bytes salt,
-                       const struct msg_entry_details *d)
-{
-    const struct walk_record *p = e->walk_record;
-    if (d->owner.len != ED25519_PUBLIC_LEN || d->id.len != ENVELOPE_ID_LEN || !is_name_of_id(c, d))
-        return false;
-    if (e->type != ENTRY_GRANT && e->type != ENTRY_REISSUE)
-        return true;
-
-    /* The walk's id depends on the generation, so all its nodes must have seen the same one. */
-    if (p->has_details && p->version != d->version)
-        return false;
-
-    /* The entry commits to the secret and the device, so a node cannot report others. */
-    return candidates_match("commit-secret", salt, d->owner, d->id, e->secret) &&
-           candidates_match("commit-subject", salt, d->device, d->device_key, e->subject);
 }
 
 static void add_statement(struct walk_history *c, const struct log_event *e, enum statement_kind kind,
@@ -90,6 +58,10 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     const bool is_grant = e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
     take_caller(c, e, d);
 
+    if (is_grant && p->has_details &&
+        p->secret == NULL) /* the name is optional, so the first node may have omitted it */
+        p->secret = walk_history_batch_text(c, d->name);
+
     bool has_better = p->is_opened || (p->version != 0 && e != p->events[0]);
     if (p->has_details || (!is_grant && has_better))
         return;
@@ -109,22 +81,24 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
         p->envelope = candidates_envelope(c->candidates, walk_history_node(c, e), p->owner, p->id);
 }
 
-int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct msg_salt *row,
+int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct found_row *found,
                               struct err *err)
 {
     struct walk_record *p = e->walk_record;
-    struct message *m = NULL;
-    const bool had_details = p->has_details;
-    int rc = message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &m, NULL);
-    if (rc == ERR_NOMEM)
-        return err_set(err, rc, "out of memory");
+    const struct msg_salt *row = &found->row.views;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    TRY(message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &m, err));
+    if (m->entry_details.type.len > 0)
+        return 0; /* a document that is about no secret */
 
-    const bool is_about_no_secret = rc == 0 && e->type == ENTRY_DOCUMENT && m->entry_details.type.len > 0;
-    if (rc == 0 && fits_entry(c, e, row->salt, &m->entry_details))
-        take(c, e, &m->entry_details);
-    else if (!is_about_no_secret)
+    /* The walk's id depends on the generation, so all its nodes must have seen the same one. */
+    const bool had_details = p->has_details;
+    if (had_details && (found->row.parts & ROW_SALT) != 0 && p->version != m->entry_details.version) {
         p->has_false_details = true;
-    message_free(m);
+        return 0;
+    }
+    take(c, e, &m->entry_details);
+    add_statement(c, e, STATEMENT_HOLDER, bytes_str(found->holders));
 
     /* The envelope shows the walk's use and outcome. If it is not on the shelf, the candidates can still find it. */
     const bool lacks_envelope = p->has_details && !had_details && p->envelope == NULL;

@@ -1,5 +1,6 @@
 /* walk_history_names: resolves devices, secrets, approvers and the reasons for denials from the nodes' salts and
  * records. */
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
@@ -13,15 +14,14 @@
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/progress.h"
 #include "orchestrator/admin/commands/audit/walk_history.h"
-#include "proto/salts_get.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define MESSAGE_MAX_LEN 2048u
 
-struct naming { /* at one node */
+struct naming { /* for one log */
     struct walk_history *walks;
-    struct log_event **events; /* this node's events that need resolving, sorted by index */
+    struct log_event **events; /* its events that need resolving, sorted by index */
     size_t count;
 };
 
@@ -71,20 +71,14 @@ static void add_build(struct walk_history *c, struct walk_record *p, const struc
 }
 
 /* `notes` holds what the approvers signed, and may be empty. */
-static int name_approvers(struct walk_history *c, const struct log_event *e, struct bytes notes, struct err *err)
+static void name_approvers(struct walk_history *c, const struct log_event *e, const struct msg_entry *entry,
+                           struct bytes notes)
 {
-    struct message *m = NULL;
-    uint8_t entry[ENTRY_MAX];
-    if (e->entry_len == 0 || e->entry_len > sizeof(entry))
-        return 0;
+    for (size_t i = 0; i < entry->builds.count; i++)
+        add_build(c, e->walk_record, &entry->builds.at[i]);
 
-    TRY(temp_file_read(&c->entries, e->entry_at, entry, e->entry_len, err));
-    TRY(entry_parse(BYTES(entry, e->entry_len), &m, err));
-    for (size_t i = 0; i < m->entry.builds.count; i++)
-        add_build(c, e->walk_record, &m->entry.builds.at[i]);
-
-    for (size_t i = 0; i < m->entry.approvers.count; i++) {
-        struct walk_approver *who = approver_of(c, e, m->entry.approvers.at[i].name);
+    for (size_t i = 0; i < entry->approvers.count; i++) {
+        struct walk_approver *who = approver_of(c, e, entry->approvers.at[i].name);
         struct approval a;
         unicode_line_text text;
         struct err why = {0};
@@ -92,8 +86,8 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
             continue;
 
         /* A node could name anybody, so the approver must be in the policy and must have signed. */
-        if ((e->policy != NULL && !is_approver(&e->policy->policy, &m->entry.approvers.at[i])) ||
-            (notes.len > 0 && approval_proves(notes, &m->entry, i, &a, &why) != 0))
+        if ((e->policy != NULL && !is_approver(&e->policy->policy, &entry->approvers.at[i])) ||
+            (notes.len > 0 && approval_proves(notes, entry, i, &a, &why) != 0))
             who->is_invalid = true;
 
         if (who->is_invalid || notes.len == 0)
@@ -104,11 +98,9 @@ static int name_approvers(struct walk_history *c, const struct log_event *e, str
         if (e->walk_record->reason == NULL)
             e->walk_record->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.reason, text)));
     }
-    message_free(m);
-    return 0;
 }
 
-/* ---- one node's salts and records */
+/* ---- one log's rows and records */
 
 static int by_index(const void *key, const void *event)
 {
@@ -123,43 +115,26 @@ static struct log_event *event_at(const struct naming *n, uint64_t index)
     return e != NULL ? *e : NULL;
 }
 
-static int take_input(struct walk_history *c, const struct log_event *e, struct bytes record, struct err *err)
+static int take_input(struct walk_history *c, struct walk_record *p, const struct entry_row *row, struct err *err)
 {
-    struct walk_record *p = e->walk_record;
-    struct err why = {0};
-    if (record.len == 0 || !p->wants_names)
+    p->has_false_input |= (row->false_parts & ROW_INPUT) != 0;
+    if (row->views.input.len == 0 || p->has_input)
         return 0;
 
-    struct chain_input input;
-    struct arena *memory = c->filter.matches_input != NULL && !p->has_input ? &c->batch_memory : NULL;
-    int rc = key_input_open(record, e->link_hash, e->walk_id, memory, &input, &why);
-    if (rc == ERR_NOMEM)
-        return err_set(err, rc, "out of memory");
-    if (rc == 0 && !p->has_input)
-        p->input = input;
-    p->has_input = p->has_input || rc == 0;
-    p->has_false_input = p->has_false_input || rc != 0;
-    return 0;
+    struct arena *memory = c->filter.matches_input != NULL ? &c->batch_memory : NULL;
+    const int rc = key_input_open(row->views.input, memory, &p->input, &(struct err){0});
+    p->has_input = rc == 0;
+    p->has_false_input |= rc != 0;
+    return rc == ERR_NOMEM ? err_nomem(err) : 0;
 }
 
-static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *err)
+/* Below level 4 there are no details, so every known secret and workload is tried with the salt. */
+static void try_candidates(const struct naming *n, const struct log_event *e, const struct msg_salt *salt)
 {
-    const struct log_event *e = event_at(n, salt->index);
-    if (e == NULL)
-        return 0;
-
     struct walk_record *p = e->walk_record;
-    TRY(name_approvers(n->walks, e, salt->approvals, err));
-    TRY(take_input(n->walks, e, salt->input, err));
-    p->has_salt = p->has_salt || e->type == ENTRY_GRANT;
-    if (p->wants_names && salt->details.len > 0)
-        TRY(walk_history_take_details(n->walks, e, salt, err));
-
-    if (!p->wants_names || p->is_opened || salt->salt.len == 0)
-        return 0;
     const struct candidate *secret = candidates_secret(n->walks->candidates, salt->salt, e->secret);
     if (secret == NULL && n->walks->filter.secret != NULL)
-        return 0;
+        return;
 
     const struct candidate *device = candidates_device(n->walks->candidates, salt->salt, e->subject);
     p->is_opened = device != NULL || secret != NULL; /* otherwise this salt may be wrong, so another node's is tried */
@@ -176,42 +151,99 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
                 p->secret = p->envelope->envelope.secret_name;
         }
     }
-    progress_report_slow("finding names at", walk_history_node(n->walks, e), e->index, n->walks->source[e->node].size);
-    return 0;
 }
 
-static int read_salts(struct naming *n, const struct client_node *node, bool with_inputs, struct err *err)
+static bool lacks_input(const struct walk_history *c, const struct walk_record *p)
+{
+    const bool needs_use = c->filter.use != NULL || c->filter.matches_input != NULL;
+    const bool may_have_key = p->envelope != NULL ? p->envelope->envelope.key.use != KEY_USE_NONE : needs_use;
+    return may_have_key && !p->has_input;
+}
+
+static int take_names(const struct naming *n, const struct log_event *e, const struct found_row *found, struct err *err)
+{
+    struct walk_history *c = n->walks;
+    struct walk_record *p = e->walk_record;
+    const bool has_corrected_approvals = (found->row.false_parts & found->row.parts & ROW_APPROVALS) != 0;
+    if ((found->row.false_parts & ROW_DETAILS) != 0 || has_corrected_approvals) {
+        p->has_false_details = true;
+        c->false_holder = c->false_holder != NULL ? c->false_holder : found->false_holder;
+    }
+
+    const bool has_salt = (found->row.parts & ROW_SALT) != 0;
+    p->is_hidden |= found->is_hidden;
+    p->has_salt |= e->type == ENTRY_GRANT && (has_salt || found->is_hidden);
+    if ((found->row.parts & ROW_DETAILS) != 0)
+        TRY(walk_history_take_details(c, e, found, err));
+    if (!p->is_opened && has_salt)
+        try_candidates(n, e, &found->row.views);
+    return take_input(c, p, &found->row, err);
+}
+
+static int name_entry(const struct naming *n, struct row_finder *rows, const struct log_event *e,
+                      const struct msg_entry *entry, struct err *err)
+{
+    struct walk_history *c = n->walks;
+    struct walk_record *p = e->walk_record;
+    unsigned needed = entry_row_expected(entry);
+    if (!c->has_details)
+        needed &= ROW_SALT | ROW_APPROVALS;
+    if (!p->wants_names)
+        needed &= ROW_APPROVALS;
+
+    struct found_row found;
+    row_finder_find(rows, entry, needed, &found);
+    name_approvers(c, e, entry,
+                   (found.row.parts & ROW_APPROVALS) != 0 ? found.row.views.approvals : found.false_approvals);
+    if (!p->wants_names)
+        return 0;
+
+    TRY(take_names(n, e, &found, err));
+    if (e->type != ENTRY_GRANT || found.is_hidden || !lacks_input(c, p))
+        return 0;
+    row_finder_find(rows, entry, ROW_INPUT, &found);
+    return take_input(c, p, &found.row, err);
+}
+
+/* The whole entry was kept only if it names approvers or builds. */
+static int name_event(const struct naming *n, struct row_finder *rows, const struct log_event *e, struct err *err)
+{
+    const struct msg_entry plain = {.type = e->type,
+                                    .index = e->index,
+                                    .walk_id = BYTES_OF(e->walk_id),
+                                    .subject = BYTES_OF(e->subject),
+                                    .secret = BYTES_OF(e->secret),
+                                    .link_hash = BYTES_OF(e->link_hash)};
+    uint8_t whole[ENTRY_MAX];
+    if (e->entry_len == 0 || e->entry_len > sizeof(whole))
+        return name_entry(n, rows, e, &plain, err);
+
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    TRY(temp_file_read(&n->walks->entries, e->entry_at, whole, e->entry_len, err));
+    TRY(entry_parse(BYTES(whole, e->entry_len), &m, err));
+    return name_entry(n, rows, e, &m->entry, err);
+}
+
+static int read_rows(const struct naming *n, size_t node, struct err *err)
 {
     const struct walk_history *c = n->walks;
-    struct message question = {
-        .type = MESSAGE_SALTS_GET,
-        .salts_get = {.with_inputs = with_inputs, .with_details = c->has_details ? SALTS_LEVEL_6_DETAILS : 0}};
+    struct msg_salts_get question = {.with_inputs = 1, .with_details = c->has_details ? SALTS_LEVEL_6_DETAILS : 0};
     uint8_t own_id[ENVELOPE_ID_LEN];
     const struct document *root = shelf_root(c->shelf->shelf);
     const char *name = c->filter.secret;
     const bool has_one_id = name != NULL && team_find_former(root, name) == NULL;
     if (c->has_details && has_one_id && node_access_owner() != NULL) {
         secret_name_id(c->shelf->config->network, team_of_key(root, name, node_access_owner()), name, own_id);
-        question.salts_get.secret_id = BYTES_OF(own_id);
+        question.secret_id = BYTES_OF(own_id);
     }
 
-    int rc = 0;
-    for (size_t next = 0, before = SIZE_MAX; rc == 0 && next != before && next < n->count;) {
-        struct message *answer = NULL;
-        question.salts_get.from = n->events[next]->index;
-        if (node_access_ask(node, &question, MESSAGE_SALTS, &answer, NULL) != 0)
-            return 0;
-
-        before = next;
-        for (size_t i = 0; rc == 0 && i < answer->salts.salts.count; i++) {
-            const struct msg_salt *salt = &answer->salts.salts.at[i];
-            rc = take_salt(n, salt, err);
-            while (next < n->count && n->events[next]->index <= salt->index)
-                next++;
-        }
-        message_free(answer);
+    CLEANUP(row_finder_done) struct row_finder rows;
+    row_finder_init(&rows, &c->history, c->coverage.logs[node].name, question);
+    for (size_t i = 0; i < n->count; i++) {
+        TRY(name_event(n, &rows, n->events[i], err));
+        progress_report_slow("finding names in the log of", rows.author, n->events[i]->index, c->source[node].size);
     }
-    return rc;
+    return 0;
 }
 
 static void write_unmet_factors(const struct msg_explain *x, struct buf *out)
@@ -269,15 +301,14 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
 {
     struct walk_history *c = n->walks;
     const struct client_node *own = audit_node(c->shelf->config, c->coverage.logs[node].name);
-    if (own == NULL || !node_access_exists(own))
-        return 0;
-
-    if (!c->source[node].is_asked && c->filter.secret == NULL && !c->history.is_lazy)
+    const bool has_author = own != NULL && node_access_exists(own);
+    if (has_author && !c->source[node].is_asked && c->filter.secret == NULL && !c->history.is_lazy)
         candidates_ask(c->candidates, own);
     c->source[node].is_asked = true;
 
-    /* A node that does not support History runs an older release, which would refuse a request for inputs. */
-    TRY(read_salts(n, own, c->history.nodes[own - c->shelf->config->nodes].held != NULL, err));
+    TRY(read_rows(n, node, err));
+    if (!has_author)
+        return 0; /* the explanations of denials are not copied */
 
     struct denials_source source = {.node = own};
     uint64_t first_denial_ms = UINT64_MAX;
@@ -313,9 +344,6 @@ int walk_history_resolve_names(struct walk_history *c, struct err *err)
         if (e->walk_record->wants_names || (e->walk_record->is_wanted && e->entry_len > 0))
             all[count++] = e;
     qsort((void *)all, count, sizeof(struct log_event *), by_node);
-
-    for (size_t i = 0; i < count; i++)
-        TRY(name_approvers(c, all[i], BYTES_NONE, err));
 
     for (size_t first = 0, end = 0; first < count; first = end) {
         while (end < count && all[end]->node == all[first]->node)

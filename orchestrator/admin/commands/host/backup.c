@@ -35,9 +35,10 @@
 
 #define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
 
-static const char *const files[] = {"node.yaml",  "identity.pem",   "identity.key", "tokend.yaml",   "pin",
-                                    "log-pin",    "softhsm2.conf",  "tokens.tar",   "documents.tar", "store.tar",
-                                    "status.pem", BACKUP_CONNECTED, BACKUP_KEYS,    "counts.tar",    BACKUP_PLACES};
+static const char *const files[] = {"node.yaml",     "identity.pem", "identity.key",  "tokend.yaml",
+                                    "pin",           "log-pin",      "softhsm2.conf", "tokens.tar",
+                                    "documents.tar", "store.tar",    "status.pem",    BACKUP_CONNECTED,
+                                    BACKUP_KEYS,     "counts.tar",   BACKUP_PLACES,   HOST_LOCAL_NAMES};
 #define FILE_COUNT COUNT_OF(files)
 
 static int begin(const char *to, struct err *err)
@@ -222,6 +223,8 @@ static int save(struct host *h, const char *config, struct bytes places, const c
     save_data(h, config, to);
     TRY(save_public_keys(h, to, err));
 
+    if (host_has(h, HOST_LOCAL_NAMES))
+        TRY(file_write(path_in(to, HOST_LOCAL_NAMES).text, bytes_str(""), 0600, err));
     if (h->is_connected)
         TRY(file_write(path_in(to, BACKUP_CONNECTED).text, bytes_str(""), 0600, err));
     if (h->is_connected && host_has(h, HOST_STATUS_KEY))

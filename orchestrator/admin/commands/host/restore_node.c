@@ -373,6 +373,8 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
     node_command_progress(h->command, "restoring %s %s its store", h->name, with_store ? "with" : "without");
     TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
 
+    if (path_exists(from, HOST_LOCAL_NAMES))
+        TRY(file_write(path_in(h->etc.text, HOST_LOCAL_NAMES).text, bytes_str(""), 0644, err));
     TRY(put_documents(h, from, err));
     TRY(host_keys_prepare(h, err));
     TRY(put_status_key(h, from, err));
@@ -474,7 +476,8 @@ const struct command command_node_restore = {
         "A node that joined with an invitation asks the nodes in its backup for the current documents, and continues "
         "like `node join`. It needs an INVITATION only if none of those answers. Any other node needs --documents.\n\n"
         "The HSM must allow key generation, and the old address must not answer. A backup has no store, so every "
-        "mirror must be up to return the log. The node has then lost its salts, and counts each lost grant against "
+        "mirror must be up to return the log. The node gets its names back from them, and counts each lost grant "
+        "against "
         "every quota. The store from `node move` can be used only until a restore of it has been admitted.",
     .example = "enfilade node restore /root/n1.backup --address 10.0.0.21:7600",
     .run = run,

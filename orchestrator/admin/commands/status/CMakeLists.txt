@@ -11,6 +11,7 @@ target_sources(enfilade-admin PRIVATE
   survey_builds.c
   survey_clock.c
   survey_command.c
+  survey_copies.c
   survey_dates.c
   survey_findings.c
   survey_json.c

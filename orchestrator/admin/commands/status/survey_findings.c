@@ -20,6 +20,7 @@
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_builds.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
+#include "orchestrator/admin/commands/status/survey_copies.h"
 #include "orchestrator/admin/commands/status/survey_dates.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
@@ -666,6 +667,7 @@ void survey_findings_take(struct survey *s)
     find_change_faults(s);
     find_low_capacity(s);
     survey_backups_find(s);
+    survey_copies_find(s);
     find_waiting_repairs(s);
     find_exposures(s);
     survey_access_find(s);

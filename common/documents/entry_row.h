@@ -1,0 +1,46 @@
+/* entry_row: verifies what a node stores beside a log entry, its *row*, against that entry.
+ *
+ *   details     entry.secret and entry.subject commit to a grant's secret and workload, and the secret's id to its name
+ *   approvals   the entry has the hash and the signature of each approver's note
+ *   input       entry.link_hash = SHA-256(link body), and link body.chain_hash = SHA-256(chain), which has the input
+ *               entry.walk_id = TH("walk", sid), and sid = TH("sid", network, eid, device key, client nonce, chain
+ * hash)
+ *
+ * Nothing commits to the other fields of the details, so they are the statement of the nodes that have held the row. */
+#ifndef ENFILADE_DOCUMENTS_ENTRY_ROW_H
+#define ENFILADE_DOCUMENTS_ENTRY_ROW_H
+
+#include "common/documents/types.h"
+#include "proto/message.h"
+#include "proto/salts_get.h"
+
+enum row_part { ROW_SALT = 1, ROW_DETAILS = 2, ROW_NAME = 4, ROW_APPROVALS = 8, ROW_INPUT = 16 };
+
+struct entry_row {
+    struct msg_salt views; /* only the parts that are not false */
+    unsigned parts;        /* a salt without details cannot be verified, and counts all the same */
+    unsigned false_parts;
+};
+
+static inline bool entry_is_grant(const struct msg_entry *e)
+{
+    return e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
+}
+
+/* Returns the parts that a complete row of this entry has, or 0 if such an entry has no row. It never includes
+ * ROW_INPUT, because an entry does not show whether a token key was used. */
+unsigned entry_row_expected(const struct msg_entry *e);
+struct entry_row entry_row_verify(const char *network, const struct msg_entry *e, const struct msg_salt *row);
+/* Adds the parts of `from` that `to` lacks. The holders are those of the details. Returns whether there were any. */
+bool entry_row_merge(struct entry_row *to, const struct entry_row *from);
+/* Appends a node to a row's holders, which are separated by commas. If they are too long, the earliest ones are
+ * replaced by "...". Returns a view of `storage`. */
+struct bytes entry_row_add_holder(struct bytes holders, const char *node, char storage[HOLDERS_MAX_LEN + 1]);
+
+/* Returns whether this is the commitment TH(label, salt, a, b). */
+bool entry_row_commits_to(struct bytes commitment, const char *label, struct bytes salt, struct bytes a,
+                          struct bytes b);
+bool entry_row_details_fit(const char *network, const struct msg_entry *e, struct bytes salt,
+                           const struct msg_entry_details *d);
+
+#endif
