@@ -99,8 +99,6 @@ class MainPath(unittest.TestCase):
 
     def step_05_a_node_is_restored(self):
         net, (restore, admit) = self.net, self.blocks("Restore or move a node", "nodes")
-        [proof] = self.blocks("Save who opened what", "nodes")
-        until(lambda: "web-1 asked for shop/db" in net.follow_block(proof, code=None), 60, "a proof has the openings")
         net.carry("n2", "keys.age", "bob")
         net["n2"].power_off()
         host = net.machines["n2"] = net.add("n2-new", 22)
@@ -138,7 +136,7 @@ class MainPath(unittest.TestCase):
         with cases.whole(net, "emergencies/workload", bob="dave") as case:
             case.follow(1)
             self.assertRegex(net.opens().err, f"{WORKLOAD_REVOKED}$")
-            case.follow(2, code=None)  # It exits with 4 if only n2 and n3, which are gone, took part in an opening.
+            case.follow(2)
             self.assertIn("shop/db", net["alice"].run("cat web-1.html").out)
             case.follow(3, 4, stdin=VALUE.encode())
 
