@@ -58,11 +58,12 @@ static void ask_for_statuses(struct remote *r)
     free((void *)questions);
 }
 
-/* A key that is only invited may not ask for a node's status, but the refusal shows that the node runs. */
+/* A key that is only invited may not ask for a node's status, but the refusal shows that the node runs. The rights
+ * alone show nothing, because they are those of the last login, which may be long ago. */
 static bool reports_working(const struct remote_node *n)
 {
     if (!n->is_voter || n->answer == NULL)
-        return n->is_voter && n->level > 0 && (n->rights & LOGIN_READ) == 0;
+        return n->is_voter && n->err.code == ERR_REFUSED && (n->rights & LOGIN_READ) == 0;
     return (n->roles & NODE_HSM) == 0 || bytes_is(n->answer->status.token, "ok");
 }
 

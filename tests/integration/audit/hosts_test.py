@@ -42,7 +42,7 @@ class Years:
         net.do("carol", f"secret put {KEY} --policy release --token-key '{' '.join(self.seen[node] for node in nodes)}'", seconds=90)
         self.seen["versions"] += 1
         if self.seen["versions"] > 1:
-            net.do("carol", f"secret withdraw {KEY} --before {self.seen['versions']} --yes", seconds=90)
+            net.do("carol", f"secret withdraw {KEY} --before {self.seen['versions']}", seconds=90)
         renewing.back_up(net, *nodes)
 
     def report(self, options="", code=0):
