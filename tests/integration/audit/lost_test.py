@@ -49,7 +49,7 @@ class Lost(unittest.TestCase):
     def step_1_a_proof_passes_after_a_restore(self):
         self.open_through("n2", "1d")
         period = f"--policy carol --since 1d --until {moment(self.now() + 1)}"
-        renewing.restore(self.net, "n2", "bob")
+        renewing.restore(self.net, "n2", "bob", program=NEW)  # 0.7 refuses the lines of a signer's host
 
         until(lambda: self.audit(NEW, f"report --proof week.proof {period}", code=None).code == 0, 150, "the proof is complete")
         self.assertIn("grants of n2 lack their salts", self.audit(OLD, f"report --proof week.proof {period}", code=4).err)
@@ -60,7 +60,7 @@ class Lost(unittest.TestCase):
         renewing.repair(net)
         self.audit(NEW, "verify")
         for node, operator in (("n2", "bob"), ("n3", "carol"), ("n4", "carol")):
-            renewing.restore(net, node, operator)
+            renewing.restore(net, node, operator, program=NEW)
 
         setup_page.replace_programs(net.programs, world.BIN)
         renewing.restart(net, "c1", *HSM_NODES)
