@@ -112,7 +112,7 @@ class Years:
 
     def step_6_a_proof_of_the_first_days_passes(self):
         net, period = self.net, f"--policy carol --since {moment(self.began - 600)} --until {moment(self.seen['first days'])}"
-        until(lambda: net.do("alice", f"audit report --proof first.proof {period}", code=None, seconds=120).code == 0, 150, "the proof is complete")
+        until(lambda: net.do("alice", f"audit report --proof first.proof {period}", code=None, seconds=120).code == 0, 30, "the proof is complete")
         hashes = re.search(r"--root.*", net.do("n7", "network status --local", code=None).out)[0]
         net.carry("alice", "first.proof", "web-1")
         self.assertIn(f"Workload web-1 asked for {NAME}: 4 granted", net.do("web-1", f"audit verify first.proof {period} {hashes}").out)

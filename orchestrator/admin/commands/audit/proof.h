@@ -38,18 +38,17 @@ struct proof_log {
     struct checkpoint head, confirmed; /* a size of 0: there is none */
     struct merkle_range range;         /* of the entries that were skipped or read so far */
     struct entry_order order;
-    uint64_t from;               /* the first entry in the proof */
-    size_t roots_at;             /* in proof.tree_roots, the offset of the root that ends with that entry */
-    uint64_t first_ms, begin_ms; /* the time of that entry, and the time from which the log covers the period */
-    uint64_t confirmed_ms;       /* of the last confirmed entry */
-    uint64_t frontier_ms;        /* of the last complete and confirmed FRONTIER entry */
-    uint64_t reset_ms;           /* of a CLOCK entry that makes a gap, or 0 */
-    uint64_t missing_salts;      /* only those that make a gap */
-    bool is_member;              /* of the newest roster */
-    uint64_t lost_until_ms;      /* the proof shows that its node cannot supply the salts from before this time */
-    uint64_t start_ms;           /* of its last START entry */
-    uint64_t root_version, roster_version; /* the newest that it has logged */
-    bool is_new;                           /* the proof has its very first entry, or the first after a restore */
+    uint64_t from;                     /* the first entry in the proof */
+    size_t roots_at;                   /* in proof.tree_roots, the offset of the root that ends with that entry */
+    uint64_t first_ms, begin_ms;       /* the time of that entry, and the time from which the log covers the period */
+    uint64_t confirmed_ms;             /* of the last confirmed entry */
+    uint64_t frontier_ms;              /* of the last complete and confirmed FRONTIER entry */
+    uint64_t reset_ms;                 /* of a CLOCK entry that makes a gap, or 0 */
+    uint64_t missing_salts;            /* only those that make a gap */
+    bool is_member;                    /* of the newest roster */
+    uint64_t lost_until_ms;            /* the proof shows that its node cannot supply the salts from before this time */
+    uint64_t start_ms, roster_version; /* of its last START entry, and of the newest roster that it has logged */
+    bool is_new;                       /* the proof has its very first entry, or the first after a restore */
     uint64_t new_until_ms;
 
     /* What the other logs say about it. A time is UINT64_MAX if there is no such FRONTIER entry. */
@@ -119,6 +118,7 @@ struct proof {
     size_t root_count, roster_count, policy_count, head_count, log_count;
     struct buf events;     /* an array of struct proof_event */
     struct buf last_items; /* an array of struct proof_item: the last of each log about each other one */
+    struct buf mentions;   /* the hashes of documents in the log that is being read (proof_logs.c) */
     struct buf tree_roots; /* for each entry, the root of its log up to and including it */
     struct arena memory;
 };

@@ -1,9 +1,11 @@
 /* proof_logs: finds the period that a proof covers, from what its logs say about themselves and each other. */
 #include "common/base/clock.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "orchestrator/admin/commands/audit/proof.h"
 #include <stdarg.h>
+#include <stdlib.h>
 
 #define NEW_LOG_MS 600000u      /* a new log records the earlier resets of the clock within this time */
 #define FRONTIER_ITEMS_FULL 64u /* a FRONTIER entry with this many items may have left out others */
@@ -49,8 +51,53 @@ static void begin_log(struct proof_log *log, const struct msg_entry *e)
         log->begin_ms = is_restored ? e->time_ms : e->time_ms + PROOF_MARGIN_MS + 1;
 }
 
-static void end_log(struct proof *p)
+/* A node that starts with an empty store has lost its salts, and logs documents that it has had before. */
+struct mention {
+    uint8_t hash[HASH_LEN];
+    uint64_t index;
+    uint64_t start_ms; /* for a DOCUMENT entry soon after a start; otherwise 0 */
+};
+
+static void add_mention(struct proof *p, const struct proof_log *log, const struct msg_entry *e)
 {
+    const bool is_document = e->type == ENTRY_DOCUMENT;
+    const struct bytes hash = is_document ? e->document_hash : e->policy_hash;
+    if (hash.len != HASH_LEN)
+        return;
+
+    const struct mention *last = p->mentions.len > 0 ? (struct mention *)(p->mentions.p + p->mentions.len) - 1 : NULL;
+    if (!is_document && last != NULL && hash_equal(last->hash, hash.p))
+        return;
+
+    const bool follows_start = is_document && e->time_ms < log->start_ms + NEW_LOG_MS;
+    struct mention m = {.index = e->index, .start_ms = follows_start ? log->start_ms : 0};
+    memcpy(m.hash, hash.p, HASH_LEN);
+    buf_put(&p->mentions, BYTES_OF_VALUE(m));
+}
+
+static int by_hash(const void *a, const void *b)
+{
+    const struct mention *x = a, *y = b;
+    const int order = memcmp(x->hash, y->hash, HASH_LEN);
+    return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
+}
+
+static void find_repeated_documents(struct proof *p, struct proof_log *log)
+{
+    struct mention *all = (struct mention *)p->mentions.p;
+    const size_t count = p->mentions.len / sizeof(*all);
+    if (count > 0)
+        qsort(all, count, sizeof(*all), by_hash);
+
+    for (size_t i = 1; i < count; i++)
+        if (hash_equal(all[i].hash, all[i - 1].hash))
+            log->lost_until_ms = max_u64(log->lost_until_ms, all[i].start_ms);
+    p->mentions.len = 0;
+}
+
+static void end_log(struct proof *p, struct proof_log *ended)
+{
+    find_repeated_documents(p, ended);
     for (struct proof_log *log = p->logs; log < p->logs + p->head_count; log++) {
         if (log->last_item.size > 0)
             buf_put(&p->last_items, BYTES(&log->last_item, sizeof(log->last_item)));
@@ -58,18 +105,18 @@ static void end_log(struct proof *p)
     }
 }
 
-/* A node that starts with an empty store has lost its salts, and logs its root or its roster a second time. */
-static void add_document(struct proof_log *log, const struct msg_entry *e, struct document *const *all, size_t count,
-                         uint64_t *io_version)
+/* A roster can show that it is old by its date or its version. */
+static void add_document(const struct proof *p, struct proof_log *log, const struct msg_entry *e)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (!bytes_equal(e->document_hash, BYTES_OF(all[i]->hash)))
+    for (size_t i = 0; i < p->roster_count; i++) {
+        const struct document *roster = p->rosters[i];
+        if (!bytes_equal(e->document_hash, BYTES_OF(roster->hash)))
             continue;
 
-        const bool is_old = all[i]->version <= *io_version || all[i]->issued_ms < log->first_ms;
+        const bool is_old = roster->version <= log->roster_version || roster->issued_ms < log->first_ms;
         if (is_old && e->time_ms < log->start_ms + NEW_LOG_MS)
             log->lost_until_ms = log->start_ms;
-        *io_version = max_u64(*io_version, all[i]->version);
+        log->roster_version = max_u64(log->roster_version, roster->version);
     }
 }
 
@@ -82,10 +129,9 @@ int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entr
 
     if (e->type == ENTRY_START)
         log->start_ms = e->time_ms;
-    if (e->type == ENTRY_DOCUMENT) {
-        add_document(log, e, p->roots, p->root_count, &log->root_version);
-        add_document(log, e, p->rosters, p->roster_count, &log->roster_version);
-    }
+    if (e->type == ENTRY_DOCUMENT)
+        add_document(p, log, e);
+    add_mention(p, log, e);
     if (e->type == ENTRY_CLOCK) {
         const bool is_old_reset = e->time_ms >= log->order.last_ms && e->time_ms < log->new_until_ms;
         if (e->time_ms >= p->since_ms && !is_old_reset)
@@ -106,7 +152,7 @@ int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entr
     for (size_t i = 0; i < e->items.count; i++)
         TRY(add_item(p, &e->items.at[i], e->time_ms, is_confirmed, err));
     if (e->index + 1 == log->head.size)
-        end_log(p);
+        end_log(p, log);
     return 0;
 }
 
@@ -231,7 +277,7 @@ static void judge_salts(struct proof *p, uint64_t named_until_ms)
 
 int proof_logs_judge(struct proof *p, uint64_t now_ms, struct err *err)
 {
-    if (!buf_ok(&p->last_items) || !buf_ok(&p->tree_roots))
+    if (!buf_ok(&p->last_items) || !buf_ok(&p->mentions) || !buf_ok(&p->tree_roots))
         return err_nomem(err);
     for (size_t at = 0; at < p->last_items.len; at += sizeof(struct proof_item))
         compare_item(p, (const struct proof_item *)(p->last_items.p + at));

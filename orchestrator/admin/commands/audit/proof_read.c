@@ -479,6 +479,7 @@ int proof_read(FILE *file, const struct proof_question *q, uint64_t now_ms, stru
     buf_init(&p->events, PROOF_BYTES_MAX);
     buf_init(&p->gaps, PROOF_BYTES_MAX);
     buf_init(&p->last_items, PROOF_BYTES_MAX);
+    buf_init(&p->mentions, PROOF_BYTES_MAX);
     buf_init(&p->tree_roots, PROOF_BYTES_MAX);
 
     struct reading r = {.proof = p, .file = file, .question = q};
@@ -510,6 +511,7 @@ void proof_free(struct proof *p)
     buf_done(&p->events);
     buf_done(&p->gaps);
     buf_done(&p->last_items);
+    buf_done(&p->mentions);
     buf_done(&p->tree_roots);
     arena_done(&p->memory);
     free(p);

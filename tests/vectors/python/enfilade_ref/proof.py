@@ -220,7 +220,6 @@ class Proof:
         self.network, self.trusted_root = trusted[0]["network"], trusted[0]["version"]
         self.resets = max(map(resets_of, trusted))
         rosters, self.all_rosters = read_rosters(frames, earlier, trusted)
-        self.all_roots = {root.hash: root for root in earlier + trusted}
         self.is_pinned = question.roster_hash is not None
         self.newest = rosters[-1] if self.is_pinned else max(reversed(rosters), key=lambda roster: roster["version"])
         if self.is_pinned and self.newest.hash != question.roster_hash:
@@ -364,17 +363,21 @@ def lost_until(proof, log, quorum_ms):
     if has_left or log.entries[-1]["time_ms"] + SKEW_MS < quorum_ms:
         return NO_UNTIL
 
-    start_ms = emptied_ms = 0
-    newest = {"root": 0, "roster": 0}
+    start_ms = emptied_ms = version = 0
     for entry in log.entries:
         if entry["kind"] == "START":
             start_ms = entry["time_ms"]
-        for kind, known in (("root", proof.all_roots), ("roster", proof.all_rosters)):
-            if entry["kind"] == "DOCUMENT" and (document := known.get(entry["document_hash"])):
-                is_old = document["version"] <= newest[kind] or document["issued"] < log.entries[0]["time_ms"]
-                if is_old and entry["time_ms"] < start_ms + NEW_LOG_MS:
-                    emptied_ms = start_ms
-                newest[kind] = max(newest[kind], document["version"])
+        elif entry["kind"] == "DOCUMENT" and (roster := proof.all_rosters.get(entry["document_hash"])):
+            if (roster["version"] <= version or roster["issued"] < log.entries[0]["time_ms"]) and entry["time_ms"] < start_ms + NEW_LOG_MS:
+                emptied_ms = start_ms
+            version = max(version, roster["version"])
+
+    mentioned, start_ms = set(), 0
+    for entry in log.entries:
+        start_ms = entry["time_ms"] if entry["kind"] == "START" else start_ms
+        if entry["kind"] == "DOCUMENT" and entry["document_hash"] in mentioned and entry["time_ms"] < start_ms + NEW_LOG_MS:
+            emptied_ms = max(emptied_ms, start_ms)
+        mentioned.add(entry["document_hash"] if entry["kind"] == "DOCUMENT" else entry["policy_hash"])
     return emptied_ms
 
 
