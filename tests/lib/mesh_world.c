@@ -92,13 +92,13 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
 unsigned carrier_peer_level(const struct carrier *c, uint32_t peer)
 {
     (void)c, (void)peer;
-    return LEVEL_NEWEST;
+    return LEVEL_NEWEST_CONNECTION;
 }
 
 unsigned carrier_request_level(const struct carrier *c, uint64_t request)
 {
     (void)c, (void)request;
-    return LEVEL_NEWEST;
+    return LEVEL_NEWEST_CONNECTION;
 }
 
 void carrier_guest_is(struct carrier *c, uint64_t guest, uint32_t member)
@@ -157,6 +157,11 @@ static bool usual_reply(const struct message *m, struct buf *ret)
         answer = (struct message){
             .type = MESSAGE_SEGMENT_ANSWER,
             .segment_answer = {.result = GOSSIP_STORED, .size = m->segment.from + m->segment.entries.count}};
+        break;
+    case MESSAGE_SEGMENT_GET:
+        if (m->segment_get.names.len == 0)
+            return false;
+        answer = (struct message){.type = MESSAGE_NAMES};
         break;
     case MESSAGE_FORK_PUSH:
         answer = (struct message){.type = MESSAGE_GOSSIP_OK};

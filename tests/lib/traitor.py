@@ -16,7 +16,7 @@ PREFACE = b"enfgsp1\n"
 TYPES = {"TokenSign": 0x42, "TokenSignature": 0x43, "TokenLeaf": 0x44, "TokenCertificate": 0x45, "TokenFailure": 0x48, "GossipHello": 0x50,
          "GossipNonce": 0x51, "GossipProof": 0x52, "GossipSession": 0x53, "Segment": 0x54, "SegmentAnswer": 0x55,
          "SegmentGet": 0x56, "Frontier": 0x57, "FrontierAnswer": 0x58, "ProofGet": 0x59, "Proof": 0x5A, "ForkPush": 0x5B,
-         "GossipOk": 0x5C}
+         "GossipOk": 0x5C, "Names": 0x5F}
 NAMES = {number: name for name, number in TYPES.items()}
 HOUR_MS, BACKDATE_MS = 3600000, 300000
 

@@ -37,6 +37,7 @@ SHIMS = BIN.resolve().parent / "tests/lib/shims"
 os.environ.setdefault("ENFILADE_SPREAD", "no")
 # The level of a new network. Fixtures start at it, and the tests' own clients offer it, unless a test of compatibility asks for an older one.
 LEVEL = int(re.search(r"#define LEVEL_NEWEST (\d+)", (TOP / "proto/level.h").read_text())[1])
+CONNECTION_LEVEL = int(re.search(r"#define LEVEL_NEWEST_CONNECTION (\d+)", (TOP / "proto/level.h").read_text())[1])
 HSM = [f"n{i}" for i in range(1, 8)]
 PORT = 7600
 PATIENCE = 6  # a wait that ends when its condition holds costs nothing, so it may be long: two cores may have ten other things to do

@@ -37,7 +37,7 @@ static int setup_many(void **state)
 
 static uint64_t listed(size_t node)
 {
-    return w.mesh->members[mesh_world_number(&w, node)]->listed.size;
+    return logs_find(w.mesh, bytes_str(w.author[node].name))->listed.size;
 }
 
 static size_t count_listed(uint64_t size)
