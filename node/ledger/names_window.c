@@ -86,6 +86,10 @@ static int take_row(const struct held_log *log, struct names_window *w, struct n
     if (arrived.parts == 0 || (arrived.false_parts & ROW_DETAILS) != 0)
         return 0;
 
+    const struct msg_salt *views = &arrived.views;
+    const size_t len = views->salt.len + views->approvals.len + views->input.len + views->details.len;
+    d->true_bytes += len;
+
     char holders[HOLDERS_MAX_LEN + 1];
     const bool is_original = d->is_from_author && sent->holders.len == 0;
     if (!is_original && !mutant("NAMES_HOLDERS"))
@@ -98,7 +102,7 @@ static int take_row(const struct held_log *log, struct names_window *w, struct n
     if (!has_news && !r.is_settled)
         return 0;
 
-    d->stored_bytes += sent->salt.len + sent->approvals.len + sent->input.len + sent->details.len;
+    d->stored_bytes += len;
     return names_put(log, &r, err);
 }
 
@@ -109,12 +113,13 @@ int names_window_take(struct store_txn *t, struct names_window *w, struct names_
     for (size_t i = 0; i < d->rows->salts.count; i++) {
         const struct msg_salt *sent = &d->rows->salts.at[i];
         const bool is_in_window = sent->index >= next && sent->index < w->to;
-        if (!is_in_window || (!names_window_has(w->wanted, sent->index - w->from) && !mutant("NAMES_WANTED"))) {
+        if (!is_in_window || (!names_window_has(w->asked, sent->index - w->from) && !mutant("NAMES_WANTED"))) {
             d->has_false_row = true;
             continue;
         }
 
         next = sent->index + 1;
+        set_bit(w->asked, sent->index - w->from, false);
         TRY(take_row(&log, w, d, sent, err));
     }
     return 0;

@@ -13,6 +13,7 @@ struct names_window {
     uint64_t from, to;                  /* at most NAMES_WINDOW entries */
     uint64_t last_ms;                   /* the time of the last one */
     uint8_t wanted[NAMES_WINDOW / 8];   /* a bit for each entry whose row is not settled */
+    uint8_t asked[NAMES_WINDOW / 8];    /* the wanted rows that the present peer has not sent yet; set by the caller */
     uint8_t nameless[NAMES_WINDOW / 8]; /* a bit for each grant that has no row */
 };
 
@@ -30,8 +31,8 @@ struct names_delivery {
     bool is_from_author;
     uint64_t now_ms;
     const struct msg_names *rows;
-    size_t stored_bytes; /* this and the next are results */
-    bool has_false_row;  /* or one that was not asked for */
+    size_t true_bytes, stored_bytes; /* these and the next are results */
+    bool has_false_row;              /* or one that was not asked for */
 };
 /* Stores what is true and new in these rows, and clears their bits. ERR_INTEGRITY, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int names_window_take(struct store_txn *t, struct names_window *w, struct names_delivery *d,

@@ -26,7 +26,8 @@ struct names_fetch {
     bool is_retry;        /* the window lies in the log's gap */
     struct names_window window;
     struct names_delivery delivery;
-    uint32_t turn; /* 0 is the author, and every other number is that peer */
+    uint32_t turn;        /* 0 is the author, and every other number is that peer */
+    uint32_t begun_turns; /* the last turn for which window.asked was set, plus 1 */
     bool has_skipped_peer;
 };
 
@@ -151,7 +152,7 @@ static void on_taken(struct mesh_job *j)
     o->has_sent_false_names |= f->delivery.has_false_row;
 
     /* Only a full answer earns another request, so a peer cannot delay this node by sending one row at a time. */
-    if (f->delivery.stored_bytes < NAMES_BYTES_MAX / 4)
+    if (f->delivery.true_bytes < NAMES_BYTES_MAX / 4 || bytes_is_zero(BYTES_OF(f->window.asked)))
         f->turn++;
     ask_next(m);
 }
@@ -207,10 +208,13 @@ static void ask_next(struct mesh *m)
         return;
     }
 
-    struct message request = {.type = MESSAGE_SEGMENT_GET,
-                              .segment_get = {.author = bytes_str(f->log->name),
-                                              .from = f->window.from,
-                                              .names = BYTES_OF(f->window.wanted)}};
+    if (f->begun_turns <= f->turn)
+        memcpy(f->window.asked, f->window.wanted, sizeof(f->window.asked));
+    f->begun_turns = f->turn + 1;
+
+    struct message request = {
+        .type = MESSAGE_SEGMENT_GET,
+        .segment_get = {.author = bytes_str(f->log->name), .from = f->window.from, .names = BYTES_OF(f->window.asked)}};
     mesh_call_send(c, &request);
 }
 
