@@ -70,7 +70,7 @@ static bool settles(const struct names_delivery *d, const struct msg_entry *e, c
 
     const bool is_same_sender =
         stored->views.holders.len == 0 ? d->is_from_author : is_last_holder(stored->views.holders, d->sender);
-    return stored->parts != 0 && !is_same_sender;
+    return (stored->parts & ROW_DETAILS) != 0 && !is_same_sender; /* the holders are those of the details */
 }
 
 static int take_row(const struct held_log *log, struct names_window *w, struct names_delivery *d,
