@@ -18,6 +18,7 @@
     75u                   /* of the store; only below it are the rows of a gap fetched, so deleted ones stay deleted */
 #define EVICT_PERCENT 82u /* mirroring stops at 87.5 % */
 #define STOP_PERCENT 84u
+#define FULL_ANSWER_BYTES (NAMES_BYTES_MAX / 4)
 #define UNSAVED_MAX 65536u /* entries without new rows that may have to be examined again after a restart */
 
 struct names_fetch {
@@ -84,6 +85,20 @@ static int commit_or_abort(struct store_txn *t, int rc, bool has_written, struct
     return rc;
 }
 
+/* The store monitor measures too seldom for a flood of large rows. The result is in j->to. */
+static void measure_store(struct mesh_job *j)
+{
+    struct store_fill fill;
+    if (store_fill(j->mesh->node->store, &fill, &j->err) == 0)
+        j->to = retention_percent_with_names(&fill);
+}
+
+static void note_measurement(const struct mesh_job *j)
+{
+    if (j->to > 0)
+        j->mesh->node->percent_with_names = (unsigned)j->to;
+}
+
 /* ---- the end of a window */
 
 static void finish_window(struct mesh *m)
@@ -137,6 +152,8 @@ static void take_run(struct mesh_job *j)
     if (rc == 0)
         rc = names_write_position(&log, &f->seen.names, &j->err);
     j->err.code = commit_or_abort(log.txn, rc, f->delivery.stored_bytes > 0, &j->err);
+    if (j->err.code == 0 && f->delivery.stored_bytes >= FULL_ANSWER_BYTES)
+        measure_store(j);
 }
 
 static void on_taken(struct mesh_job *j)
@@ -147,12 +164,13 @@ static void on_taken(struct mesh_job *j)
 
     struct names_fetch *f = m->names_fetch;
     struct member *o = m->members[asked_peer(f)];
+    note_measurement(j);
     if (f->delivery.has_false_row && !o->has_sent_false_names)
         log_warn("%s has sent names that do not match the log of %s. They were not stored", o->name, f->log->name);
     o->has_sent_false_names |= f->delivery.has_false_row;
 
     /* Only a full answer earns another request, so a peer cannot delay this node by sending one row at a time. */
-    if (f->delivery.true_bytes < NAMES_BYTES_MAX / 4 || bytes_is_zero(BYTES_OF(f->window.asked)))
+    if (f->delivery.true_bytes < FULL_ANSWER_BYTES || bytes_is_zero(BYTES_OF(f->window.asked)))
         f->turn++;
     ask_next(m);
 }
@@ -299,12 +317,8 @@ static void on_examined(struct mesh_job *j)
 
 static void evict_run(struct mesh_job *j)
 {
-    struct store *s = j->mesh->node->store;
-    struct store_fill fill;
-    if (store_fill(s, &fill, &j->err) != 0)
-        return;
-
-    j->flag = retention_percent_with_names(&fill) >= EVICT_PERCENT && names_evict(s, j->name, &j->err) == 0;
+    measure_store(j);
+    j->flag = j->to >= EVICT_PERCENT && names_evict(j->mesh->node->store, j->name, &j->err) == 0;
 }
 
 static void on_evicted(struct mesh_job *j)
@@ -319,6 +333,7 @@ static void on_evicted(struct mesh_job *j)
         log->is_retrying = false;
     }
 
+    note_measurement(j);
     m->evict_at_ms = j->flag ? 0 : mesh_now(m) + MESH_COPY_MS;
     names_fetch_done(m);
     choose_log(m);
