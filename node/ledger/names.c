@@ -238,14 +238,29 @@ static bool take_largest(void *arg, struct bytes key, struct bytes value)
     return !mutant("NAMES_LARGEST");
 }
 
+/* The gap is stored first, so that the deleted rows count as missing even after a restart. */
+static int open_gap(const struct held_log *log, struct err *err)
+{
+    struct names_position p;
+    names_read_position(log, &p);
+    p.gap = p.from;
+    return names_write_position(log, &p, err);
+}
+
 int names_evict(struct store *s, char ret_author[AUTHOR_MAX + 1], struct err *err)
 {
     const struct key first = author_key(BYTES_KEY, BYTES_NONE);
     struct author_search largest = {.bytes = 0};
     struct store_txn *t = NULL;
-    TRY(store_begin(s, false, &t, err));
+    TRY(store_begin(s, true, &t, err));
     (void)!store_scan(t, STORE_NAMES, VIEW(first), take_largest, &largest);
-    store_abort(t);
+
+    const int rc = largest.bytes > 0 ? open_gap(&(struct held_log){t, bytes_str(largest.author)}, err) : ERR_NOT_FOUND;
+    if (rc != 0) {
+        store_abort(t);
+        return rc;
+    }
+    TRY(store_commit(t, err));
 
     size_t count = 0;
     TRY(delete_batch(s, bytes_str(largest.author), UINT64_MAX, &count, err));
