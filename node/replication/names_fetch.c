@@ -356,8 +356,8 @@ static bool has_new_entries(const struct mesh *m, const struct mesh_log *log)
 
 static bool is_retry_due(const struct mesh *m, const struct mesh_log *log)
 {
-    return log->is_retrying ||
-           (log->keeps_names && log->names.gap != UINT64_MAX && mesh_now(m) >= log->gap_retry.at_ms);
+    const bool is_due = log->names.gap != UINT64_MAX && mesh_now(m) >= log->gap_retry.at_ms;
+    return log->keeps_names && (log->is_retrying || is_due);
 }
 
 /* The logs take turns. A log that was caught up in this round waits for the next, so that its rows share a commit. */
