@@ -22,7 +22,8 @@ struct former_pass {
     struct mesh_log *log;
     enum phase phase;
     uint32_t peer;
-    unsigned answer_count; /* in the phases before PHASE_NAMED */
+    unsigned answer_count; /* of the peers that have answered in PHASE_WHOLE */
+    uint32_t counted_peer; /* the last of them */
     bool is_unfinished;    /* a peer may have more */
 
     /* The rest is read from the past rosters when the first segment arrives. */
@@ -218,7 +219,11 @@ static void on_segment(struct mesh_call *c, struct message *answer)
     const bool is_segment = answer != NULL && answer->type == MESSAGE_SEGMENT;
     const bool has_no_more =
         answer != NULL && answer->type == MESSAGE_SEGMENT_ANSWER && answer->segment_answer.result == GOSSIP_KNOWN;
-    p->answer_count += p->phase == PHASE_WHOLE && (is_segment || has_no_more);
+    if (p->phase == PHASE_WHOLE && (is_segment || has_no_more) && p->counted_peer != c->peer) {
+        p->answer_count++;
+        p->counted_peer = c->peer;
+    }
+
     const bool is_usable = is_segment && bytes_is(answer->segment.author, p->log->name);
     struct mesh_job *j = is_usable ? mesh_job_new(m, c->peer, store_run, on_stored) : NULL;
     if (j == NULL) {
