@@ -188,6 +188,15 @@ static void ask_next_peer(struct mesh *m, bool may_have_more)
     ask(m);
 }
 
+/* Only a full segment earns another request, so a peer cannot hold up the pass by sending one entry at a time. */
+static bool is_full(const struct msg_segment *s)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < s->entries.count; i++)
+        len += s->entries.at[i].entry.len;
+    return len >= SEGMENT_BYTES_MAX / 4 || s->entries.count == SEGMENT_COUNT_MAX;
+}
+
 static void on_stored(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
@@ -206,7 +215,10 @@ static void on_stored(struct mesh_job *j)
     log->former_size = state->held.size;
     if (log->listed.size > 0 && head_equal(&state->held, &state->head))
         (void)frontier_name(m, log, &state->held); /* a proof expects the last item about a log to name all of it */
-    ask(m);
+    if (is_full(&j->message->segment))
+        ask(m);
+    else
+        ask_next_peer(m, false);
 }
 
 static void on_segment(struct mesh_call *c, struct message *answer)
