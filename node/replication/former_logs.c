@@ -58,7 +58,7 @@ static void on_read(struct mesh_job *j)
         return;
     }
 
-    if (!j->flag && !mutant("LIE_FORMER_UNNAMED") && !frontier_name(m, log, &newest.head)) {
+    if (!j->flag && !frontier_name(m, log, &newest.head)) {
         incoming_answer_segment(m, j->request, GOSSIP_BUSY);
         return;
     }
