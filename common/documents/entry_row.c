@@ -74,11 +74,15 @@ static unsigned parts_of_details(const char *network, const struct msg_entry *e,
 
 static bool approvals_fit(const struct msg_entry *e, struct bytes notes)
 {
-    struct approval a;
-    for (size_t i = 0; i < e->approvers.count; i++)
+    CLEANUP(buf_done) struct buf proven;
+    buf_init(&proven, (e->approvers.count + 1) * APPROVAL_MAX);
+    for (size_t i = 0; i < e->approvers.count; i++) {
+        struct approval a;
         if (approval_proves(notes, e, i, &a, &(struct err){0}) != 0)
             return false;
-    return notes.len <= e->approvers.count * APPROVAL_MAX;
+        approval_note(&a, &proven);
+    }
+    return bytes_equal(notes, buf_view(&proven)); /* nothing may follow them */
 }
 
 /* Every node of a walk logs the same walk id, so any one node's input also proves what the key's node was asked. */
