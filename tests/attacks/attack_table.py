@@ -58,7 +58,7 @@ class Table(unittest.TestCase):
         self.assertEqual(words - set(re.findall(r"\w+", TABLE)), set())
 
     def test_a_test_names_each_mutant(self):
-        tests = text_of(("tests/attacks", "tests/integration"), ("*.py", "*.c", "CMakeLists.txt"))
+        tests = text_of(("tests/attacks", "tests/integration", "tests/unit"), ("*.py", "*.c", "CMakeLists.txt"))
         self.assertEqual(in_sources() - set(re.findall(NAME, tests)), set())
 
     def test_the_cases_and_their_checks_exist(self):

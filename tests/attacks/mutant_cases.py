@@ -72,6 +72,12 @@ GROUPS = {
     "evidence": ("integration/evidence/pitfalls_test.py", [
         Row("Snp.test_the_measurement_does_not_cover", "EVIDENCE_CAVEATS", 'self.gives(reason, policy=""', "^'ok' != 'debug'"),
         Row("Snp.test_rollback_below_the_floor_entrysign", "CLAIM_RULES", 'self.gives("tcb"', "^'ok' != 'tcb'")]),
+    "holders": ("attacks/attack_holders.py", [
+        Row("Holders.step_1", "ROW_COMMITMENTS", "OPENINGS)", r"\('pay/key', 'web-9'\)"),
+        Row("Holders.step_2", "READER_NEXT_HOLDER", "OPENINGS)", r"\[\('\?', '\?'\), \('\?', '\?'\)\] !="),
+        Row("Holders.step_4", "READER_LONGEST", "OPENINGS)", r"\[\] != "),
+        Row("Holders.step_5", "OWNER_FILTER_COPIES", "[name])", r"\['pay/key', 'shop/db'\] != "),
+        Row("Holders.step_7", "COPIES_ERASED", "(0, 0), erased.err", r"\(0, 2\) != ")]),
     "hsm": ("integration/key_attestation/offline_test.py", [
         Row("Offline.test_the_signers_cannot_lend", "ATTESTED_KEYS", "moved, code=5", EXIT_0)]),
     "claim": ("integration/names/claim_test.py", [

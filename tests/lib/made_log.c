@@ -9,6 +9,7 @@
 #include <string.h>
 
 uint64_t made_log_from_ms = 1000;
+void (*made_log_edit)(struct msg_entry *e);
 
 static struct ed25519_key *key_of(uint8_t seed)
 {
@@ -36,16 +37,19 @@ static void make_entry(const struct made_log *l, uint64_t index, struct buf *ret
     hash[30] = index >= l->fork ? (uint8_t)l->fork + 1 : 0;
     hash[31] = 1;
     struct bytes h = BYTES_OF(hash);
-    const struct msg_entry e = {.type = ENTRY_GRANT,
-                                .index = index,
-                                .time_ms = made_log_from_ms + index / 3,
-                                .walk_id = BYTES(hash, 16),
-                                .policy_hash = h,
-                                .evidence = h,
-                                .subject = h,
-                                .secret = h,
-                                .link_hash = h,
-                                .response_hash = h};
+    struct msg_entry e = {.type = ENTRY_GRANT,
+                          .index = index,
+                          .time_ms = made_log_from_ms + index / 3,
+                          .walk_id = BYTES(hash, 16),
+                          .policy_hash = h,
+                          .evidence = h,
+                          .subject = h,
+                          .secret = h,
+                          .link_hash = h,
+                          .response_hash = h};
+    if (made_log_edit != NULL)
+        made_log_edit(&e);
+
     buf_init(ret, ENTRY_MAX);
     assert(entry_make(&e, ret, &err) == 0);
 }

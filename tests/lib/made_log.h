@@ -17,7 +17,8 @@ struct made_log {
     struct buf *entry;
     uint8_t (*node[MADE_LEVELS])[HASH_LEN]; /* full ones */
 };
-extern uint64_t made_log_from_ms; /* the time of the first entry, of logs that are made from now on */
+extern uint64_t made_log_from_ms;                  /* the time of the first entry, of logs that are made from now on */
+extern void (*made_log_edit)(struct msg_entry *e); /* if set, it may change each entry before it is packed */
 void made_log_new(struct made_log *l, const char *name, uint8_t seed, uint64_t size, uint64_t fork);
 void made_log_done(struct made_log *l);
 int made_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN]); /* a merkle_read */

@@ -1,7 +1,9 @@
 /* mesh_world: the mesh's surroundings for tests. */
 #include "tests/lib/mesh_world.h"
+#include "common/base/macros.h"
 #include "common/base/secret.h"
 #include "common/net/identity.h"
+#include "node/documents/roster_history.h"
 #include "tests/lib/fixed_keys.h"
 #include <assert.h>
 #include <stdio.h>
@@ -9,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define MAP_BYTES ((size_t)256 << 20)
 #define HOUR_MS UINT64_C(3600000)
 
+size_t mesh_world_map_bytes = (size_t)256 << 20;
 static struct mesh_world *here; /* whose carrier and leaf these are */
 
 struct carrier {
@@ -334,7 +336,7 @@ static void make_node(struct mesh_world *w, size_t i, const struct roster_node *
     assert(rc == 0);
 }
 
-static void offer(struct mesh_world *w, const char *text, unsigned keys)
+static const struct document *offer(struct mesh_world *w, const char *text, unsigned keys)
 {
     enum shelf_outcome outcome;
     const struct document *d = NULL;
@@ -345,22 +347,67 @@ static void offer(struct mesh_world *w, const char *text, unsigned keys)
         (void)fprintf(stderr, "%s\n", err.text);
     assert(rc == 0);
     free(note);
+    return d;
+}
+
+static const struct document *offer_roster(struct mesh_world *w)
+{
+    struct document d = *w->net.roster;
+    d.roster = w->roster;
+    d.version = ++w->version;
+    d.issued_ms += 1000 * (d.version - 1);
+
+    char *text = network_write(&d);
+    const struct document *roster = offer(w, text, KEY_BIT(KEY_ROSTER));
+    free(text);
+    return roster;
 }
 
 static void make_roster(struct mesh_world *w)
 {
-    struct roster_node *nodes = calloc(w->count, sizeof(*nodes));
-    char(*addresses)[64] = calloc(w->count, sizeof(*addresses));
-    struct document d = *w->net.roster;
-    assert(nodes != NULL && addresses != NULL);
+    w->roster = (struct roster){.nodes = calloc(w->count, sizeof(*w->roster.nodes)), .count = w->count};
+    assert(w->roster.nodes != NULL);
     for (size_t i = 0; i < w->count; i++)
-        make_node(w, i, &w->net.roster->roster.nodes[0], &nodes[i], addresses[i]);
-    d.roster = (struct roster){.nodes = nodes, .count = w->count};
+        make_node(w, i, &w->net.roster->roster.nodes[0], &w->roster.nodes[i], w->addresses[i]);
+    offer_roster(w);
+}
+
+static void offer_status(struct mesh_world *w, const struct document *roster, const char *revoked)
+{
+    struct document d = *w->net.status;
+    struct status_entry entries[] = {d.status.documents[0], d.status.documents[1], d.status.documents[2]};
+    struct revocation revocation = {.kind = REVOKED_NODE};
+    for (size_t i = 0; i < COUNT_OF(entries); i++)
+        if (entries[i].type == DOCUMENT_ROSTER) {
+            entries[i].version = roster->version;
+            memcpy(entries[i].hash, roster->hash, HASH_LEN);
+        }
+    if (revoked != NULL)
+        WORDS_COPY(revocation.id, revoked);
+
+    d.version = roster->version;
+    d.status = (struct status){.level = d.status.level,
+                               .documents = entries,
+                               .document_count = COUNT_OF(entries),
+                               .revocations = &revocation,
+                               .revocation_count = revoked != NULL};
     char *text = network_write(&d);
-    offer(w, text, KEY_BIT(KEY_ROSTER));
+    offer(w, text, KEY_BIT(KEY_STATUS));
     free(text);
-    free(nodes);
-    free(addresses);
+}
+
+void mesh_world_publish(struct mesh_world *w, const char *revoked)
+{
+    const struct document *roster = offer_roster(w);
+    offer_status(w, roster, revoked);
+
+    struct store_txn *t = NULL;
+    int rc = store_begin(w->node.store, true, &t, NULL);
+    rc = rc == 0 ? roster_history_add_past(t, roster, NULL) : rc;
+    rc = rc == 0 ? store_commit(t, NULL) : rc;
+    assert(rc == 0);
+    if (w->mesh != NULL)
+        mesh_roster_changed(w->mesh);
 }
 
 /* ---- open and close */
@@ -392,7 +439,9 @@ void mesh_world_prepare(struct mesh_world *w, size_t nodes)
     w->log.on_head = on_head;
     w->log.on_signed = on_signed;
     w->log.head_arg = w;
-    w->config = (struct node_config){.network = NETWORK_NAME, .name = "n1", .hsm = true};
+    (void)snprintf(w->names_are_local, sizeof(w->names_are_local), "%s/keep-names-local", w->log.folder);
+    w->config =
+        (struct node_config){.network = NETWORK_NAME, .name = "n1", .hsm = true, .names_are_local = w->names_are_local};
     w->node =
         (struct node){.config = &w->config, .clock = {now_ms, monotonic_ms, &w->log}, .rng = {.fill = fill, .arg = w}};
     int rc = shelf_new(SHELF_COMMAND, NETWORK_NAME, w->net.root->hash, &w->node.shelf);
@@ -402,7 +451,7 @@ void mesh_world_prepare(struct mesh_world *w, size_t nodes)
     ed25519_key_free(w->log.secret);
     w->log.secret = w->author[0].secret;
     w->log.key = w->author[0].key;
-    rc = world_open(&w->log, MAP_BYTES);
+    rc = world_open(&w->log, mesh_world_map_bytes);
     assert(rc == 0);
     w->token = (struct token){.ask = ask};
     w->node.store = w->log.store;
@@ -438,7 +487,7 @@ static void on_stopped(void *arg)
     *(bool *)arg = true;
 }
 
-void mesh_world_close(struct mesh_world *w)
+static void stop_mesh(struct mesh_world *w)
 {
     carrier_stopped = NULL;
     mesh_stop(w->mesh, on_stopped, &w->stopped);
@@ -452,6 +501,19 @@ void mesh_world_close(struct mesh_world *w)
     }
     assert(w->stopped);
     w->mesh = NULL;
+}
+
+void mesh_world_restart(struct mesh_world *w)
+{
+    stop_mesh(w);
+    w->stopped = w->is_ready = false;
+    mesh_world_start(w);
+    mesh_world_ready(w);
+}
+
+void mesh_world_close(struct mesh_world *w)
+{
+    stop_mesh(w);
     world_close(&w->log);
     world_remove(&w->log);
     w->author[0].secret = NULL; /* the log's */
@@ -464,6 +526,7 @@ void mesh_world_close(struct mesh_world *w)
     }
     for (size_t i = 0; i < MESH_WORLD_ANSWERS; i++)
         message_free(w->answer[i]);
+    free(w->roster.nodes);
     shelf_free(w->node.shelf);
     network_done(&w->net);
 }

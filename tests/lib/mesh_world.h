@@ -24,6 +24,10 @@ struct mesh_world {
     struct made_log author[MESH_WORLD_NODES]; /* [0]: made with the own log's key */
     void *identity_key[MESH_WORLD_NODES], *leaf_key[MESH_WORLD_NODES];
     struct buf identity[MESH_WORLD_NODES], leaf[MESH_WORLD_NODES];
+    struct roster roster; /* a test may change it, and then calls mesh_world_publish */
+    char addresses[MESH_WORLD_NODES][64];
+    uint64_t version; /* of the last roster */
+    char names_are_local[96];
     struct node_config config;
     struct node node;
     struct token token; /* cosigns nothing */
@@ -53,12 +57,17 @@ struct mesh_world {
     bool (*reply)(struct mesh_world *w, uint32_t peer, const struct message *asked, struct buf *ret, bool *ret_silent);
 };
 
+extern size_t mesh_world_map_bytes;                          /* the size of the stores that are made from now on */
 void mesh_world_prepare(struct mesh_world *w, size_t nodes); /* documents, keys, folder, the log closed and ready */
 void mesh_world_start(struct mesh_world *w);                 /* the mesh; all peers connect */
 void mesh_world_ready(struct mesh_world *w); /* time passes until the mesh says ready; the log is opened if it may */
 void mesh_world_pass(struct mesh_world *w, uint64_t ms); /* ticks; jobs are done and calls answered after each */
 void mesh_world_settle(struct mesh_world *w);            /* the same without time */
+void mesh_world_restart(struct mesh_world *w);           /* a new mesh on the same store and log, until it is ready */
 void mesh_world_close(struct mesh_world *w);
+/* Puts w->roster in force as the next version, and adds it to the store's past rosters. Its status revokes this node,
+ * unless that is NULL. */
+void mesh_world_publish(struct mesh_world *w, const char *revoked);
 
 uint32_t mesh_world_number(const struct mesh_world *w, size_t node); /* of n<node+1> in the mesh */
 /* A request of a peer; its number. The answer is answer[number] once it is there. */
