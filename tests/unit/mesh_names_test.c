@@ -641,6 +641,7 @@ static void only_a_keeper_fetches_rows(void **state)
         names_case_push(authors[i], 0, ROWS);
     }
 
+    mesh_world_restart(&w); /* at which it examines every log */
     names_case_skip(0);
     assert_int_equal(names_case_stored(authors[0]).count, 0);
     assert_int_equal(names_case_stored(authors[1]).true_count, ROWS);
