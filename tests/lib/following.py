@@ -44,7 +44,7 @@ def select(events, **wanted):
 def alerts(events):
     """Returns the names of audit.md's alerts that these events trigger. It needs jq."""
     filters = re.findall(r"(?m)^# (\w+): .*\n(select.*)", (world.TOP / "deploy/manual/guides/audit.md").read_text())
-    assert len(filters) == 5, filters
+    assert len(filters) == 7, filters
     lines = "\n".join(["enfilade: a warning in the journal", *map(json.dumps, events)])
     return {name for name, text in filters if subprocess.check_output(["jq", "-cR", f"fromjson? | {text}"], input=lines, text=True)}
 

@@ -19,6 +19,7 @@ struct comparison { /* finds what `status` has and `other` lacks */
     struct remote *remote;
     const char *adverb;
     struct change_words *words;
+    struct bytes removed_policies;
     size_t lookup_count;
 };
 
@@ -73,6 +74,19 @@ static void compare_revocation(struct comparison *k, const struct revocation *ro
         add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : hash);
 }
 
+static void add_halt(const struct comparison *k, const struct halt *h, const char *name)
+{
+    bool is_removal = false;
+    struct bytes policy;
+    for (struct cursor c = {k->removed_policies}; cursor_line(&c, &policy) == 0;)
+        is_removal |= bytes_is(policy, h->policy);
+
+    if (is_removal)
+        change_words_add(k->words, WORDS_CHANGES, "The policy %s was removed.", h->policy);
+    else
+        add_row(k, "has", "a halt of", name);
+}
+
 static int compare_lists(struct comparison k, struct err *err)
 {
     const struct status *s = &k.status->status;
@@ -80,7 +94,7 @@ static int compare_lists(struct comparison k, struct err *err)
         char name[NAME_MAX_LEN + 8];
         change_halt_name(&s->halts[i], name);
         if (!change_has_halt(k.other, name))
-            add_row(&k, "has", "a halt of", name);
+            add_halt(&k, &s->halts[i], name);
     }
 
     for (const struct status_entry *e = s->documents; e < s->documents + s->document_count; e++)
@@ -95,16 +109,16 @@ static int compare_lists(struct comparison k, struct err *err)
                                  err);
 }
 
-static int describe_status(const struct document *before, const struct document *next, struct remote *r,
-                           struct change_words *w, struct err *err)
+static int describe_status(const struct document *before, const struct document *next, struct bytes removed,
+                           struct remote *r, struct change_words *w, struct err *err)
 {
     if (next->status.level != before->status.level)
         change_words_add(w, WORDS_CHANGES, "The network's level is now %u.", next->status.level);
     if (next->status.clock_resets != before->status.clock_resets)
         change_words_add(w, WORDS_CHANGES, "The clock was reset.");
 
-    TRY(compare_lists((struct comparison){next, before, r, "now", w, 0}, err));
-    return compare_lists((struct comparison){before, next, r, "no longer", w, 0}, err);
+    TRY(compare_lists((struct comparison){next, before, r, "now", w, removed, 0}, err));
+    return compare_lists((struct comparison){before, next, r, "no longer", w, BYTES_NONE, 0}, err);
 }
 
 /* ---- teams */
@@ -146,7 +160,8 @@ static void describe_lifetime(uint64_t before_ms, uint64_t next_ms, struct chang
                          next_ms > before_ms ? "longer" : "shorter");
 }
 
-int describe_published(const struct change_document *d, struct remote *r, struct change_words *w, struct err *err)
+int describe_published(const struct change_document *d, struct bytes removed, struct remote *r, struct change_words *w,
+                       struct err *err)
 {
     const struct document *before = d->before, *next = d->next;
     w->is_brief = true;
@@ -157,7 +172,7 @@ int describe_published(const struct change_document *d, struct remote *r, struct
 
     describe_lifetime(lifetime_of(before), lifetime_of(next), w);
     if (next->type == DOCUMENT_STATUS)
-        return describe_status(before, next, r, w, err);
+        return describe_status(before, next, removed, r, w, err);
     if (next->type == DOCUMENT_ROSTER)
         return describe_roster(NULL, d, w, err);
     if (next->type == DOCUMENT_INVENTORY)

@@ -10,6 +10,8 @@ enf_test(audit.period PYTHON period_test.py TIMEOUT 600 ENV ${SHIFT} COUNT_BYTES
 enf_test(audit.pruned PYTHON pruned_test.py TIMEOUT 900 ENV ${SHIFT})
 enf_test(audit.complete PYTHON complete_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(audit.follow PYTHON follow_test.py TIMEOUT 900)
+enf_test(audit.follow_acts PYTHON follow_acts_test.py TIMEOUT 900)
+enf_test(audit.follow_holders PYTHON follow_holders_test.py TIMEOUT 900)
 enf_test(audit.follow_rules PYTHON follow_rules_test.py TIMEOUT 900 ENV ${SHIFT})
 enf_test(audit.follow_changes PYTHON follow_changes_test.py TIMEOUT 900 ENV ${SHIFT})
 enf_test(audit.proof PYTHON proof_test.py TIMEOUT 900 ENV ${SHIFT} ENFILADE_BUILDS=${BUILDS})

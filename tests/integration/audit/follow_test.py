@@ -117,7 +117,7 @@ class Follow(unittest.TestCase):
             return time.monotonic() - began
         self.assertLess(world.patiently(delay_s, lambda seconds: seconds >= 10), 10)
 
-    def step_5_the_names_of_an_absent_nodes_grant_follow(self):
+    def step_5_an_absent_nodes_grant_is_provisional_until_it_returns(self):
         w, feed = self.w, self.feed
         copies.settle(w, HSM_NODES)
         feed.kill()
@@ -133,7 +133,6 @@ class Follow(unittest.TestCase):
         feed.start()
         walk = self.await_grants("shop/away", visits[1:])[0]["walk"]
         provisional = feed.wait(event="grant", node=node, walk=walk, provisional=True)
-        self.assertNotIn("secret", provisional)
         self.assertEqual(select(once(w, code=4), event="gap")[0]["node"], node)
         feed.kill()
         w.node(node, "start")

@@ -19,6 +19,7 @@ target_sources(enfilade-admin PRIVATE
   follow_changes.c
   follow_cursor.c
   follow_events.c
+  follow_issuers.c
   follow_names.c
   follow_read.c
   history.c

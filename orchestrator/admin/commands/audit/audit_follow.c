@@ -50,7 +50,11 @@ static void feed_done(struct feed *d)
     for (struct document **seen = d->follow.seen; *seen != NULL; seen++)
         document_unref(*seen);
 
+    for (size_t i = 0; i < d->follow.issuer_count && i < FOLLOW_ISSUERS_MAX; i++)
+        buf_done(&d->follow.issuers[i].note);
+
     unload(&d->follow);
+    free(d->follow.issuers);
     remote_close(d->remote);
     free(d->follow.logs);
     free(d->follow.policies);
@@ -120,6 +124,7 @@ static int list_logs(struct feed *d, struct err *err)
         }
         log->covered = c;
         log->is_reported_altered = false;
+        memset(log->collateral_digest, 0, HASH_LEN); /* the policies may have new publishers */
     }
     return 0;
 }
@@ -192,7 +197,8 @@ static bool is_unchanged(const struct feed *d, const struct follow_log *log)
     const struct remote_node *n = remote_find(d->remote, log->covered->name);
     struct checkpoint head;
     uint8_t root[HASH_LEN];
-    if (n == NULL || n->answer == NULL || checkpoint_peek(n->answer->entries.checkpoint, &head, NULL) != 0)
+    const bool has_answer = n != NULL && n->answer != NULL && n->answer->type == MESSAGE_ENTRIES;
+    if (!has_answer || checkpoint_peek(n->answer->entries.checkpoint, &head, NULL) != 0)
         return false;
 
     merkle_range_root(&log->named, root);
@@ -204,6 +210,7 @@ static void read_author(struct feed *d, struct follow_log *log)
     struct follow *f = &d->follow;
     const struct client_node *author = audit_node(f->shelf.config, log->covered->name);
     log->failure = (struct err){0};
+    log->is_provisional = false;
     if (author == NULL) {
         (void)err_set(&log->failure, ERR_UNAVAILABLE, "it is revoked, or has left the roster");
         return;
@@ -235,7 +242,7 @@ static bool read_mirrors(struct follow *f, struct follow_log *log, bool may_skip
         const int rc = read_turn(f, log, n, may_skip, &why);
         has_copy = has_copy || rc == 0;
         if (is_altered(rc) && !log->is_reported_altered)
-            follow_print_altered(f, log, log->copied.size, n->node, why.text);
+            follow_print_altered(f, log, log->is_provisional ? log->copied.size : log->named.size, n->node, why.text);
         log->is_reported_altered |= is_altered(rc);
     }
     return has_copy;
@@ -252,18 +259,19 @@ static void read_absent(struct feed *d, struct follow_log *log)
     if (!has_left && !log->is_reported_absent) {
         char text[2 * ERR_TEXT_MAX];
         (void)snprintf(text, sizeof(text),
-                       "The node cannot be read (%s). Until it can, its events come from mirrors and lack names.",
+                       "The node cannot be read (%s). Until it can, its events come from mirrors and are provisional.",
                        log->failure.text);
         follow_print_gap(f, log, log->named.size, "unreachable", text);
         log->is_reported_absent = true;
     }
 
     /* While the author may return, it may still have the entries that its mirrors lack. */
-    const uint64_t before = log->copied.size;
+    const uint64_t before = log->named.size + log->copied.size;
+    log->is_provisional = !has_left;
     bool has_copy = read_mirrors(f, log, false);
-    if (has_left && log->copied.size == before)
+    if (has_left && log->named.size + log->copied.size == before)
         has_copy = read_mirrors(f, log, true);
-    log->is_behind = log->copied.size > before;
+    log->is_behind = log->named.size + log->copied.size > before;
     if (!log->is_behind)
         log->recorded_size = 0;
 
@@ -298,20 +306,25 @@ static int run_round(struct feed *d, struct err *err)
     for (struct follow_log *log = f->logs; log < f->logs + f->count; log++)
         if (log->covered != NULL)
             read_author(d, log);
-    for (struct follow_log *log = f->logs; log < f->logs + f->count; log++)
-        if (log->covered != NULL && log->failure.code != 0)
-            read_absent(d, log);
+    for (struct follow_log *log = f->logs; log < f->logs + f->count; log++) {
+        if (log->covered == NULL)
+            continue;
 
+        const struct client_node *author = audit_node(f->shelf.config, log->covered->name);
+        if (log->failure.code != 0)
+            read_absent(d, log);
+        if (author != NULL)
+            TRY(follow_issuers(f, log, author, err));
+    }
+
+    f->is_beginning = false;
     d->round++;
     return save(d, err);
 }
 
 static bool is_complete(const struct follow *f)
 {
-    for (const struct follow_log *log = f->logs; log < f->logs + f->count; log++)
-        if (log->covered != NULL && log->covered->left_ms == UINT64_MAX && log->failure.code != 0)
-            return false;
-    return f->shelf.sync_error.code == 0;
+    return follow_can_read_all_nodes(f) && f->shelf.sync_error.code == 0;
 }
 
 static void print_heartbeat_if_due(struct feed *d)
@@ -351,6 +364,7 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
     f->logs = alloc_zeroed(COVERAGE_LOGS_MAX, sizeof(*f->logs));
     f->documents = alloc_zeroed(FOLLOW_DOCUMENTS_MAX, sizeof(*f->documents));
     f->policies = alloc_zeroed(FOLLOW_POLICIES_MAX, sizeof(*f->policies));
+    f->issuers = alloc_zeroed(FOLLOW_ISSUERS_MAX, sizeof(*f->issuers));
 
     const struct remote_source source = {
         .config = cli_config(g->config), .key = g->key, .is_quiet = true, .is_selective = true};
@@ -362,6 +376,7 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
         TRY(follow_changes_open(f, g->cursor, err));
     }
     f->begins_earlier = f->count > 0 || g->since != NULL;
+    f->is_beginning = !f->begins_earlier;
 
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(d->since_ms, since);

@@ -21,6 +21,7 @@
 struct showing {
     struct json *json;
     uint64_t next, left;
+    bool needs_heads;
 };
 
 static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *err)
@@ -28,6 +29,10 @@ static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *e
     struct showing *s = arg;
     struct message *e = NULL;
     TRY(entry_parse(entry, &e, err));
+
+    if (s->needs_heads)
+        printf("%8s  %-20s  %-8s  %-12s  %s\n", "ENTRY", "TIME", "TYPE", "ERROR", "WALK");
+    s->needs_heads = false;
 
     if (s->json != NULL)
         audit_put_entry(s->json, &e->entry);
@@ -80,7 +85,7 @@ static int find_node(const struct loader *shelf, const char *name, const struct 
 static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
 {
     const struct client_node *n = NULL;
-    struct showing s = {.json = j, .left = 20};
+    struct showing s = {.json = j, .left = 20, .needs_heads = j == NULL};
     size_t count = 1;
     (void)ret_exit;
 

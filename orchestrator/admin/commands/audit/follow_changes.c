@@ -8,6 +8,7 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/path.h"
+#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/change/describe_published.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -151,6 +152,7 @@ static void print_change(struct follow *f, const struct shelf *s, const struct d
     CLEANUP(change_words_done) struct change_words w;
     change_words_init(&w);
     struct follow_change c = {.before = before, .next = next};
+    buf_init(&c.removed_policies, SHELF_POLICIES_MAX * sizeof(name_text));
     uint64_t last = before != NULL ? before->version : 0;
 
     /* To lift something, the root role signs a status that skips versions and never becomes current. */
@@ -161,19 +163,22 @@ static void print_change(struct follow *f, const struct shelf *s, const struct d
         if (c.lift != NULL && lift->version <= last + CHANGE_LIFT_GAP)
             last = lift->version;
         describe_unseen(f, &c, &w);
+        follow_add_requesters(f, &c);
     }
 
     if (before != NULL && (has_more_signers(f, before, next) || has_more_signers(f, next, before)))
         change_words_add(&w, WORDS_CHANGES, "Other keys have signed this policy than before.");
 
     struct err why = {0};
-    if (describe_published(&(struct change_document){.next = next, .before = before}, f->shelf.remote, &w, &why) != 0)
+    if (describe_published(&(struct change_document){.next = next, .before = before}, buf_view(&c.removed_policies),
+                           f->shelf.remote, &w, &why) != 0)
         change_words_add(&w, WORDS_CHANGES, "The feed cannot tell all that has changed: %s.", why.text);
-    if (next->type == DOCUMENT_STATUS && before != NULL && w.lines[WORDS_CHANGES].len > 0)
-        follow_add_requesters(f, &c);
+    buf_done(&c.removed_policies);
 
     const bool has_same_text = before != NULL && hash_equal(before->hash, next->hash);
-    c.is_combined = !has_same_text && next->version != last + 1 && !mutant("FOLLOW_MISSED");
+    const bool is_next_root = before != NULL && next->type == DOCUMENT_ROOT &&
+                              next->version == change_team_root_version(&before->root, last, &next->root);
+    c.is_combined = !has_same_text && !is_next_root && next->version != last + 1 && !mutant("FOLLOW_MISSED");
     if (c.is_combined && before != NULL)
         change_words_add(&w, WORDS_CHANGES,
                          "This is the combined difference since version %" PRIu64

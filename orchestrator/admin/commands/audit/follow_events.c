@@ -1,11 +1,13 @@
-/* follow_events: checks what a node has stored with an entry, and prints the feed's JSON lines. */
+/* follow_events: prints the feed's JSON lines. */
+#include "common/base/base64url.h"
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
-#include "common/documents/entry_row.h"
 #include "common/ledger/entry.h"
+#include "common/walk/context.h"
 #include "orchestrator/admin/commands/audit/follow.h"
+#include "orchestrator/admin/commands/audit/key_input.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -66,6 +68,38 @@ static void line_end(struct follow *f, struct line *l)
     if (!f->has_output_failed)
         f->has_output_failed = cli_print(&l->text) != EXIT_DONE;
     buf_done(&l->text);
+}
+
+/* ---- ids */
+
+struct follow_id follow_id(struct bytes a, struct bytes b)
+{
+    uint8_t hash[HASH_LEN];
+    struct th *t = th_begin("audit-event");
+    th_add(t, a);
+    th_add(t, b);
+    th_finish(t, hash);
+
+    struct follow_id id;
+    memcpy(id.hash, hash, sizeof(id.hash));
+    return id;
+}
+
+static struct follow_id *slot_of(const struct follow *f, struct follow_id id)
+{
+    return &f->documents[(id.hash[0] * 256u + id.hash[1]) % FOLLOW_DOCUMENTS_MAX];
+}
+
+bool follow_knows(const struct follow *f, struct follow_id id)
+{
+    return memcmp(slot_of(f, id)->hash, id.hash, sizeof(id.hash)) == 0;
+}
+
+bool follow_remember(struct follow *f, struct follow_id id)
+{
+    const bool is_known = follow_knows(f, id);
+    *slot_of(f, id) = id;
+    return is_known;
 }
 
 /* ---- gaps and errors */
@@ -160,13 +194,9 @@ static void put_change(const struct follow *f, struct json *j, const struct foll
 
 void follow_print_change(struct follow *f, const struct follow_change *c, struct bytes sentences)
 {
-    uint8_t hash[HASH_LEN];
+    const struct follow_id hash = follow_id(c->next->note, sentences);
     char hex[2 * FOLLOW_ID_LEN + 1], id[ID_MAX_LEN];
-    struct th *t = th_begin("audit-event");
-    th_add(t, c->next->note);
-    th_add(t, sentences);
-    th_finish(t, hash);
-    hex_encode(BYTES(hash, FOLLOW_ID_LEN), hex);
+    hex_encode(BYTES_OF(hash.hash), hex);
 
     struct cursor rest = {sentences};
     for (unsigned part = 1; part == 1 || (rest.left.len > 0 && !f->has_output_failed); part++) {
@@ -185,22 +215,47 @@ void follow_print_change(struct follow *f, const struct follow_change *c, struct
     }
 }
 
-/* ---- details */
-
-/* Returns NULL if there are none, or if they are false. */
-static struct message *open_details(struct follow *f, const struct follow_log *log, const struct follow_entry *e)
+/* Writes the key as the issuer's JSON Web Key Set has it in `n` or `x`. */
+static void put_jwk_value(struct json *j, struct bytes base64)
 {
-    struct message *m = NULL;
-    if (e->row.details.len == 0)
-        return NULL;
-    if (message_unpack(MESSAGE_ENTRY_DETAILS, e->row.details, &m, NULL) == 0 &&
-        entry_row_details_fit(f->network, &e->parsed->entry, e->row.salt, &m->entry_details))
-        return m;
+    uint8_t spki[KEY_TYPE_SPKI_MAX];
+    size_t len = 0;
+    enum key_type type;
+    struct bytes public;
+    if (base64_decode(base64, spki, sizeof(spki), &len) != 0 ||
+        key_type_from_spki(BYTES(spki, len), &type, &public) != 0)
+        return;
 
-    message_free(m);
-    follow_print_altered(f, log, e->index, log->covered->name, "the details of an entry do not match it");
-    return NULL;
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, TEXT_MAX_LEN);
+    base64url_encode(type == KEY_TYPE_P256 || type == KEY_TYPE_P384 ? BYTES(public.p + 1, public.len / 2) : public,
+                     &text);
+    put_text(j, "jwk_value", buf_view(&text));
 }
+
+void follow_print_issuer_key(struct follow *f, const struct follow_log *holder, const struct issuer_keys *list,
+                             const struct issuer_key *key, const char *change)
+{
+    const struct follow_id of_list = follow_id(bytes_str(list->name), BYTES_OF(list->signer.public));
+    const struct follow_id hash = follow_id(BYTES_OF(of_list.hash), key->base64);
+    char hex[2 * FOLLOW_ID_LEN + 1], id[ID_MAX_LEN];
+    hex_encode(BYTES_OF(hash.hash), hex);
+    (void)snprintf(id, sizeof(id), "issuer/%s/%" PRIu64 "/%s", hex, list->issued_ms, change);
+
+    struct line l;
+    struct json *j = line_begin(&l, id, "issuer", cli_now_s_ms(), holder, 0);
+    json_text(j, "change", change);
+    json_text(j, "name", list->name);
+    put_text(j, "issuer", list->issuer);
+    json_text(j, "signer", list->signer.name);
+    put_number(j, "issued_ms", list->issued_ms);
+    put_text(j, "key_id", key->id);
+    put_text(j, "key", key->base64);
+    put_jwk_value(j, key->base64);
+    line_end(f, &l);
+}
+
+/* ---- details */
 
 static void put_details(const struct follow *f, struct json *j, const struct msg_entry_details *d)
 {
@@ -242,6 +297,42 @@ static void put_record_signers(const struct follow *f, struct json *j, const str
         put_signers(j, &signers);
 }
 
+static void put_envelope(struct json *j, const char *policy_label, const char *key_label, const struct document *d)
+{
+    if (d == NULL)
+        return;
+
+    json_text(j, policy_label, d->envelope.policy_name);
+    if (d->envelope.key.use == KEY_USE_NONE)
+        return;
+
+    uint8_t spki[KEY_TYPE_SPKI_MAX], hash[HASH_LEN];
+    sha256(BYTES(spki, key_type_to_spki(d->envelope.key.type, d->envelope.key.public, spki)), hash);
+    json_hex(j, key_label, BYTES_OF(hash));
+}
+
+static void put_envelopes(const struct follow *f, struct json *j, const struct msg_entry_details *d, struct bytes hash)
+{
+    const bool is_new_version = bytes_is(d->action, "put") || bytes_is(d->action, "reseal");
+    if (!is_new_version || d->type.len > 0)
+        return;
+
+    CLEANUP(remote_secret_done) struct remote_secret secret = {.count = 0};
+    const struct document *previous = NULL;
+    put_envelope(j, "policy", "public_key", follow_find_envelope(f, d, hash, &secret, &previous));
+    put_envelope(j, "previous_policy", "previous_public_key", previous);
+}
+
+static void put_input(struct json *j, struct bytes record)
+{
+    struct chain_input input;
+    if (record.len == 0 || key_input_open(record, NULL, &input, &(struct err){0}) != 0 || input.use == KEY_USE_NONE)
+        return;
+
+    json_text(j, "use", context_use_name(input.use));
+    json_hex(j, "input", key_input_bytes(&input));
+}
+
 static void put_denial(struct json *j, const struct follow_entry *e)
 {
     json_text(j, "code", err_name(err_from_wire((unsigned)e->parsed->entry.code)));
@@ -255,24 +346,21 @@ static void put_denial(struct json *j, const struct follow_entry *e)
     put_text(j, "text", bytes_str(e->denial.text));
 }
 
-/* Returns false if a signature is wrong. */
-static bool put_approvers(struct json *j, const struct follow_entry *e)
+static void put_approvers(struct json *j, const struct msg_entry *entry, const struct found_row *found)
 {
-    const struct msg_entry *entry = &e->parsed->entry;
-    bool are_valid = true;
+    const struct bytes notes =
+        (found->row.parts & ROW_APPROVALS) != 0 ? found->row.views.approvals : found->false_approvals;
     json_open(j, "approvers", '[');
     for (size_t i = 0; i < entry->approvers.count; i++) {
         struct approval a;
         struct err why = {0};
         unicode_line_text text;
-        const bool has_notes = e->row.approvals.len > 0;
-        const bool is_proven = has_notes && approval_proves(e->row.approvals, entry, i, &a, &why) == 0;
-        are_valid = are_valid && is_proven == has_notes;
+        const bool is_proven = notes.len > 0 && approval_proves(notes, entry, i, &a, &why) == 0;
 
         json_open(j, NULL, '{');
         put_text(j, "name", entry->approvers.at[i].name);
         json_hex(j, "key", entry->approvers.at[i].key);
-        json_text(j, "signature", is_proven ? "ok" : has_notes ? "wrong" : "unchecked");
+        json_text(j, "signature", is_proven ? "ok" : notes.len > 0 ? "wrong" : "unchecked");
         if (is_proven) {
             put_text(j, "reason", bytes_str(unicode_line_decode(a.reason, text)));
             put_text(j, "comment", bytes_str(unicode_line_decode(a.comment, text)));
@@ -280,37 +368,21 @@ static bool put_approvers(struct json *j, const struct follow_entry *e)
         json_close(j, '}');
     }
     json_close(j, ']');
-    return are_valid;
 }
 
-/* ---- ids */
-
-/* Returns true if the cache had the id already. */
-static bool remember_document(struct follow *f, struct bytes hash, struct bytes details, uint8_t ret_id[HASH_LEN])
-{
-    struct th *t = th_begin("audit-event");
-    th_add(t, hash);
-    th_add(t, details);
-    th_finish(t, ret_id);
-
-    uint8_t *slot = f->documents[(ret_id[0] * 256u + ret_id[1]) % FOLLOW_DOCUMENTS_MAX];
-    const bool is_known = memcmp(slot, ret_id, FOLLOW_ID_LEN) == 0;
-    memcpy(slot, ret_id, FOLLOW_ID_LEN);
-    return is_known;
-}
+/* ---- entries */
 
 /* All nodes log a document, and it gets one id. That depends on the details too, so that a node with false ones cannot
  * suppress the true event. Returns false if the event was printed already. */
 static bool make_document_id(struct follow *f, struct bytes hash, struct bytes details, char ret[ID_MAX_LEN])
 {
-    uint8_t id[HASH_LEN];
     if (details.len > 0)
-        (void)remember_document(f, hash, BYTES_NONE, id); /* so an entry without details adds no event */
-    const bool is_known = remember_document(f, hash, details, id);
+        (void)follow_remember(f, follow_id(hash, BYTES_NONE)); /* so an entry without details adds no event */
 
+    const struct follow_id id = follow_id(hash, details);
     const int len = snprintf(ret, ID_MAX_LEN, "document/");
-    hex_encode(BYTES(id, FOLLOW_ID_LEN), ret + len);
-    return !is_known;
+    hex_encode(BYTES_OF(id.hash), ret + len);
+    return !follow_remember(f, id);
 }
 
 /* The hash tells the entries of a rewritten log from the earlier ones. */
@@ -323,36 +395,49 @@ static void make_entry_id(const struct follow_log *log, const struct follow_entr
                    is_provisional ? "/provisional" : "");
 }
 
-bool follow_print_entry(struct follow *f, const struct follow_log *log, const struct follow_entry *e, bool is_copy)
+void follow_print_entry(struct follow *f, const struct follow_log *log, const struct follow_entry *e,
+                        const struct found_row *found)
 {
     const struct msg_entry *entry = &e->parsed->entry;
+    const struct msg_salt *row = &found->row.views;
+    if (found->false_holder != NULL)
+        follow_print_altered(f, log, e->index, found->false_holder,
+                             "the details, approvals or input of an entry do not match it");
+
     const bool is_visit = entry_is_grant(entry) || entry->type == ENTRY_DENY;
-    CLEANUP_POINTER(message_free) struct message *details = open_details(f, log, e);
     char id[ID_MAX_LEN];
     if (entry->type != ENTRY_DOCUMENT)
-        make_entry_id(log, e, is_visit && is_copy, id);
-    else if (!make_document_id(f, entry->document_hash, details != NULL ? e->row.details : BYTES_NONE, id))
-        return true;
+        make_entry_id(log, e, is_visit && log->is_provisional, id);
+    else if (!make_document_id(f, entry->document_hash, row->details, id))
+        return;
 
     struct line l;
     struct json *j = line_begin(&l, id, entry_type_name(entry->type), entry->time_ms, log, e->index);
-    if (is_visit && is_copy)
+    if (is_visit && log->is_provisional)
         json_flag(j, "provisional", true);
     put_hex(j, "walk", entry->walk_id);
     put_text(j, "policy", bytes_str(follow_policy_name(f, entry->policy_hash)));
     put_hex(j, "policy_hash", entry->policy_hash);
     put_hex(j, "document_hash", entry->document_hash);
     put_number(j, "count", entry->count);
-    if (details != NULL) {
+
+    CLEANUP_POINTER(message_free) struct message *details = NULL;
+    if (row->details.len > 0 && message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &details, NULL) == 0) {
         put_details(f, j, &details->entry_details);
         put_record_signers(f, j, &details->entry_details, entry->document_hash);
+        if (entry->type == ENTRY_DOCUMENT)
+            put_envelopes(f, j, &details->entry_details, entry->document_hash);
     }
+    if (found->holders[0] != '\0') {
+        json_open(j, "supplied_by", '[');
+        put_text(j, NULL, bytes_str(found->holders));
+        json_close(j, ']');
+    }
+
+    put_input(j, row->input);
     if (entry->type == ENTRY_DENY)
         put_denial(j, e);
-    const bool has_false_approver = is_visit && !put_approvers(j, e);
+    if (is_visit)
+        put_approvers(j, entry, found);
     line_end(f, &l);
-
-    if (has_false_approver)
-        follow_print_altered(f, log, e->index, log->covered->name, "an approver's signature does not verify");
-    return details != NULL || !entry_is_grant(entry);
 }

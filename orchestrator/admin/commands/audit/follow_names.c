@@ -5,7 +5,6 @@
 #include "orchestrator/admin/change/describe_published.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
-#include "orchestrator/admin/remote/remote_secret.h"
 #include <string.h>
 
 /* ---- policies */
@@ -107,6 +106,15 @@ static void add_change_signers(const struct shelf *s, const struct change_signat
     }
 }
 
+/* A change halts a policy only to remove it. */
+static void add_removed_policies(const struct change *change, struct buf *to)
+{
+    for (const struct change_phase *phase = change->phases; phase < change->phases + change->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (phase->edits[i].kind == CHANGE_HALT_POLICY)
+                buf_printf(to, "%s\n", phase->edits[i].name);
+}
+
 /* A change from before the last lift is skipped, because the status key may have repeated what was lifted. */
 void follow_add_requesters(const struct follow *f, struct follow_change *c)
 {
@@ -119,9 +127,12 @@ void follow_add_requesters(const struct follow *f, struct follow_change *c)
     for (size_t i = 0; i < list.count; i++) {
         const struct pending_change *p = &list.at[i];
         const bool has_begun = p->progress.state == CHANGE_APPLYING || p->progress.state == CHANGE_APPLIED;
-        if (has_begun && p->change->base_status->version >= least &&
-            change_progress_has_new_edit(p->change, c->before, c->next))
-            add_change_signers(f->shelf.shelf, &p->signatures, &c->requesters);
+        if (!has_begun || p->change->base_status->version < least ||
+            !change_progress_has_new_edit(p->change, c->before, c->next))
+            continue;
+
+        add_change_signers(f->shelf.shelf, &p->signatures, &c->requesters);
+        add_removed_policies(p->change, &c->removed_policies);
     }
 }
 
@@ -132,4 +143,25 @@ void follow_add_record_signers(const struct follow *f, const struct msg_entry_de
     const int rc = remote_secret_get_latest(f->shelf.remote, d->owner.p, d->id.p, &s, NULL, &(struct err){0});
     if (rc == 0 && s.record != NULL && bytes_equal(hash, BYTES_OF(s.record->hash)))
         follow_add_signers(f, s.record, to);
+}
+
+/* ---- envelopes */
+
+const struct document *follow_find_envelope(const struct follow *f, const struct msg_entry_details *d,
+                                            struct bytes hash, struct remote_secret *ret_secret,
+                                            const struct document **ret_previous)
+{
+    const struct document *found = NULL;
+    *ret_previous = NULL;
+    if (remote_secret_get(f->shelf.remote, d->owner.p, d->id.p, ret_secret, NULL, &(struct err){0}) != 0)
+        return NULL;
+
+    for (size_t i = 0; i < ret_secret->count && *ret_previous == NULL; i++) { /* the newest is first */
+        const struct document *one = ret_secret->envelopes[i];
+        if (bytes_equal(hash, BYTES_OF(one->hash)))
+            found = one;
+        else if (found != NULL && one->version < found->version)
+            *ret_previous = one;
+    }
+    return found;
 }

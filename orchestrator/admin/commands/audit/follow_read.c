@@ -13,13 +13,13 @@
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/log_period.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
-#include "proto/salts_get.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define PAGE_COUNT 1000u
 #define UNCONFIRMED_MS 20000u /* the longest time for hashing the entries after a page */
+#define PRINTING_MS 2000u     /* a page ends early if the lookups for its events take longer */
 #define DENIAL_LEAD_MS 10000u /* a denial's record is dated before its entry */
 #define DENIAL_PAGES_MAX 16u
 #define POLICY_LOOKUPS_MAX 16u
@@ -29,8 +29,9 @@ struct page {
     struct follow *follow;
     struct follow_log *log;
     const struct client_node *holder;
-    bool is_copy;
-    struct message *answer, *salts;
+    bool is_copy, is_reported_unnamed;
+    struct message *answer;
+    struct row_finder rows;
     struct checkpoint head;
     struct merkle_range before; /* the entries before the page */
     struct follow_entry *entries;
@@ -45,7 +46,7 @@ static void page_done(struct page *p)
         message_free(p->entries[i].parsed);
     free(p->entries);
     message_free(p->answer);
-    message_free(p->salts);
+    row_finder_done(&p->rows);
 }
 
 /* ---- verifying */
@@ -179,34 +180,6 @@ static uint64_t type_of(const struct follow_entry *e)
     return e->parsed != NULL ? e->parsed->entry.type : ENTRY_FRONTIER;
 }
 
-/* The node's answer may end early, so the page is cut after the last entry that it covers. */
-static int fetch_rows(struct page *p, struct err *err)
-{
-    size_t first = 0;
-    while (first < p->count && type_of(&p->entries[first]) == ENTRY_FRONTIER)
-        first++;
-    if (first == p->count)
-        return 0;
-
-    const struct message question = {
-        .type = MESSAGE_SALTS_GET,
-        .salts_get = {.from = p->entries[first].index, .with_details = SALTS_LEVEL_6_DETAILS}};
-    TRY(node_access_ask(p->holder, &question, MESSAGE_SALTS, &p->salts, err));
-    size_t end = p->count;
-    for (size_t i = 0; i < p->salts->salts.salts.count; i++) {
-        const struct msg_salt *row = &p->salts->salts.salts.at[i];
-        const uint64_t at = row->index - p->before.size;
-        end = at < p->count ? at + 1 : p->count;
-        if (at < p->count)
-            p->entries[at].row = *row;
-    }
-
-    while (end < p->count && type_of(&p->entries[end]) == ENTRY_FRONTIER)
-        end++;
-    p->count = end;
-    return 0;
-}
-
 static int ask_denials(const void *page, const struct message *question, struct message **ret, struct err *err)
 {
     const struct page *p = page;
@@ -305,37 +278,69 @@ static void note_frontier(struct follow *f, const struct msg_entry *e)
     }
 }
 
-static void print_page(const struct page *p, struct merkle_range *position)
+bool follow_can_read_all_nodes(const struct follow *f)
+{
+    for (const struct follow_log *log = f->logs; log < f->logs + f->count; log++)
+        if (log->covered != NULL && log->covered->left_ms == UINT64_MAX && log->failure.code != 0)
+            return false;
+    return true;
+}
+
+/* Returns false if the event must wait for a node that does not answer. */
+static bool print_entry(struct page *p, const struct follow_entry *e)
+{
+    const struct msg_entry *entry = &e->parsed->entry;
+    struct found_row found;
+    row_finder_find(&p->rows, entry, entry_row_expected(entry) | (entry_is_grant(entry) ? ROW_INPUT : 0), &found);
+    if (!p->is_copy && p->rows.author_error.code != 0)
+        return false;
+
+    const bool is_unnamed = entry_is_grant(entry) && (found.row.parts & ROW_DETAILS) == 0 && !p->log->is_provisional;
+    if (is_unnamed && p->is_copy && !follow_can_read_all_nodes(p->follow)) {
+        p->log->is_provisional = true;
+        return false;
+    }
+
+    follow_print_entry(p->follow, p->log, e, &found);
+    if (is_unnamed && !p->is_reported_unnamed)
+        follow_print_loss(p->follow, p->log, e->index, "unnamed",
+                          "Grants lack their names, because no node supplies them.");
+    p->is_reported_unnamed |= is_unnamed;
+    return true;
+}
+
+static void note_entry(const struct page *p, const struct follow_entry *e)
+{
+    note_frontier(p->follow, &e->parsed->entry);
+    if (e->index == 0 && p->log->old_size == 0)
+        p->log->since_ms = e->parsed->entry.time_ms;
+    if (!p->log->is_provisional)
+        p->log->last_ms = e->parsed->entry.time_ms;
+}
+
+static void print_page(struct page *p, struct merkle_range *position)
 {
     struct follow_log *log = p->log;
     if (p->before.size > position->size)
         print_skip(p, position->size);
     *position = p->before;
 
-    /* The names of a copy's grants follow later, unless their node has left. */
-    bool may_report = !p->is_copy || log->covered->left_ms != UINT64_MAX;
-    for (const struct follow_entry *e = p->entries; e < p->entries + p->count; e++) {
-        merkle_range_append(position, e->leaf, NULL, NULL);
+    const uint64_t end_ms = clock_system_monotonic_ms() + PRINTING_MS;
+    for (const struct follow_entry *e = p->entries; e < p->entries + p->count && clock_system_monotonic_ms() < end_ms;
+         e++) {
         if (e->parsed == NULL) {
             follow_print_altered(p->follow, log, e->index, log->covered->name, "a signed entry is malformed");
-            continue;
+        } else {
+            note_entry(p, e);
+            if (is_wanted(p, e) && !print_entry(p, e))
+                break;
         }
-
-        note_frontier(p->follow, &e->parsed->entry);
-        if (e->index == 0 && log->old_size == 0)
-            log->since_ms = e->parsed->entry.time_ms;
-        if (!p->is_copy)
-            log->last_ms = e->parsed->entry.time_ms;
-        if (is_wanted(p, e) && !follow_print_entry(p->follow, log, e, p->is_copy) && may_report) {
-            follow_print_loss(p->follow, p->log, e->index, "unnamed",
-                              "Grants lack their names, because their node no longer supplies them.");
-            may_report = false;
-        }
+        merkle_range_append(position, e->leaf, NULL, NULL);
+        p->follow->has_moved = true;
     }
 
     if (log->copied.size < log->named.size)
         log->copied = log->named;
-    p->follow->has_moved |= p->count > 0;
 }
 
 static int read_page(struct page *p, struct merkle_range *position, bool may_skip, struct err *err)
@@ -345,13 +350,16 @@ static int read_page(struct page *p, struct merkle_range *position, bool may_ski
         return p->is_copy ? 0 : explain_short_log(p, err);
     TRY(verify_page(p, err));
 
-    if (!p->is_copy) {
-        TRY(fetch_rows(p, err));
+    if (!p->is_copy)
         TRY(fetch_denials(p, err));
-    }
     fetch_policies(p);
     print_page(p, position);
-    if (!p->is_copy && p->head.size < p->log->recorded_size)
+    if (p->is_copy)
+        return 0;
+
+    if (p->rows.author_error.code != 0)
+        return err_set(err, p->rows.author_error.code, "%s", p->rows.author_error.text);
+    if (p->head.size < p->log->recorded_size)
         return err_set(err, ERR_UNAVAILABLE, "it shows fewer entries than another log records for it");
     return 0;
 }
@@ -364,10 +372,13 @@ int follow_read(struct follow *f, struct follow_log *log, const struct client_no
 
     unsigned denial_pages_left = DENIAL_PAGES_MAX;
     const bool is_copy = !str_equal(holder->node, log->covered->name);
-    struct merkle_range *position = is_copy ? &log->copied : &log->named;
+    struct merkle_range *position = log->is_provisional ? &log->copied : &log->named;
     struct page p = {f, log, holder, is_copy, .before = *position, .denial_pages_left = &denial_pages_left};
+    row_finder_init(&p.rows, &f->history, log->covered->name,
+                    (struct msg_salts_get){.with_inputs = 1, .with_details = SALTS_LEVEL_6_DETAILS});
+
     const int rc = read_page(&p, position, may_skip, err);
-    *ret_has_more = position->size < p.head.size;
+    *ret_has_more = (log->is_provisional ? log->copied.size : log->named.size) < p.head.size;
     page_done(&p);
     return rc;
 }

@@ -6,12 +6,13 @@
 #include "orchestrator/admin/commands/audit/proof.h"
 #include <stdlib.h>
 
-enum column { GRANTED, DENIED, POSSIBLE, PARTIAL, OUTSIDE, COLUMN_COUNT };
+enum column { GRANTED, REFUSED, DENIED, POSSIBLE, PARTIAL, OUTSIDE, COLUMN_COUNT };
 
 static const struct {
     const char *key, *words;
 } columns[COLUMN_COUNT] = {
     {"granted", "granted"},
+    {NULL, "refused"}, /* the JSON counts these as denied */
     {"denied", "denied by a node but possibly opened"},
     {"possible", "possibly opened"},
     {"partial", "not opened"},
@@ -39,10 +40,20 @@ static int by_total(const void *a, const void *b)
     return order != 0 ? order : x->lacks_salt - y->lacks_salt;
 }
 
-static enum column column_of(const struct proof_walk *w)
+/* Returns true if the proof has all grants of a walk, and they are too few. Only a lie could then have opened it. */
+static bool has_too_few_grants(const struct proof *p, const struct proof_walk *w)
+{
+    const struct proof_policy *policy = w->opened->policy;
+    if (policy == NULL || policy->has_local_stage || p->gaps.len > 0)
+        return false;
+    return w->outcome != PROOF_UNKNOWN && w->outcome != PROOF_GRANTED &&
+           w->first_ms >= p->whole_since_ms + policy->lifetime_ms;
+}
+
+static enum column column_of(const struct proof *p, const struct proof_walk *w)
 {
     if (w->is_denied)
-        return DENIED;
+        return has_too_few_grants(p, w) ? REFUSED : DENIED;
     if (w->outcome == PROOF_GRANTED)
         return GRANTED;
     return w->outcome == PROOF_PARTIAL ? PARTIAL : POSSIBLE;
@@ -56,7 +67,8 @@ static void put_total(const struct total *t, const struct msg_entry_details *d, 
     proof_put_text(j, "workload", d->device);
     json_flag(j, "lacks_salt", t->walk->lacks_salt);
     for (size_t i = 0; i < COLUMN_COUNT; i++)
-        json_number(j, columns[i].key, t->counts[i]);
+        if (i != REFUSED)
+            json_number(j, columns[i].key, t->counts[i] + (i == DENIED ? t->counts[REFUSED] : 0));
     json_close(j, '}');
 }
 
@@ -90,11 +102,12 @@ static bool is_counted(const struct proof *p, const struct proof_walk *w)
 /* Writes text to `out` if j is NULL. */
 static int add_totals(struct proof *p, struct json *j, struct buf *out, struct err *err)
 {
+    bool has_refused = false;
     qsort(p->walks, p->walk_count, sizeof(*p->walks), by_total);
     for (const struct proof_walk *w = p->walks, *end = w + p->walk_count; w < end;) {
         struct total total = {.walk = w};
         for (; w < end && by_total(total.walk, w) == 0; w++) {
-            total.counts[is_counted(p, w) ? column_of(w) : OUTSIDE]++;
+            total.counts[is_counted(p, w) ? column_of(p, w) : OUTSIDE]++;
             if (w->opened->has_name)
                 total.walk = w;
         }
@@ -105,7 +118,13 @@ static int add_totals(struct proof *p, struct json *j, struct buf *out, struct e
             put_total(&total, &m->entry_details, j);
         else
             write_total(&total, &m->entry_details, out);
+        has_refused |= total.counts[REFUSED] > 0;
     }
+
+    if (j == NULL && has_refused)
+        buf_str(
+            out,
+            "A refused walk opened nothing in that period, unless a node released its share without logging that.\n");
     return 0;
 }
 
