@@ -9,7 +9,8 @@ from enfilade_ref import cosign, note, proto, tree
 from enfilade_ref.refuse import Refused
 from enfilade_ref.th import sha256
 
-CONTROL = {"AuditGet": (0x26, 0x27, "Audit"), "LogGet": (0x28, 0x25, "Entries"), "ForksGet": (0x29, 0x2A, "Forks")}
+CONTROL = {"AuditGet": (0x26, 0x27, "Audit"), "LogGet": (0x28, 0x25, "Entries"), "ForksGet": (0x29, 0x2A, "Forks"),
+           "SaltsGet": (0x3C, 0x3D, "Salts")}
 BEYOND = 1 << 40  # an index that no log reaches: the page is empty, its checkpoint is not
 
 Copy = collections.namedtuple("Copy", "entries checkpoint")  # bytes in order; the newest note, which may reach beyond them

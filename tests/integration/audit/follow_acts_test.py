@@ -4,12 +4,13 @@ import base64
 import hashlib
 import json
 import re
+import socket
 import subprocess
 import unittest
 
-import copies
 import following
 import installed
+import liar
 import proofs
 import world
 from enfilade_ref import strict
@@ -21,6 +22,7 @@ from world import until
 installed.require("jq")
 
 OLD, NEW, THIEF = jwt.KEY, "p256 Next", "ed25519 Thief"
+COLLATERAL = b"\x13"
 GUIDE = (world.TOP / "deploy/manual/guides/audit.md").read_text()
 
 
@@ -99,8 +101,10 @@ class Acts(unittest.TestCase):
                  "key": f"{base64.b64encode(self.issuer.spki(key)).decode()} {jwt.key_id(NEW)}"}
         sign = signer(next(self.w.home("publisher").rglob("key.pem")), self.publisher.split("+")[0])
         note = sign("".join(f"{name}: {value}\n" for name, value in lines.items()))
-        item = {"format": "jwt", "parts": [{"name": "issuer-keys.note", "data": note.encode()}]}
-        self.assertEqual(copies.ask(self.w, node, "Collateral", {"items": [item]})["outcomes"][0]["code"], 0)
+        with socket.socket(socket.AF_UNIX) as line:
+            line.connect(str(self.w.state(node) / "control"))
+            liar.send_frame(line, COLLATERAL + pki.pack(("jwt", {"issuer-keys.note": note.encode()})))
+            liar.read_frame(line)
 
     def is_a_rotation(self, event):
         """Runs audit.md's check against an issuer that serves OLD and NEW."""
@@ -157,7 +161,8 @@ class Acts(unittest.TestCase):
         self.put("shop/asked", 1, "--policy", "approved")
         with subprocess.Popen([world.BIN / "enfilade", "secret", "get", "shop/asked"], env=w.env_of("web-1"), stderr=subprocess.DEVNULL) as workload:
             try:
-                w.on("bob", "approve", "no", until(lambda: re.search(r"request (\w+)", w.on("bob", "approve").out), 20, "bob sees it")[1])
+                request = until(lambda: re.search(r"request (\w+)", w.on("bob", "approve").out), 20, "bob sees the request")[1]
+                w.on("bob", "approve", "no", request, "--comment", "not today")
                 self.assertEqual(workload.wait(30), 3)
             finally:
                 workload.kill()
