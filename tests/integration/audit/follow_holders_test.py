@@ -2,6 +2,7 @@
 # follow_holders_test: the feed gets the names from other nodes if their author lies, is down, was restored or has left.
 import contextlib
 import shutil
+import subprocess
 import unittest
 
 import control_proxy
@@ -39,8 +40,7 @@ class Holders(unittest.TestCase):
     def setUpClass(cls):
         cls.w = w = cls.enterClassContext(following.Audited("follow-holders", tpm=False))
         w.on("frank", "secret", "put", "shop/key", "--token-key", w.node("n3", "key", "shop/key", "--policy", "frank").out.strip())
-        done = world.execute(["sh", "-c", f"{world.BIN}/enfilade sign shop/key --digest {DIGEST} >signature"], w.env_of("web-1"), 60, b"", w.home("web-1"))
-        assert done.code == 0, done.err
+        subprocess.run([world.BIN / "enfilade", "sign", "shop/key", "--digest", DIGEST], env=w.env_of("web-1"), stdout=subprocess.DEVNULL, check=True)
         cls.grant, = select(once(w, *SINCE), event="grant", stage=1)
         cls.author = cls.grant["node"]
         cls.others = [node for node in HSM_NODES if node != cls.author]
@@ -76,7 +76,6 @@ class Holders(unittest.TestCase):
         self.assertEqual(self.named(events)["supplied_by"], self.others[:1])
         self.assertEqual({one["holder"] for one in select(events, event="altered")}, {self.author})
         self.assertEqual(self.named(self.through(self.editing(self.author, omit_all), *SINCE, code=0))["supplied_by"], self.others[:1])
-        self.named(self.through(self.editing(self.author, omit_inputs), *SINCE, code=0))
 
     def step_2_an_author_that_gives_no_answer_is_read_again(self):
         silent = {self.author: lambda question, answer: None if question[0] == control_proxy.SALTS_GET else answer}
@@ -93,6 +92,7 @@ class Holders(unittest.TestCase):
         self.assertEqual(self.named(events, "/provisional")["supplied_by"], [honest])
         self.assertEqual({one["holder"] for one in select(events, event="altered")}, {liar})
         self.assertEqual(select(events, workload="web-9"), [])
+        self.named(self.through(self.editing(liar, omit_inputs), *SINCE, code=4), "/provisional")
 
     def step_4_a_restored_authors_grants_have_their_names(self):
         w = self.w

@@ -1,6 +1,6 @@
 /* follow_read: fetches the next page of a log with its details, and verifies it against the position and a checkpoint.
  *
- * A page takes a bounded number of requests, so that one node cannot keep the feed from reading the others. */
+ * A page takes a bounded time, so that one node cannot keep the feed from reading the others. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
@@ -291,7 +291,11 @@ static bool print_entry(struct page *p, const struct follow_entry *e)
 {
     const struct msg_entry *entry = &e->parsed->entry;
     struct found_row found;
-    row_finder_find(&p->rows, entry, entry_row_expected(entry) | (entry_is_grant(entry) ? ROW_INPUT : 0), &found);
+    row_finder_find(&p->rows, entry, entry_row_expected(entry), &found);
+
+    /* Most grants have no input. A second opinion on the author's own row would let one slow node delay all logs. */
+    if (entry_is_grant(entry) && found.holders[0] != '\0')
+        row_finder_find(&p->rows, entry, entry_row_expected(entry) | ROW_INPUT, &found);
     if (!p->is_copy && p->rows.author_error.code != 0)
         return false;
 
