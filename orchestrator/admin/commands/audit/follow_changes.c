@@ -160,8 +160,8 @@ static void print_change(struct follow *f, const struct shelf *s, const struct d
         const struct document *lift = shelf_baseline(s, DOCUMENT_STATUS);
         if (lift != NULL && lift->version > last && lift->version < next->version)
             c.lift = lift;
-        if (c.lift != NULL && lift->version <= last + CHANGE_LIFT_GAP)
-            last = lift->version;
+        if (c.lift != NULL && c.lift->version <= last + CHANGE_LIFT_GAP)
+            last = c.lift->version;
         describe_unseen(f, &c, &w);
         follow_add_requesters(f, &c);
     }
