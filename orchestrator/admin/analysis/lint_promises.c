@@ -8,6 +8,7 @@
 #include "common/factors/approvals.h"
 #include "common/walk/committee.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
 
@@ -31,7 +32,12 @@ static void report_approvals(const struct approvals_terms *t, struct diagnostics
 static void report_stages(const struct policy *p, struct diagnostics *r)
 {
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
+        struct err why = {0};
         r->template = t;
+        r->stage = NULL;
+        if (members_check_key_stage(t, &why) != 0)
+            diagnostics_note(r, TOPIC_PROMISES, "no-token-key", "", "%s", why.text);
+
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
             if (approvals_in(&r->stage->factors) != NULL)
                 report_approvals(approvals_in(&r->stage->factors), r);

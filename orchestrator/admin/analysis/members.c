@@ -353,6 +353,17 @@ static int explain_failure(struct search *s, struct err *err)
                    "policy lint`");
 }
 
+int members_check_key_stage(const struct policy_template *t, struct err *err)
+{
+    const struct policy_stage *last = &t->stages[t->stage_count - 1];
+    if (last->need == 1)
+        return 0;
+    return err_set(err, ERR_POLICY,
+                   "the last stage, %s, has `need: %u`, so no signing or decryption key can use it. For such a key, "
+                   "write a policy with `enfilade policy new --needs 1,1`",
+                   last->name, last->need);
+}
+
 static int choose_for(struct search *s, struct seal_stage *ret, struct err *err)
 {
     survey_stages(s);
@@ -381,7 +392,10 @@ static int choose_for_templates(const struct members_request *r, struct seal_sta
     for (size_t i = r->weakest; rc == 0 && i < p->template_count; i++) {
         const struct policy_template *t = &p->templates[i];
         struct search s = {.template = t, .candidates = candidates, .candidate_count = candidate_count};
-        rc = choose_for(&s, ret + count, err);
+        if (r->holder_count > 0)
+            rc = members_check_key_stage(t, err);
+        if (rc == 0)
+            rc = choose_for(&s, ret + count, err);
         if (rc != 0)
             (void)err_wrap(err, rc, "policy %s%s%s", p->name, t->name[0] != '\0' ? ", template " : "", t->name);
         if (rc == ERR_POLICY && post_quantum_applies(p, NULL))

@@ -34,6 +34,9 @@ struct members_request {
 MUST_CHECK int members_choose(const struct members_request *r, struct seal_stage ret[STAGES_ALL_MAX], size_t *ret_count,
                               struct err *err);
 
+/* Returns ERR_POLICY, with advice, unless the last stage needs one node, as that of a token key must. */
+MUST_CHECK int members_check_key_stage(const struct policy_template *t, struct err *err);
+
 /* Returns how many of a stage's members the loss of one region, operator or vendor can take away. */
 size_t members_largest_group(const struct document *roster, const struct seal_stage *stage, enum trait trait);
 /* Computes the rank that orders equally suitable nodes; the lowest is chosen first. Each policy has its own order, and

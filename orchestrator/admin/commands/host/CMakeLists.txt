@@ -17,6 +17,7 @@ target_sources(enfilade-admin PRIVATE
   join.c
   key.c
   key_dependents.c
+  key_policy.c
   older_roots.c
   post_quantum.c
   reset.c

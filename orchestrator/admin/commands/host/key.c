@@ -7,6 +7,7 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/admin/commands/host/key_policy.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/cli/json.h"
@@ -133,6 +134,9 @@ static int key_run(struct host *h, struct err *err)
     if (owner == NULL)
         return err_set(err, ERR_USAGE, "the name '%s' has no owner: begin it with the prefix of one", o->host.word);
 
+    if (!o->remove && !o->unprotect)
+        TRY(key_policy_confirm(h, &(struct key_policy){o->policy, o->weakest, owner}, err));
+
     TRY(host_keys_prepare(h, err));
     CLEANUP(buf_done) struct buf reference;
     buf_init(&reference, OUTPUT_MAX);
@@ -153,6 +157,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (o->policy == NULL)
         return err_set(err, ERR_USAGE, "node key: name the policy that will protect the key with --policy");
 
+    if (!name_ok(bytes_str(o->policy)))
+        return err_set(err, ERR_USAGE, "--policy: must be the policy's name, not its file");
+
     if (o->import != NULL && str_equal(o->import, "-"))
         o->import = "/dev/stdin";
     if (o->import != NULL && strstr(o->import, "PRIVATE KEY") != NULL)
@@ -172,7 +179,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct key_command, type, "type", "TYPE",
                 "One of " KEY_TYPE_NAMES ". The default is p256, which is the only type that can decrypt."),
     OPTION_TEXT(struct key_command, import, "import", "FILE|-",
-                "Import this unencrypted private key in PEM, in place of generating one. The file is not deleted."),
+                "Import this unencrypted private key in PEM, in place of generating one. Keep the file until you have "
+                "verified a signature."),
     OPTION_TEXT(struct key_command, weakest, "weakest", "TEMPLATE",
                 "Use the key only under this template of the policy and those that follow it, whatever the owner "
                 "stores. An existing key gains this protection and remains the same key."),
@@ -197,10 +205,12 @@ const struct command command_node_key = {
         "The owner of NAME stores that line with `enfilade secret put NAME --token-key LINE`. The node keeps serving "
         "meanwhile. No other name, owner or policy can reach the key. An HSM that performs ECDH only together with a "
         "KDF cannot hold a decryption key.\n\n"
+        "If the network lacks the policy, or the policy could not use the key at this node, the command warns first. "
+        "If its input is a terminal, it then asks whether to continue.\n\n"
         "A key is at several nodes if you import it at each, or if their HSMs replicate it with its label and id. The "
         "owner then gives the lines of all those nodes as one LINE, separated by spaces.\n\n"
-        "The token cannot check the name given to --weakest. If the policy has no such template, every use is refused, "
-        "so sign something once. Give the option at every node that has the key, and make a new backup, because an "
+        "If the policy lacks the template that --weakest names, every use is refused. "
+        "Give the option at every node that has the key, and make a new backup, because an "
         "older one would restore the key without protection. `enfilade network status` on this host lists the "
         "unprotected keys whose policy has templates.",
     .example = "enfilade node key shop/release --policy release --type p384",
