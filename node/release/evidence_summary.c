@@ -34,6 +34,7 @@ static const struct shown_claim {
     {"jwt", "job", TOKEN("job_id"), WHOLE},
     {"jwt", "actor", TOKEN("user_login"), WHOLE},
     {"jwt", "commit", TOKEN("sha"), PREFIX},
+    {"jwt", "workflow", TOKEN("job_workflow_ref"), WHOLE}, /* GitHub: the file that has the job's steps */
     /* Google's Confidential Space, and then Azure's attestation service */
     {"jwt", "image", TOKEN("submods/container/image_digest"), WHOLE},
     {"jwt", "instance", TOKEN("submods/gce/instance_name"), WHOLE},

@@ -17,7 +17,8 @@ class Tokens(PublishersPageTest):
         return {re.search(r"the (\w+) role", remark["text"])[1] for remark in remarks if remark["code"] == "issuer-role"}
 
     def test_github_actions(self):
-        jobs = {"job": {"has_ids": True}, "older": {}, "branch": {"ref": "refs/heads/mine"}, "same-name": {"repository_id": "666"}}
+        jobs = {"job": {"has_ids": True}, "older": {}, "branch": {"ref": "refs/heads/mine"}, "same-name": {"repository_id": "666"},
+                "other-workflow": {"job_workflow_ref": "example/shop/.github/workflows/lint.yml@refs/heads/main"}}
         server = token_services.serve(self, token_services.github(self.issuer, jobs), tls_dir=self.machines)
         for name in jobs:
             self.workload(name, "github-actions.md", "--ca", server.ca, environment=token_services.github_environment(server, name))
@@ -28,6 +29,7 @@ class Tokens(PublishersPageTest):
         self.assertEqual(self.on("older", "enfilade secret get shop/deploy").out, "open sesame")
         self.assertIn("sub = repo:example/shop:ref:refs/heads/mine", self.refusal("branch", "shop/deploy"))
         self.assertIn("repository_id = 666", self.refusal("same-name", "shop/deploy"))
+        self.assertIn("workflows/lint.yml", self.refusal("other-workflow", "shop/deploy"))
         history = self.on("carol", "enfilade audit report --secret shop/deploy").out
         self.assertRegex(history, r"granted +1 +subject repo:example\S*/shop\S*\n")
         chosen = json.loads(self.on("carol", "enfilade audit report --json --subject 'repo:*/mine'").out)

@@ -191,6 +191,11 @@ void display_print(const struct inbox_item *m)
     (void)printf("%s %s\n", inbox_item_is_standing(m) ? "standing approval" : "request", m->id);
 
     label("what");
+    if (m->key_use != KEY_USE_NONE) { /* a policy has one text for its secrets and its keys */
+        (void)puts(m->key_use == KEY_USE_SIGN ? "Makes a signature with a key in an HSM"
+                                              : "Decrypts a message with a key in an HSM");
+        label("policy");
+    }
     (void)printf("%s\n", unicode_line_show(a->text, text));
     label("");
     (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);

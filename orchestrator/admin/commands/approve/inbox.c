@@ -169,9 +169,10 @@ static void copy_name(const struct shelf *shelf, const struct document *envelope
         memcpy(ret, envelope->envelope.secret_name, SECRET_NAME_MAX + 1);
 }
 
-void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope)
+void inbox_item_set_secret(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope)
 {
     copy_name(shelf, envelope, m->secret_name);
+    m->key_use = envelope != NULL ? envelope->envelope.key.use : KEY_USE_NONE;
 }
 
 /* A request is shown only if all its secrets can be. */
@@ -187,6 +188,7 @@ static int list_secrets(const struct shelf *shelf, const struct chain *chain,
             memcpy(m->others[i - 1].id, ret_envelopes[i]->envelope.id, ENVELOPE_ID_LEN);
     }
     m->other_count = chain->other_count;
+    m->key_use = chain->input.use;
     return 0;
 }
 
@@ -403,7 +405,7 @@ static void add_standing(struct inbox *d, const struct board_node *s, const stru
 {
     struct inbox_item new = {.c.asked = *a, .until_ms = a->expires_ms, .is_awaited = true};
     new.policy = shelf_policy_in_force(shelf_of(s->client), bytes_str(a->policy));
-    inbox_item_set_secret_name(&new, shelf_of(s->client), envelope_of(shelf_of(s->client), a));
+    inbox_item_set_secret(&new, shelf_of(s->client), envelope_of(shelf_of(s->client), a));
 
     for (size_t i = 0; i < new.policy->policy.stage_count &&new.c.terms == NULL; i++) {
         const struct policy_stage *stage = &new.policy->policy.stages[i];

@@ -38,6 +38,7 @@ struct inbox_item { /* a request, or a standing approval */
     char secret_name[SECRET_NAME_MAX + 1]; /* "" if it has none */
     struct inbox_secret others[CHAIN_ENVELOPES_MAX - 1]; /* other secrets that the same approval opens */
     size_t other_count;
+    enum key_use key_use; /* what an approval lets a token key do */
 
     struct inbox_member members[SLOT_MAX];
     size_t member_count;
@@ -66,8 +67,8 @@ void inbox_done(struct inbox *d);
 /* Finds the item whose id has this prefix. Errors: ERR_NOT_FOUND, and ERR_USAGE if several match. */
 MUST_CHECK int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err);
 /* Copies the envelope's name only if the root gives that name to its owner, because any owner can seal under any name.
- * The envelope may be NULL. */
-void inbox_item_set_secret_name(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope);
+ * Also copies the use of its key. The envelope may be NULL. */
+void inbox_item_set_secret(struct inbox_item *m, const struct shelf *shelf, const struct document *envelope);
 bool inbox_item_waits_for_user(const struct inbox_item *m);
 struct inbox_news {        /* from the members' current Boards, which may be newer than the inbox */
     bool is_awaited;       /* the workload is still connected */

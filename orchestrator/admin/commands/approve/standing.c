@@ -178,7 +178,7 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     *ret = (struct inbox_item){
         .policy = shelf_policy_in_force(depot_shelf(r->depot), bytes_str(envelope->envelope.policy_name)),
         .c.asked.kind = APPROVAL_STANDING};
-    inbox_item_set_secret_name(ret, depot_shelf(r->depot), envelope);
+    inbox_item_set_secret(ret, depot_shelf(r->depot), envelope);
 
     TRY(find_stage(w, envelope, ret, &stage, err));
     TRY(read_limits(w, ret->c.terms, a, err));

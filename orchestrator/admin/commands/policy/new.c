@@ -64,7 +64,8 @@ static const struct command_option options[] = {
            "The keys of the people who put secrets, as `document vkey` prints them. On a connected machine, also one "
            "owner's prefix."),
     ANSWER(NEEDS, "needs", "LIST",
-           "How many nodes must agree in each stage. Default: what fits the roster, or else 1,2"),
+           "How many nodes must agree in each stage. For a signing key, the last number must be 1. Default: what fits "
+           "the roster, or else 1,2"),
     ANSWER(DEVICES, "workloads", "LIST",
            "Names of workloads, or patterns like web-*. With none, every enrolled workload is allowed."),
     [EVIDENCE] =
@@ -237,9 +238,11 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
 
     if (is_first && has(a, PER_DAY))
         buf_printf(out, "        - quota: {count: %s, window_s: 86400, per: device}\n", a->at[PER_DAY]);
+
+    const char *deed = str_equal(a->at[OPERATIONS], "sign") ? "Signs with a key" : "Opens a secret";
     if (is_last && has(a, APPROVERS))
-        buf_printf(out, "        - approvals: {count: %s, of: people, text: \"Opens a secret of %s\", within_s: 900}\n",
-                   a->at[APPROVALS], a->at[NAME]);
+        buf_printf(out, "        - approvals: {count: %s, of: people, text: \"%s of %s\", within_s: 900}\n",
+                   a->at[APPROVALS], deed, a->at[NAME]);
 }
 
 static void write_fitted_stages(const struct answers *a, struct buf *out)
