@@ -29,13 +29,27 @@ static const struct {
 
 /* ---- identifying a file's content */
 
-enum content { NOTHING, KEY, ENCRYPTED_KEY, OPENSSH_KEY, PUBLIC_KEY, CERTIFICATE, REQUEST, ARCHIVE, BUNDLE };
+enum content {
+    NOTHING,
+    KEY,
+    ENCRYPTED_KEY,
+    OPENSSH_KEY,
+    OPENPGP_KEY,
+    COSIGN_KEY,
+    PUBLIC_KEY,
+    CERTIFICATE,
+    REQUEST,
+    ARCHIVE,
+    BUNDLE
+};
 
 static const char *const content_names[] = {
     [NOTHING] = "neither PEM nor DER",
     [KEY] = "a private key, perhaps damaged",
     [ENCRYPTED_KEY] = "an encrypted private key",
     [OPENSSH_KEY] = "a key in OpenSSH's own format",
+    [OPENPGP_KEY] = "a private key of GnuPG",
+    [COSIGN_KEY] = "a key in cosign's own format",
     [PUBLIC_KEY] = "a public key",
     [CERTIFICATE] = "a certificate, perhaps damaged",
     [REQUEST] = "a certificate request",
@@ -57,6 +71,10 @@ static enum content content_of_pem(struct bytes text)
         {"-----BEGIN ENCRYPTED PRIVATE KEY-----", ENCRYPTED_KEY},
         {"Proc-Type: 4,ENCRYPTED", ENCRYPTED_KEY},
         {"-----BEGIN OPENSSH PRIVATE KEY-----", OPENSSH_KEY},
+        {"-----BEGIN PGP PRIVATE KEY BLOCK-----", OPENPGP_KEY},
+        {"-----BEGIN PGP PUBLIC KEY BLOCK-----", PUBLIC_KEY},
+        {"-----BEGIN ENCRYPTED SIGSTORE PRIVATE KEY-----", COSIGN_KEY},
+        {"-----BEGIN ENCRYPTED COSIGN PRIVATE KEY-----", COSIGN_KEY},
         {"PRIVATE KEY-----", KEY},
         {"-----BEGIN CERTIFICATE REQUEST-----", REQUEST},
         {"-----BEGIN NEW CERTIFICATE REQUEST-----", REQUEST},
@@ -311,20 +329,34 @@ static bool identify(EVP_PKEY *key, enum key_type *ret_type, uint8_t ret_public[
     return fits;
 }
 
+/* An export begins with the tag of a secret key packet, one or two bytes of length, and the version 4 (RFC 4880, 4.2
+ * and 5.5). A file of GnuPG's agent is an S-expression. */
+static bool is_key_of_gnupg(struct bytes file)
+{
+    const bool has_tag = file.len > 3 && (file.p[0] == 0x94 || file.p[0] == 0x95 || file.p[0] == 0xc5);
+    if (has_tag && (file.p[2] == 4 || file.p[3] == 4))
+        return true;
+    return contains(file, "private-key(") || contains(file, "private-key (");
+}
+
 int key_file_parse_any(const struct secret *file, void **ret_pkey, enum key_type *ret_type,
                        uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err)
 {
     static const char *const advice[COUNT_OF(content_names)] = {
         [NOTHING] = "if it is a Java keystore, `keytool -importkeystore -deststoretype PKCS12` converts it",
-        [KEY] = "it must be one that `openssl pkey` reads, which cosign's own encrypted keys are not",
+        [KEY] = "it must be one that `openssl pkey` reads",
         [ENCRYPTED_KEY] = "use the output of `openssl pkey -in FILE`",
         [ARCHIVE] = "use the output of `openssl pkcs12 -in FILE -nocerts -nodes`",
-        [OPENSSH_KEY] = "`ssh-keygen -p -m PKCS8 -f COPY` converts an RSA or ECDSA key"};
+        [OPENSSH_KEY] = "convert it with python3-cryptography (manual: guides/signing.md, A key of OpenSSH)",
+        [OPENPGP_KEY] = "export it, and convert it with python3-pgpy (manual: guides/signing.md, A key of GnuPG)",
+        [COSIGN_KEY] = "convert it with python3-nacl (manual: guides/signing.md, A key of cosign)"};
     enum content content = NOTHING;
     EVP_PKEY *key = parse_key(file, KEY_FILE_P256, &content);
     const bool fits = key != NULL && identify(key, ret_type, ret_public);
     ERR_clear_error();
 
+    if (content == NOTHING && is_key_of_gnupg(secret_borrow(file)))
+        content = OPENPGP_KEY;
     if (key == NULL)
         return err_set(err, ERR_CONFIG, "the file is %s; %s", content_names[content],
                        advice[content] != NULL ? advice[content] : "give a private key in PEM");
