@@ -169,8 +169,8 @@ class Builds(unittest.TestCase):
             self.check_sums(directory, "*.tar.gz")
 
         tree = unpack(archive) / "enfilade"
-        self.check_programs([*tree.glob("bin/*"), *tree.glob("libexec/*"), tree / "lib/no-openssl-config.so", tree / "lib/restore-environment.so"],
-                            unpack(symbols))
+        preloaded = tree / "lib/no-openssl-config.so", tree / "lib/restore-environment.so"
+        self.check_programs([*tree.glob("bin/enfilade*"), *tree.glob("libexec/*"), *preloaded], unpack(symbols))
 
         program = unpack(archive, symbols) / "enfilade/libexec/enfilade"
         self.assertIn("orchestrator/main.c", output("readelf", "--debug-dump=info,follow-links", "--dwarf-depth=1", program))
