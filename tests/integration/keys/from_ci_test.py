@@ -1,154 +1,272 @@
 #!/usr/bin/python3
-# from_ci_test: follows signing.md's release from CI, with a key that the project had before.
+# from_ci_test: follows signing.md's release from CI on the network of setup.md, with keys of GnuPG and cosign that have signed a release before.
+"""The machines have no route to other hosts, so cosign can reach no public service.
+GitHub's issuer is a mock, and the publishers get its keys from a file."""
+import concurrent.futures
+import ctypes
 import json
-import os
 import re
-import subprocess
+import shlex
+import shutil
 import unittest
 
-from fake_evidence import jwt
+from fake_evidence import jwt, pki
 import installed
-from platform_page import TEST_BIN, commands
-from signing_examples import example
+import machines
+from platform_page import commands
+import setup_page
+from signing_examples import at_terminal, printed
+from story import story
 from terminal import Terminal
-from token_page import PublishersPageTest
 import token_services
-from world import LONG_S, until
+from world import until
 
 COSIGN = installed.require("cosign")
 installed.require("gnupg-pkcs11-scd")
-APPROVERS = ("erin", "dave")
+installed.require("docker-registry")
+APPROVERS = ("alice", "bob")
 COMMIT = "0123456789abcdef" + "f" * 24
-
-
-def steps_of(heading):
-    """The page has the network of five people, and the fixture calls its owner Carol."""
-    return [(name.replace("frank", "carol"), command) for name, command in commands("guides/signing.md", heading)]
-
-
-STEPS = steps_of("A release from CI")
+WORKFLOW = "example/shop/.github/workflows/deploy.yml@refs/heads/main"
+PASSPHRASE = "correct horse"
+GPG = f"gpg --batch --pinentry-mode loopback --passphrase '{PASSPHRASE}'"
+SIGN_WITH_COSIGN, VERIFY_WITH_COSIGN = printed("cosign")
+CONFIGURE_GNUPG, TAKE_OLD_KEY, _, SIGN_WITH_GNUPG = printed("An OpenPGP signature")
+IMPORT, SHRED = printed("Import an existing key")
+CLONE_NEWNET = 0x40000000
+REGISTRY = "version: 0.1\nstorage: {filesystem: {rootdirectory: /var/lib/registry}}\nhttp: {addr: '127.0.0.1:5000'}\n"
+PUSH_IMAGE = r"""
+import hashlib, json, urllib.request
+def send(method, url, data, kind="application/octet-stream"):
+    return urllib.request.urlopen(urllib.request.Request(url, data, {"Content-Type": kind}, method=method)).headers
+base, kind = "http://127.0.0.1:5000/v2/app", "application/vnd.oci.image.%s.v1+json"
+config = b'{"architecture": "amd64", "os": "linux", "rootfs": {"type": "layers", "diff_ids": []}}'
+digest = "sha256:" + hashlib.sha256(config).hexdigest()
+send("PUT", send("POST", base + "/blobs/uploads/", b"")["Location"] + "&digest=" + digest, config)
+manifest = {"schemaVersion": 2, "mediaType": kind % "manifest", "config": {"mediaType": kind % "config", "digest": digest, "size": len(config)},
+            "layers": []}
+print("127.0.0.1:5000/app@" + send("PUT", base + "/manifests/1.4", json.dumps(manifest).encode(), kind % "manifest")["Docker-Content-Digest"])
+"""
 
 
 class Jobs:
     """Each token takes the next of `commits`, and then COMMIT."""
-    commits = iter(())
+    commits, workflow = iter(()), WORKFLOW
 
     def get(self, _):
-        return {"sha": next(self.commits, COMMIT), "run_id": "77", "actor": "eve\x1b[2J commit=1"}
+        return {"sha": next(self.commits, COMMIT), "run_id": "77", "actor": "eve\x1b[2J commit=1", "job_workflow_ref": self.workflow}
 
 
-class Release(PublishersPageTest):
-    def node(self, name, command):
-        return self.on(name, re.sub(r"enfilade node [^|]*", rf"\g<0> --dir {self.dev}/net/nodes/{name}", command)).out.strip()
+def in_network_of(machine, function):
+    """The sockets and threads that the function creates stay in the machine's network namespace."""
+    def enter_and_call():
+        with open(f"/proc/{machine.init}/ns/net", "rb") as namespace:
+            assert ctypes.CDLL(None).setns(namespace.fileno(), CLONE_NEWNET) == 0
+        return function()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        return pool.submit(enter_and_call).result()
 
+
+def setUpModule():
+    global net, words, issuer, jobs
+    net, words, issuer, jobs = setup_page.Network(), {}, pki.Ca("Example"), Jobs()
+    shutil.copy(COSIGN, net.programs / "bin")
+    for number, name in enumerate(("job", "user", "publisher-1", "publisher-2"), 200):
+        net.add(name, number)
+    words["INVITATION"] = net.do("carol", "invite").out.strip()
+
+
+def steps(block):
+    return setup_page.steps(f"```sh host\n{block}```")
+
+
+def filled(text):
+    for word, value in (words | {"CHANGE": net.change}).items():
+        text = re.sub(rf"\b{word}\b", lambda _, value=value: value, text)
+    return text
+
+
+def on(name, script, code=0, stdin=b""):
+    return net.notice(net[name].run(filled(script), code=code, stdin=stdin, seconds=90))
+
+
+def answering(name, command, answer, code):
+    """Runs a command on a terminal, and answers its question."""
+    return on(name, at_terminal(filled(command), answer, prompt="[y/N] "), code).out
+
+
+def request(nodes):
+    def shown():
+        rows = json.loads(on("alice", "enfilade approve --json").out)
+        return [row for row in rows if row["waits_for_you"] and sum(member["shows"] for member in row["members"]) == nodes]
+    return until(shown, 20, "the approvers see a request")[0]
+
+
+@story
+class Release(unittest.TestCase):
     def start(self, script):
-        job = subprocess.Popen(["bash", "-ec", script], cwd=self.machines / "job", env=self.environments["job"], start_new_session=True)
-        self.addCleanup(lambda: job.poll() is not None or (os.killpg(job.pid, 9), job.wait()))
-        return job
+        return net["job"].start(filled(script))
 
-    def request(self, nodes):
-        def shown():
-            rows = json.loads(self.on("erin", "enfilade approve --json").out)
-            return [row for row in rows if row["waits_for_you"] and sum(member["shows"] for member in row["members"]) == nodes]
-        return until(shown, 20, "the approvers see a request")[0]
-
-    def approve(self, request):
-        for name in APPROVERS:
-            self.on(name, f"enfilade approve yes {request['id']}")
-
-    def terminal(self, name, *words):
-        terminal = Terminal([TEST_BIN / "enfilade", *words], self.environments[name])
+    def terminal(self, name, command):
+        enter = [shutil.which("nsenter"), "--target", net[name].init, "--mount", "--net", "--pid", "--uts"]
+        terminal = Terminal([*enter, *command.split()], net.environment | net[name].environment)
         self.addCleanup(terminal.close)
         return terminal
 
-    def publish_policy(self):
-        self.jobs = Jobs()
-        server = token_services.serve(self, token_services.github(self.issuer, self.jobs), tls_dir=self.machines)
-        self.workload("job", "github-actions.md", "--ca", server.ca, environment=token_services.github_environment(server, "job"))
-        self.download("https://token.actions.githubusercontent.com/.well-known/jwks", jwt.jwks(self.issuer, jwt.KEY).encode())
-        self.add_publishers()
-        for name in (*APPROVERS, "n3", "n4", "user"):
-            self.machine(name)
-            del self.environments[name]["ENFILADE_CONFIG"]
+    def approve(self, job, reason, nodes=2):
+        asked = request(nodes)
+        self.assertEqual(asked["reason"], reason)
+        for name in APPROVERS:
+            self.assertFalse(job.has_ended(), job.output())
+            on(name, f"enfilade approve yes {asked['id']}")
 
-        lines = "".join(self.on(name, f"enfilade connect INVITATION --name {name} --no-passphrase").out for name in APPROVERS)
-        self.words["APPROVERS"] = ",".join(re.findall(r"key: (\S+)}", lines))
-        factor, *publishers = commands("platforms/github-actions.md")
-        self.follow([factor, *(step for step in STEPS if step[0] not in ("job", "user")), *publishers])
+    def import_key(self, name):
+        for node in ("n3", "n4"):
+            net.carry("carol", "project.pem", node)
+        for machine, command in steps(IMPORT):
+            done = on(machine, command.replace("shop/release", name))
+            self.assertNotIn("warning", done.err if machine != "carol" else "")
+            words[f"LINE_{machine.upper()}"] = done.out.strip()
 
-    def import_key(self):
-        self.on("user", "openssl ecparam -genkey -name prime256v1 | tee ../n{3,4}/project.pem | openssl pkey -pubout >project.pub")
-        for name, command in steps_of("Import an existing key"):
-            self.words.setdefault(f"LINE_{name.upper()}", self.node(name, command))
-        self.settle()
-        self.on("job", "echo 'release 1.4' | tee app.tar.gz >../user/app.tar.gz")
+    def step_01_the_project_has_signed_a_release_with_its_own_keys(self):
+        made = on("carol", f"{GPG} --status-fd 1 --quick-generate-key 'Example Releases' rsa2048 cert")
+        words["PRIMARY"] = re.search(r"KEY_CREATED \w (\w+)", made.out)[1]
+        on("carol", f"""{GPG} --quick-add-key PRIMARY rsa3072 sign; export COSIGN_PASSWORD='{PASSPHRASE}'; cosign generate-key-pair
+            mkdir 1.3; cp cosign.pub 1.3; cd 1.3; gpg --armor --export >releases.asc; echo 'release 1.3' >app.tar.gz
+            {GPG} --armor --detach-sign app.tar.gz
+            cosign sign-blob --key ../cosign.key --use-signing-config=false --tlog-upload=false --bundle app.sigstore.json app.tar.gz""")
+        net.carry("carol", "1.3", "user")
+        said = on("user", f"mv 1.3/* .; {VERIFY_WITH_COSIGN.splitlines()[1]}; gpg --import releases.asc; gpg --verify app.tar.gz.asc").err
+        words["FINGERPRINT"] = re.search(r"using RSA key (\w{40})", said)[1]
 
-    def refuse_a_job_about_which_the_nodes_disagree(self):
-        self.jobs.commits = map(str, range(100))
-        job = self.start(dict(STEPS)["job"])
-        request = self.request(2)
-        self.assertCountEqual([report["nodes"] for report in request["reports"]], [["n3"], ["n4"]])
-        self.assertIn("report different evidence", self.on("dave", f"enfilade approve yes {request['id']}").err)
+    def step_02_mistakes_in_the_policy_show_before_a_key_is_bound_to_it(self):
+        self.assertIn("--needs 1,1", on("carol", "enfilade policy lint carol").out)
+        for policy, cause in (("release", "no active policy release"), ("carol", "has `need: 2`")):
+            with self.subTest(policy):
+                command = f"enfilade node key shop/early --policy {policy}"
+                self.assertRegex(answering("n3", command, "n", code=2), rf"(?s){cause}.*policy new --needs 1,1.*nothing was changed")
+                done = on("n3", command)  # as a script does
+                self.assertRegex(done.err, rf"(?s)warning: .*{cause}.*has made this key")
+                self.assertIn(done.out.strip(), answering("n3", command, "y", code=0))
+        self.assertIn("--needs 1,1", on("carol", f"enfilade secret put shop/early --token-key {done.out}", code=3).err)
 
-        watch = self.terminal("erin", "approve", "--watch")
-        watch.shows(rf"(?s) {request['input'].split()[-1]}\n.*commit=\d.*the nodes disagree.*commit=\d")
+    def step_03_the_policy_is_published(self):
+        for name, command in commands("guides/platforms.md", "Publish issuer keys"):
+            words[name.upper().replace("-", "_")] = re.search(r"key: (\S+)}", on(name, command).out)[1]
+        for name, command in (next(commands("platforms/github-actions.md")), *commands("guides/signing.md", "A release from CI")):
+            on(name, command)
+        net.await_agreement("alice")
+        self.assertNotIn("--needs 1,1", on("carol", "enfilade policy lint release").out)
+
+        for name in ("publisher-1", "publisher-2"):
+            on(name, "cat >jwks.json; enfilade issuer publish --config /var/lib/enfilade-issuer/client.yaml --name github --jwks jwks.json "
+                     "--issuer https://token.actions.githubusercontent.com", stdin=jwt.jwks(issuer, jwt.KEY).encode())
+
+    def step_04_the_job_gets_its_configuration_and_pushes_an_image(self):
+        module = type("Module", (), {"addCleanup": staticmethod(unittest.addModuleCleanup)})  # the server outlives this step
+        server = in_network_of(net["job"], lambda: token_services.serve(module, token_services.github(issuer, jobs), tls_dir=net.programs))
+        net["job"].environment |= token_services.github_environment(server, "job")
+        attester = f"{{kind: command, command: [enfilade-jwt, github, --ca, /usr/local/{server.ca.name}]}}"
+        on("job", f"""enfilade enroll INVITATION --guest --dir /etc/enfilade
+            sed -i 's|^attester:.*|attester: {attester}|' /etc/enfilade/client.yaml
+            echo 'release 1.4' | tee message >app.tar.gz; cat >registry.yaml""", stdin=REGISTRY.encode())
+
+        on("job", "docker-registry serve registry.yaml >registry.log 2>&1 &")
+        until(lambda: on("job", "ss -Hlt sport 5000").out, 20, "the registry listens")
+        words["IMAGE"] = on("job", shlex.join(["python3", "-c", PUSH_IMAGE])).out.strip()
+
+    def step_05_the_key_of_cosign_is_imported(self):
+        on("carol", at_terminal(*printed("A key of cosign"), PASSPHRASE))
+        self.import_key("shop/release")
+
+    def step_06_another_workflow_and_a_job_about_which_the_nodes_disagree_get_no_signature(self):
+        jobs.workflow = WORKFLOW.replace("deploy", "lint")
+        self.assertRegex(self.start(SIGN_WITH_COSIGN).wait(code=1).err, "plugin returned error: .*denial")
+
+        jobs.workflow, jobs.commits = WORKFLOW, map(str, range(100))
+        job = self.start(SIGN_WITH_COSIGN)
+        asked = request(2)
+        self.assertCountEqual([report["nodes"] for report in asked["reports"]], [["n3"], ["n4"]])
+        self.assertIn("report different evidence", on("bob", f"enfilade approve yes {asked['id']}").err)
+
+        watch = self.terminal("alice", "enfilade approve --watch")
+        watch.shows(rf"(?s) {asked['input'].split()[-1]}\n.*commit=\d.*the nodes disagree.*commit=\d")
         for prompt, answer in (("to others: ", "yes please"), ("to others: ", "No"), ("Why not.*: ", "two commits")):
             watch.shows(prompt)
             watch.types(answer + "\n")
-        self.assertEqual(job.wait(LONG_S), 3)
-        watch.close()
-        self.jobs.commits = iter(())
+        self.assertRegex(job.wait(code=1).err, "plugin returned error: .*two commits")
+        watch.types("\x03")
+        watch.ends()
+        jobs.commits = iter(())
 
-    def release_while_one_node_is_down(self):
-        self.node("n3", "enfilade node stop")
-        job = self.start(dict(STEPS)["job"])
-        request = self.request(1)
-        self.node("n4", "enfilade node stop")
-        self.node("n4", "enfilade node start")
-        self.assertEqual(self.request(1)["reports"], request["reports"])
+    def step_07_cosign_signs_a_file_and_an_image_while_one_node_is_down(self):
+        net.do("n3", "node stop")
+        job = self.start(SIGN_WITH_COSIGN)
+        asked = request(1)
+        net.do("n4", "node stop")
+        net.do("n4", "node start", seconds=90)
+        self.assertEqual(request(1)["reports"], asked["reports"])
 
         for name, answer in zip(APPROVERS, ("Y", "YES ")):
-            asked = self.terminal(name, "approve", "yes", request["id"])
-            asked.shows(rf"(?s)as reported by n4:\n +\| jwt repository=example/shop run=77 .*commit={COMMIT[:16]}.*\[y/N\] ")
-            asked.types(answer + "\n")
-            self.assertEqual((asked.ends(), "\x1b" in asked.seen), (0, False), asked.seen)
-        self.assertEqual(job.wait(LONG_S), 0)
-        self.node("n3", "enfilade node start")
-        return request
+            shown = answering(name, f"enfilade approve yes {asked['id']}", answer, code=0)
+            self.assertRegex(shown, r"what +Makes a signature")
+            self.assertNotRegex(shown, "(?i)\\bopens?\\b|\x1b")
+            unwrapped = re.sub(r"\r\n +\| ", "", shown)
+            self.assertRegex(unwrapped, rf"by n4:jwt repository=example/shop run=77 .*commit={COMMIT[:16]}.*workflow={WORKFLOW}")
+        self.approve(job, "release 1.4", nodes=1)
+        job.wait()
+        net.do("n3", "node start", seconds=90)
 
-    def verify_and_find(self, request):
-        self.program("cosign", f'exec unshare --net --map-root-user {COSIGN} "$@"')
-        self.on("job", "cp app.sig ../user")
-        self.follow(step for step in STEPS if step[0] == "user")
-        self.on("user", "echo >>app.tar.gz; " + STEPS[-1][1], code=1)
+        walks = json.loads(on("carol", "enfilade audit report --secret shop/release --json").out)
+        self.assertEqual([walk["evidence"] for walk in walks if walk["outcome"] == "granted"], [asked["reports"][0]["evidence"]] * 2)
 
-        walk, = json.loads(self.on("carol", "enfilade audit lookup --secret shop/release --signature ../job/app.sig --json").out)[:1]
-        self.assertEqual((walk["outcome"], walk["evidence"]), ("granted", request["reports"][0]["evidence"]))
+    def step_08_users_verify_with_the_old_key_of_cosign(self):
+        _, verify_file, verify_image = VERIFY_WITH_COSIGN.splitlines()
+        net.carry("job", "app.tar.gz", "user")
+        on("user", verify_file, code=1)  # with the signature of release 1.3
+        net.carry("job", "app.sigstore.json", "user")
+        on("user", verify_file)
 
-    def sign_twice_with_gnupg(self):
-        self.on("job", "openssl req -x509 -newkey rsa:2048 -nodes -keyout ../n4/code.pem -subj '/CN=Example Releases' -out etc/code.crt")
-        line = self.node("n4", "enfilade node key shop/code --policy release --import code.pem")
-        self.follow([("carol", f"enfilade secret put shop/code --token-key {line}")])
-        self.on("job", "echo 'operations: [{name: shop/code, certificate: code.crt}]' | tee message >>etc/client.yaml")
-        self.addCleanup(self.on, "job", "gpgconf --homedir gnupg --kill all")
+        net.carry("user", "cosign.pub", "job")  # the registry is on that machine's loopback
+        on("job", verify_image)
+        on("job", f"mkdir other; cd other; COSIGN_PASSWORD= cosign generate-key-pair; ! {verify_image}")
+        for name in ("carol", "job", "user"):
+            on(name, "test ! -e .sigstore")  # where cosign would keep what it fetches from Sigstore
+        for name, command in steps(SHRED):
+            on(name, command)
 
-        recipe = example("An OpenPGP signature")
-        later = "rm message.asc\n" + "".join(re.findall(r".*(?:GNUPGHOME=|--detach-sign).*\n", recipe))
-        for reason, script, count in (("2.1", recipe, 3), ("2.2", later, 1)):
-            job = self.start(f"export MODULE={os.environ['ENFILADE_MODULE']} ENFILADE_REASON={reason}\n{script}")
-            for _ in range(count):
-                request = self.request(1)
-                self.assertEqual(request["reason"], reason)
-                self.approve(request)
-            self.assertEqual(job.wait(LONG_S), 0)
+    def step_09_gnupg_signs_twice_under_the_old_fingerprint(self):
+        conversion, = printed("A key of GnuPG")
+        on("carol", at_terminal(filled(conversion).replace("gpg ", GPG + " "), PASSPHRASE))  # in place of GnuPG's own dialog
+        self.import_key("shop/code")
+        net.carry("carol", "code.crt", "job")
+        net.carry("user", "releases.asc", "job")
+        on("job", "mv code.crt /etc/enfilade; echo 'operations: [{name: shop/code, certificate: code.crt}]' >>/etc/enfilade/client.yaml")
 
-    def test_release(self):
-        self.publish_policy()
-        self.import_key()
-        self.refuse_a_job_about_which_the_nodes_disagree()
-        self.verify_and_find(self.release_while_one_node_is_down())
-        self.sign_twice_with_gnupg()
+        first = "MODULE=$(find /usr/local -name enfilade-pkcs11.so)\n" + CONFIGURE_GNUPG + TAKE_OLD_KEY
+        later = "export GNUPGHOME=$PWD/gnupg; rm message.asc; echo 'release 1.5' >message\n"
+        for reason, before in (("release 1.4", first), ("release 1.5", later)):
+            job = self.start(f"export ENFILADE_REASON='{reason}'\n{before}{SIGN_WITH_GNUPG}")
+            self.approve(job, reason)
+            job.wait()
+            for file in ("message", "message.asc"):
+                net.carry("job", file, "user")
+            self.assertRegex(on("user", "gpg --status-fd 1 --verify message.asc").out, filled("VALIDSIG FINGERPRINT .* PRIMARY"))
+        on("user", "echo >>message; gpg --verify message.asc", code=1)
+
+    def step_10_a_request_ends_when_cosign_stops_waiting(self):
+        job = self.start(SIGN_WITH_COSIGN.replace("15m", "10s"))
+        job.wait(code=1)
+        until(lambda: on("job", "pgrep -x enfilade", code=None).code == 1, 10, "the job no longer waits for approvers")
+
+    def step_11_a_standing_approval_says_that_it_is_for_signatures(self):
+        on("carol", r"""mkdir current; enfilade plan --export current/network.yaml
+            sed -i 's/^\( *\)within_s: .*/&\n\1standing: {uses: 4, lifetime_s: 86400}/' current/policies/release.yaml
+            enfilade plan current/network.yaml --sign""")
+        net.sign("alice")
+        on("alice", "enfilade approve standing --secret shop/release --uses 2 --until 1h --comment 'release 1.6'")
+        self.assertRegex(on("bob", "enfilade approve").out, r"standing approval \w+\n +what +Makes a signature")
 
 
 if __name__ == "__main__":
+    machines.isolate()
     unittest.main()

@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives import serialization
 
 import installed
 import token_keys
-from signing_examples import example
+from signing_examples import example, examples
 from signing_network import SigningNetwork
 
 for program in ("ssh-keygen", "ssh-agent", "p11tool", "certtool", "jarsigner", "sbsign", "gpg", "gnupg-pkcs11-scd"):
@@ -94,7 +94,8 @@ class OpenPGP(unittest.TestCase):
         self.addCleanup(w.succeeds, "gpgconf --homedir gnupg --kill all")
         (w.dir / "message").write_text("release 1.4\n")
         before = token_keys.releases(w)
-        w.succeeds(example("An OpenPGP signature"))
+        configure, _, create, sign = examples("An OpenPGP signature")
+        w.succeeds(configure + create + sign)
         self.assertGreater(token_keys.releases(w), before)
 
         verify = "gpg --dearmor <releases.asc >releases.gpg; gpgv --keyring ./releases.gpg message.asc message"

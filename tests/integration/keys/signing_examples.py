@@ -1,15 +1,35 @@
-# signing_examples: the examples of the manual's signing.md and of the PKCS#11 module's README, for networks whose keys have no prefix.
+# signing_examples: the examples of the manual's signing.md and of the PKCS#11 module's README.
 import re
+import shlex
 
 from world import TOP
 
 PAGES = "".join((TOP / path).read_text() for path in ("deploy/manual/guides/signing.md", "orchestrator/pkcs11/README.md"))
+TYPIST = r"""
+import os, pty, sys
+def read(fd):
+    shown = os.read(fd, 4096)
+    if shown.endswith(sys.argv[3].encode()):
+        os.write(fd, sys.argv[2].encode() + b"\n")
+    return shown
+sys.exit(os.waitstatus_to_exitcode(pty.spawn(["bash", "-euo", "pipefail", "-c", sys.argv[1]], read)))
+"""
+
+
+def printed(heading, language="sh"):
+    """The blocks in the section with this heading."""
+    section = re.split(r"\n##+ ", PAGES.partition(f"# {heading}\n")[2])[0]
+    return re.findall(rf"(?s)```{language}(?: host)?\n(.*?)```", section)
 
 
 def examples(heading, language="sh"):
-    """The blocks in the section with this heading."""
-    section = re.split(r"\n##+ ", PAGES.partition(f"# {heading}\n")[2])[0]
-    return [re.sub("shop(/|%2F)", "", block) for block in re.findall(rf"(?s)```{language}(?: host)?\n(.*?)```", section)]
+    """The same without the prefix."""
+    return [re.sub("shop(/|%2F)", "", block) for block in printed(heading, language)]
+
+
+def at_terminal(script, answer, prompt="Password: "):
+    """Returns a command that runs the script on a terminal, and types the answer whenever the prompt appears."""
+    return shlex.join(["python3", "-c", TYPIST, script, answer, prompt])
 
 
 def example(heading, language="sh"):
