@@ -95,6 +95,21 @@ int key_import_read(int fd, struct key_import *ret, struct err *err)
     return 0;
 }
 
+int key_import_generate(enum key_type type, struct key_import *ret, struct err *err)
+{
+    ret->type = type;
+    if (secret_new(NUMBER_MAX, &ret->memory) != 0)
+        return err_nomem(err);
+
+    EVP_PKEY *key = type == KEY_TYPE_ED25519 ? EVP_PKEY_Q_keygen(NULL, NULL, "ED25519")
+                                             : EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    const bool is_complete =
+        key != NULL && add_numbers(ret, key) &&
+        EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, ret->public, sizeof(ret->public), NULL) == 1;
+    EVP_PKEY_free(key);
+    return is_complete ? 0 : err_nomem(err);
+}
+
 void key_import_done(struct key_import *k)
 {
     secret_free(k->memory);

@@ -15,6 +15,8 @@ struct key_import { /* zero it before the first use */
 
 /* Reads the file from this descriptor. Call key_import_done also after an error. ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int key_import_read(int fd, struct key_import *ret, struct err *err);
+/* The same with a new key for a test, of the type P-256 or Ed25519. ERR_NOMEM. */
+MUST_CHECK int key_import_generate(enum key_type type, struct key_import *ret, struct err *err);
 void key_import_done(struct key_import *k);
 
 #endif

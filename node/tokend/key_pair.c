@@ -164,6 +164,11 @@ static void private_template(struct template *t, const struct key_pair *k)
         if (f->written && (value || !is_waived))
             template_flag(t, f->type, value);
     }
+
+    /* Yubico's module 2.6 turns an RSA key into a wrap key if its template has this attribute at all, even as FALSE. It
+     * is still read back. */
+    if (k->token->is_yubihsm)
+        template_drop(t, CKA_UNWRAP);
 }
 
 static void public_template(struct template *t, const struct key_pair *k)
@@ -274,8 +279,22 @@ static CK_RV create_object(const struct partition *token, struct template *t)
     return rv;
 }
 
+/* Yubico's module does not know these attributes when it imports an Ed25519 key, not even as FALSE. Leaving them out
+ * waives nothing, because key_pair_load reads them back. */
+static CK_RV create_private(const struct partition *token, struct template *t)
+{
+    static const CK_ATTRIBUTE_TYPE optional[] = {CKA_SIGN_RECOVER, CKA_DECRYPT, CKA_UNWRAP, CKA_MODIFIABLE};
+    const CK_RV rv = create_object(token, t);
+    if (rv != CKR_ATTRIBUTE_TYPE_INVALID)
+        return rv;
+
+    for (size_t i = 0; i < COUNT_OF(optional); i++)
+        template_drop(t, optional[i]);
+    return create_object(token, t);
+}
+
 static int import_with_curve(const struct key_pair *k, const struct key_import *from, struct bytes curve,
-                             struct err *err)
+                             bool is_stored, struct err *err)
 {
     const struct bytes public = BYTES(from->public, key_type_public_len(k->type));
     const CK_KEY_TYPE curve_type = k->type == KEY_TYPE_ED25519 ? CKK_EC_EDWARDS : CKK_EC;
@@ -294,23 +313,23 @@ static int import_with_curve(const struct key_pair *k, const struct key_import *
         template_bytes(&half[0], CKA_EC_POINT, BYTES(point, 2 + public.len));
     for (const CK_ATTRIBUTE *a = from->numbers.at; a < from->numbers.at + from->numbers.count; a++)
         template_bytes(&half[1], a->type, BYTES(a->pValue, a->ulValueLen));
-    finish_templates(half, k, k->id, true);
+    finish_templates(half, k, k->id, is_stored);
 
     /* The public key comes first, because tokend does not start with only a private one. A token may refuse it because
      * it derives that object itself, so only loading the pair shows whether it is missing. */
     TRY(key_pair_remove_half(k, CKO_PUBLIC_KEY, err));
     (void)create_object(k->token, &half[0]);
-    return pkcs11_ok(create_object(k->token, &half[1]), err, "C_CreateObject");
+    return pkcs11_ok(create_private(k->token, &half[1]), err, "C_CreateObject");
 }
 
-int key_pair_import(const struct key_pair *k, const struct key_import *from, struct err *err)
+int key_pair_import(const struct key_pair *k, const struct key_import *from, bool is_stored, struct err *err)
 {
     if (k->type != KEY_TYPE_ED25519)
-        return import_with_curve(k, from, nist_curve(k), err);
+        return import_with_curve(k, from, nist_curve(k), is_stored, err);
 
     int rc = ERR_KEYS;
     for (size_t i = 0; i < COUNT_OF(spellings) && rc != 0; i++)
-        rc = import_with_curve(k, from, spellings[i], err);
+        rc = import_with_curve(k, from, spellings[i], is_stored, err);
     return rc;
 }
 
@@ -466,7 +485,12 @@ int key_pair_load(const struct key_pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_
     *ret_is_copy = copy_one(k->token, ret);
     if (*ret_is_copy)
         TRY(compare_private(k, *ret, unmet, &modifiable, err));
-    return compare_flag(k, &modifiable, &in_use, unmet, err);
+    TRY(compare_flag(k, &modifiable, &in_use, unmet, err));
+
+    /* Nobody should waive a rule for all keys in order to import one. */
+    if (k->is_imported && unmet->set != 0)
+        return err_set(err, ERR_KEYS, "%s", unmet->first.text);
+    return 0;
 }
 
 const char *key_pair_accept_field(enum pkcs11_token token)

@@ -48,7 +48,8 @@ MUST_CHECK int key_pair_find(const struct key_pair *k, CK_OBJECT_CLASS class, CK
 /* May reload the module, so the caller must not keep handles. */
 MUST_CHECK int key_pair_create(struct pkcs11 *p, const struct key_pair *k, bool is_stored, struct err *err);
 struct key_import;
-MUST_CHECK int key_pair_import(const struct key_pair *k, const struct key_import *from, struct err *err);
+MUST_CHECK int key_pair_import(const struct key_pair *k, const struct key_import *from, bool is_stored,
+                               struct err *err);
 MUST_CHECK int key_pair_destroy_half(const struct key_pair *k, CK_OBJECT_HANDLE o, struct err *err);
 MUST_CHECK int key_pair_remove_half(const struct key_pair *k, CK_OBJECT_CLASS class, struct err *err);
 MUST_CHECK int key_pair_remove(const struct key_pair *k, struct err *err);

@@ -449,6 +449,19 @@ int keys_trial_load(struct pkcs11 *p, enum key key, struct keys *k, struct err *
     return key_pair_refuse_unmet(&unmet, PKCS11_MAIN, err);
 }
 
+int keys_trial_import(struct pkcs11 *p, enum key key, const struct key_import *from, bool is_stored, struct keys *k,
+                      struct err *err)
+{
+    struct unmet_rules unmet = {.set = 0};
+    struct key_pair pair = key_pair_of(p, key, KEYS_TRIAL);
+    TRY(key_pair_remove(&pair, err));
+
+    pair.is_imported = true;
+    pair.id = bytes_str(pair.label);
+    TRY(key_pair_import(&pair, from, is_stored, err));
+    return key_pair_load(&pair, &k->private[key], &k -> is_copy[key], k -> public[key], &unmet, err);
+}
+
 int keys_trial_remove_all(struct pkcs11 *p, struct err *err)
 {
     for (size_t i = 0; i < KEY_COUNT; i++) {

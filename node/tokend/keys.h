@@ -127,6 +127,9 @@ MUST_CHECK int keys_rule_remove(struct pkcs11 *p, const struct owner_key *k, con
 #define KEYS_TRIAL "enfilade-probe-"
 MUST_CHECK int keys_trial_create(struct pkcs11 *p, enum key key, bool is_stored, struct err *err);
 MUST_CHECK int keys_trial_load(struct pkcs11 *p, enum key key, struct keys *k, struct err *err);
+/* Replaces a trial key by an imported one, and loads that. */
+MUST_CHECK int keys_trial_import(struct pkcs11 *p, enum key key, const struct key_import *from, bool is_stored,
+                                 struct keys *k, struct err *err);
 MUST_CHECK int keys_trial_remove_all(struct pkcs11 *p, struct err *err);
 
 #endif

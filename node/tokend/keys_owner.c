@@ -97,7 +97,7 @@ int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *e
 int keys_owner_import(struct pkcs11 *p, const struct owner_key *k, const struct key_import *from, struct err *err)
 {
     const struct key_pair pair = owner_pair(p, k);
-    return key_pair_import(&pair, from, err);
+    return key_pair_import(&pair, from, true, err);
 }
 
 int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err)

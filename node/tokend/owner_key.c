@@ -157,8 +157,8 @@ static int create_and_test(struct key_change *job, struct err *err)
     const char *type = key_type_name(job->key.type);
     if (job->key.is_imported && keys_owner_import(p, &job->key, &job->import, err) != 0)
         return err_wrap(err, err->code,
-                        "this token refuses to import a key of type %s, as many HSMs do in FIPS mode; change its "
-                        "policy, or use another node",
+                        "this token refuses to import a key of type %s. Use a node whose HSM can import, which "
+                        "`enfilade-tokend probe` shows, or generate a new key without --import",
                         type);
     if (!job->key.is_imported && keys_owner_create(p, &job->key, err) != 0)
         return err_wrap(err, err->code, "this token cannot generate a key of type %s", type);

@@ -166,7 +166,8 @@ static int open_session(struct partition *t, const char *name, bool write, struc
     TRY(pkcs11_ok(t->call->C_GetTokenInfo(t->slot, &info), err, "token %s: C_GetTokenInfo", name));
     TRY(pkcs11_pin_allowed(info.flags, name, err));
 
-    static const char softhsm[] = "SoftHSM";
+    static const char softhsm[] = "SoftHSM", yubico[] = "Yubico";
+    t->is_yubihsm = memcmp(info.manufacturerID, yubico, sizeof(yubico) - 1) == 0;
     t->is_softhsm = memcmp(info.manufacturerID, softhsm, sizeof(softhsm) - 1) == 0;
     memcpy(t->serial, info.serialNumber, sizeof(t->serial));
 

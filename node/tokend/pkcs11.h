@@ -26,7 +26,7 @@ struct partition { /* one token, and the module that leads to it */
     CK_SESSION_HANDLE session;       /* for using keys: read-only if the token permits that; 0: not open */
     CK_SESSION_HANDLE write_session; /* for creating and removing keys; may be the same session, or 0 */
     unsigned accept;                 /* waiver.h */
-    bool is_softhsm;
+    bool is_softhsm, is_yubihsm;
     bool refuses_extractable; /* in the template for unwrapping */
     uint8_t serial[PKCS11_SERIAL_LEN];
 };

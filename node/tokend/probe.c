@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/base/macros.h"
 #include "node/tokend/canary.h"
+#include "node/tokend/key_import.h"
 #include "node/tokend/probe_trace.h"
 #include "node/tokend/release.h"
 #include "node/tokend/watchdog.h"
@@ -246,6 +247,25 @@ static void find_unenforced(struct vault *v, struct probe *found)
     release_ops_token.drop(v, &tag);
 }
 
+/* ---- importing an owner's key */
+
+static int try_import(struct trial *t, enum key key, enum key_type type, struct err *err)
+{
+    CLEANUP(key_import_done) struct key_import from = {.memory = NULL};
+    TRY(key_import_generate(type, &from, err));
+    TRY(keys_trial_import(&t->vault.p, key, &from, t->options->has_stored_keys, &t->vault.keys, err));
+    return canary_signature(&t->vault, key, err);
+}
+
+static bool can_import(struct trial *t, enum key key, enum key_type type)
+{
+    struct err why = {0};
+    const bool works = try_import(t, key, type, &why) == 0;
+    if (!works && t->found->why_no_import.code == 0)
+        t->found->why_no_import = why;
+    return works;
+}
+
 /* ---- the complete probe */
 
 static int explain_no_keys(const struct trial *t, int rc, struct err *err)
@@ -296,6 +316,12 @@ static int try_all(struct trial *t, struct err *err)
     if (found->has_ed25519)
         TRY(create_keys(t, KEY_IDENTITY, KEY_PEER, err)); /* a reload may have invalidated their handles */
     find_unenforced(&t->vault, found);
+
+    log_info("testing the import of keys");
+    set_accept(t, found->config.accept);
+    found->imports_p256 = can_import(t, KEY_IDENTITY, KEY_TYPE_P256);
+    if (found->has_ed25519)
+        found->imports_ed25519 = can_import(t, KEY_LOG, KEY_TYPE_ED25519);
     return 0;
 }
 

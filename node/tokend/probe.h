@@ -36,6 +36,8 @@ struct probe {
     } profile[DERIVE_PROFILE_MAX + 1];
     bool has_ed25519, is_softhsm;
     struct err why_no_ed25519;
+    bool imports_p256, imports_ed25519;           /* tested only if some profile works */
+    struct err why_no_import;                     /* the first failure */
     const char *unenforced[PROBE_UNENFORCED_MAX]; /* attributes that the token accepts but does not enforce */
     size_t unenforced_count;
     bool fits;                   /* some profile works */

@@ -112,6 +112,14 @@ static void print_list(const struct probe *p)
                                   : "# There is no initialised token. Create one with the vendor's tool.");
 }
 
+static void print_imports(const struct probe *p)
+{
+    (void)printf("# Import of an existing private key: P-256 %s, Ed25519 %s.\n",
+                 p->imports_p256 ? "works" : "does not work", p->imports_ed25519 ? "works" : "does not work");
+    if (p->why_no_import.code != 0)
+        (void)printf("#     %s\n", p->why_no_import.text);
+}
+
 static void print_test(const struct probe *p, const char *configuration)
 {
     if (p->token_count > 0)
@@ -129,6 +137,8 @@ static void print_test(const struct probe *p, const char *configuration)
     else
         (void)printf("# No Ed25519: `enfilade node join` will keep the log and mirror keys in SoftHSM.\n#     %s\n",
                      p->why_no_ed25519.text);
+    if (p->fits)
+        print_imports(p);
 
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if ((p->config.accept & 1u << i) != 0)
@@ -180,12 +190,17 @@ static bool print_json(const struct probe *p, const char *configuration)
     for (size_t i = 0; i < p->unenforced_count; i++)
         unenforced = append(unenforced, json_string(p->unenforced[i]));
 
-    json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?, s:s*, s:s, s:s*, s:o, s:s*}", "tokens", tokens,
+    json_t *imports = NULL;
+    if (p->fits)
+        imports = json_pack("{s:b, s:b, s:s*}", "p256", p->imports_p256, "ed25519", p->imports_ed25519, "why",
+                            p->why_no_import.code != 0 ? p->why_no_import.text : NULL);
+
+    json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?, s:s*, s:s, s:s*, s:o, s:s*, s:o?}", "tokens", tokens,
                             "profiles", profiles, "ed25519", p->is_tried ? json_boolean(p->has_ed25519) : NULL, "lacks",
                             lacks, "not_enforced", unenforced, "configuration", configuration, "why_no_ed25519",
                             p->is_tried && !p->has_ed25519 ? p->why_no_ed25519.text : NULL, "release", ENFILADE_VERSION,
                             "hsm", is_tested(p) ? p->models[0] : NULL, "models", models, "failure",
-                            p->failure.code != 0 ? p->failure.text : NULL);
+                            p->failure.code != 0 ? p->failure.text : NULL, "import", imports);
 
     bool good = json_dumpf(all, stdout, JSON_INDENT(2)) == 0 && puts("") >= 0;
     json_decref(all);
@@ -206,6 +221,7 @@ int probe_report(struct probe *p, const struct probe_options *o, bool is_json, s
         p->token_count = 0;
         keep_only_cause(&p->failure);
         keep_only_cause(&p->why_no_ed25519);
+        keep_only_cause(&p->why_no_import);
         for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
             keep_only_cause(&p->profile[i].why);
     }

@@ -57,6 +57,16 @@ class Dialects(Case):
         self.configure(lines.replace("unwrap_value_len: true\n", ""))
         self.says(2, "C_UnwrapKey: CKR_ATTRIBUTE_TYPE_INVALID", "run")
 
+    def test_probe_says_whether_a_token_imports_keys(self):
+        token = self.make("like-nshield")
+        self.assertIn("private key: P-256 works, Ed25519 works.", token.probe().out)
+        token.begin("no-private-import")
+        done = token.probe("--json")
+        found = json.loads(done.out)["import"]
+        self.assertEqual((done.code, found["p256"], found["ed25519"]), (0, False, False))
+        self.assertIn("C_CreateObject: CKR_TEMPLATE_INCONSISTENT", found["why"])
+        self.assertNotIn("enfilade-probe-", token.vendor_tool("--list-objects"))
+
     def test_a_vendors_kdf_is_found_or_given(self):
         token = self.make("like-cloudhsm")
         self.assertIn("\necdh_kdf: 0x80000006\n", self.serves(2))

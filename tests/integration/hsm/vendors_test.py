@@ -17,6 +17,8 @@ from world import BIN, denial_ids, execute, until
 TOKEND = BIN / "enfilade-tokend"
 KEYS = ["identity", "kem", "log", "mirror", "peer", "seal"]
 WORKERS = 2
+KEY_TYPES = {"p256": "ec -pkeyopt group:P-256", "p384": "ec -pkeyopt group:P-384", "ed25519": "ed25519",
+             **{f"rsa{bits}": f"rsa -pkeyopt rsa_keygen_bits:{bits}" for bits in (2048, 3072, 4096)}}
 
 
 def write_pin(path, pin):
@@ -59,6 +61,43 @@ class YubiHSM(unittest.TestCase):
         self.assertEqual([one["profile"] for one in self.found["profiles"] if one["works"]], [4])
         self.assertEqual((self.found["ed25519"], self.found["lacks"]), (True, ["ALLOWED_MECHANISMS"]))
         self.assertEqual(self.left_by_probe, ([], 0))
+
+    def test_probe_says_that_it_imports(self):
+        self.assertEqual(self.found["import"], {"p256": True, "ed25519": True})
+
+    def test_a_key_of_each_type_is_imported_and_works(self):
+        """The configuration accepts only ALLOWED_MECHANISMS, so every other attribute is read back from Yubico's module."""
+        w = self.w
+        (w.dir / "message").write_text("hello")
+        for type_, options in KEY_TYPES.items():
+            with self.subTest(type_):
+                id_, public = w.add_secret(type_, "unlock"), w.dir / f"{type_}.pem"
+                self.imports(id_, "sign", options, public)
+                w.seal("--use", "sign", "--public-key", public, name=type_, out=w.client_envelope(type_))
+                verify = f"openssl pkeyutl -verify -pubin -inkey {public} -rawin -in message -sigfile signature"
+                schemes = [("", "")]
+                if type_ == "rsa2048":
+                    schemes.append(("--pss", "-pkeyopt rsa_padding_mode:pss"))
+                for ours, theirs in schemes:
+                    digest = "" if type_ == "ed25519" else "-digest sha256"
+                    done = token_keys.sh(w, f"enfilade sign {type_} --in message {ours} >signature && {verify} {digest} {theirs}")
+                    self.assertEqual(done.code, 0, done.out + done.err)
+        self.imports("dc" * 16, "decrypt", KEY_TYPES["p256"], w.dir / "decrypt.pem")
+
+    def test_a_key_of_each_type_is_generated(self):
+        """The device has no wrap keys, so it refuses if the module asks for one in place of an RSA key."""
+        for number, type_ in enumerate(KEY_TYPES):
+            done = self.w.token_key("n2", f"{number:032x}", "sign", "--type", type_)
+            self.assertEqual(done.code, 0, done.err)
+
+    def imports(self, id_, use, options, public):
+        """Writes the public key that users had before."""
+        w = self.w
+        private = execute(["openssl", "genpkey", "-algorithm", *options.split()]).out.encode()
+        public.write_text(execute(["openssl", "pkey", "-pubout"], stdin=private).out)
+        done = execute([TOKEND, "key", "--config", w.net / "nodes/n2/tokend.yaml", "--use", use, "--owner", w.owner, "--policy", w.policy_name,
+                        "--id", id_, "--import"], w.env, stdin=private)
+        self.assertEqual((done.code, done.out), (0, public.read_text() + "imported\n"), done.err)
 
     def test_a_node_serves_with_all_six_keys_in_the_device(self):
         self.assertEqual([label for label, _ in self.device.keys() if not label.startswith("enf-kept")], KEYS)

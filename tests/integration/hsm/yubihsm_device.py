@@ -1,6 +1,6 @@
 # yubihsm_device: simulates a YubiHSM 2 behind its HTTP connector, on loopback, for Yubico's real PKCS#11 module.
-"""It has the commands that the module needs for keys on P-256 and Ed25519, and the device's limit of 16 sessions. Sessions expire only when a
-test calls `expire_sessions`, so one that a program fails to close stays visible.
+"""It has the commands that the module needs to generate, import and use each type of key that tokend knows, and the device's
+limit of 16 sessions. Sessions expire only when a test calls `expire_sessions`, so one that a program fails to close stays visible.
 
 Sources: Yubico's YubiHSM 2 command reference, and GlobalPlatform's SCP03 for the secure channel."""
 import collections
@@ -13,7 +13,7 @@ import threading
 import typing
 
 from cryptography.hazmat.primitives import cmac, hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519, utils
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa, utils
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
 PASSWORD = "password"  # the factory default, of authentication key 1
@@ -23,7 +23,13 @@ CREATE_SESSION, AUTHENTICATE, SESSION_MESSAGE, DEVICE_INFO, CLOSE_SESSION, ERROR
 INVALID_COMMAND, INVALID_DATA, INVALID_SESSION, AUTHENTICATION_FAILED, SESSIONS_FULL, STORAGE_FAILED = 1, 2, 3, 4, 5, 7
 NO_PERMISSION, NOT_FOUND, EXISTS = 0x09, 0x0b, 0x11
 OPAQUE, AUTHENTICATION_KEY, ASYMMETRIC_KEY = 1, 2, 3
-P256, AES_AUTHENTICATION, ED25519 = 12, 38, 46
+AES_AUTHENTICATION, ED25519 = 38, 46
+CURVES, RSA_BITS, RSA_EXPONENT = {12: ec.SECP256R1(), 13: ec.SECP384R1()}, {9: 2048, 10: 3072, 11: 4096}, 65537
+DIGESTS = {32: hashes.SHA256(), 48: hashes.SHA384(), 64: hashes.SHA512()}
+MASKS = {33: hashes.SHA256(), 34: hashes.SHA384(), 35: hashes.SHA512()}
+DIGEST_INFO_HEAD = 19  # bytes, for each of those digests
+GENERATED, IMPORTED = 1, 2
+MAY_SIGN_PKCS1, MAY_SIGN_PSS = 1 << 5, 1 << 6
 MAY_SIGN_ECDSA, MAY_SIGN_EDDSA, MAY_DERIVE, MAY_ALL = 1 << 7, 1 << 8, 1 << 11, (1 << 56) - 1
 NEW_OBJECT = struct.Struct("!H40sHQB")  # id, label, domains, capabilities, algorithm
 FILTERS = {1: ("id", "!H"), 2: ("type", "!B"), 3: ("domains", "!H"), 4: ("capabilities", "!Q"), 5: ("algorithm", "!B"), 6: ("label", "40s")}
@@ -43,6 +49,7 @@ class Object:
     algorithm: int
     content: typing.Any
     sequence: int = 0
+    origin: int = GENERATED
 
 
 def frame(command, body):
@@ -56,6 +63,16 @@ def answer(handler, message):
         return frame(command | RESPONSE, handler(command, message[3:3 + length]))
     except Refusal as refusal:
         return frame(ERROR, bytes(refusal.args))
+
+
+def prehashed(digest):
+    return utils.Prehashed(DIGESTS[len(digest)])
+
+
+def rsa_key(primes):
+    p, q = (int.from_bytes(half, "big") for half in (primes[:len(primes) // 2], primes[len(primes) // 2:]))
+    d = pow(RSA_EXPONENT, -1, (p - 1) * (q - 1))
+    return rsa.RSAPrivateNumbers(p, q, d, d % (p - 1), d % (q - 1), pow(q, -1, p), rsa.RSAPublicNumbers(RSA_EXPONENT, p * q)).private_key()
 
 
 def aes_cmac(key, data):
@@ -105,7 +122,7 @@ class Device:
         self.objects = {(AUTHENTICATION_KEY, 1): Object(AUTHENTICATION_KEY, 1, bytes(40), 0xffff, MAY_ALL, AES_AUTHENTICATION, bytes(32))}
         self.commands = {0x01: self.echo, 0x42: self.put_opaque, 0x43: self.get_opaque, 0x46: self.generate, 0x48: self.list_objects,
                          0x4e: self.object_info, 0x54: self.public_key, 0x56: self.sign_ecdsa, 0x57: self.ecdh, 0x58: self.delete,
-                         0x6a: self.sign_eddsa}
+                         0x6a: self.sign_eddsa, 0x45: self.put_key, 0x47: self.sign_pkcs1, 0x55: self.sign_pss}
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Connector)
         self.server.device = self
         self.url = f"http://127.0.0.1:{self.server.server_port}"
@@ -170,8 +187,8 @@ class Device:
             raise Refusal(NO_PERMISSION)
         return found
 
-    def store(self, type_, body, content):
-        new = Object(type_, *NEW_OBJECT.unpack_from(body), content)
+    def store(self, type_, body, content, origin=GENERATED):
+        new = Object(type_, *NEW_OBJECT.unpack_from(body), content, origin=origin)
         new.id = new.id or next(free for free in range(0x4000, 0xffff) if (type_, free) not in self.objects)
         if (type_, new.id) in self.objects or self.is_full:
             raise Refusal(STORAGE_FAILED if self.is_full else EXISTS)
@@ -190,10 +207,28 @@ class Device:
         return self.find(OPAQUE, body).content
 
     def generate(self, body):
-        makers = {P256: lambda: ec.generate_private_key(ec.SECP256R1()), ED25519: ed25519.Ed25519PrivateKey.generate}
-        if body[-1] not in makers:
+        algorithm = body[-1]
+        if algorithm in CURVES:
+            key = ec.generate_private_key(CURVES[algorithm])
+        elif algorithm in RSA_BITS:
+            key = rsa.generate_private_key(RSA_EXPONENT, RSA_BITS[algorithm])
+        elif algorithm == ED25519:
+            key = ed25519.Ed25519PrivateKey.generate()
+        else:
             raise Refusal(INVALID_DATA)
-        return self.store(ASYMMETRIC_KEY, body, makers[body[-1]]())
+        return self.store(ASYMMETRIC_KEY, body, key)
+
+    def put_key(self, body):
+        algorithm, numbers = body[NEW_OBJECT.size - 1], body[NEW_OBJECT.size:]
+        if algorithm in CURVES and 8 * len(numbers) == CURVES[algorithm].key_size:
+            key = ec.derive_private_key(int.from_bytes(numbers, "big"), CURVES[algorithm])
+        elif 8 * len(numbers) == RSA_BITS.get(algorithm):
+            key = rsa_key(numbers)
+        elif algorithm == ED25519 and len(numbers) == 32:
+            key = ed25519.Ed25519PrivateKey.from_private_bytes(numbers)
+        else:
+            raise Refusal(INVALID_DATA)
+        return self.store(ASYMMETRIC_KEY, body, key, IMPORTED)
 
     def delete(self, body):
         found = self.find(body[2], body)
@@ -211,20 +246,33 @@ class Device:
         return b"".join(struct.pack("!HBB", one.id, one.type, one.sequence) for one in found)
 
     def object_info(self, body):
-        one, generated = self.find(body[2], body), 1
+        one = self.find(body[2], body)
         size = len(one.content) if isinstance(one.content, bytes) else 96
-        return struct.pack("!QHHHBBBB40sQ", one.capabilities, one.id, size, one.domains, one.type, one.algorithm, one.sequence, generated,
+        return struct.pack("!QHHHBBBB40sQ", one.capabilities, one.id, size, one.domains, one.type, one.algorithm, one.sequence, one.origin,
                            one.label, MAY_ALL)
 
     def public_key(self, body):
         one = self.find(ASYMMETRIC_KEY, body)
         if one.algorithm == ED25519:
             return bytes([ED25519]) + one.content.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
-        numbers = one.content.public_key().public_numbers()
-        return bytes([P256]) + numbers.x.to_bytes(32, "big") + numbers.y.to_bytes(32, "big")
+        numbers, size = one.content.public_key().public_numbers(), one.content.key_size // 8
+        parts = [numbers.n] if one.algorithm in RSA_BITS else [numbers.x, numbers.y]
+        return bytes([one.algorithm]) + b"".join(part.to_bytes(size, "big") for part in parts)
+
+    def sign_pkcs1(self, body):
+        """The device takes a digest, with or without its DigestInfo."""
+        digest = body[2:] if len(body[2:]) in DIGESTS else body[2 + DIGEST_INFO_HEAD:]
+        return self.find(ASYMMETRIC_KEY, body, MAY_SIGN_PKCS1).content.sign(digest, padding.PKCS1v15(), prehashed(digest))
+
+    def sign_pss(self, body):
+        mask, salt_length = struct.unpack_from("!BH", body, 2)
+        scheme = padding.PSS(padding.MGF1(MASKS[mask]), salt_length)
+        return self.find(ASYMMETRIC_KEY, body, MAY_SIGN_PSS).content.sign(body[5:], scheme, prehashed(body[5:]))
 
     def sign_ecdsa(self, body):
-        return self.find(ASYMMETRIC_KEY, body, MAY_SIGN_ECDSA).content.sign(body[2:], ec.ECDSA(utils.Prehashed(hashes.SHA256())))
+        key = self.find(ASYMMETRIC_KEY, body, MAY_SIGN_ECDSA).content
+        digest = body[2:].rjust(key.key_size // 8, b"\0")
+        return key.sign(digest, ec.ECDSA(prehashed(digest)))
 
     def sign_eddsa(self, body):
         return self.find(ASYMMETRIC_KEY, body, MAY_SIGN_EDDSA).content.sign(body[2:])

@@ -92,7 +92,18 @@ class Ceremony(unittest.TestCase):
     def test_a_refused_import_is_named_and_leaves_nothing(self):
         self.node("like-nshield", 1)
         self.token.begin("no-private-import")
-        self.assertIn("refuses to import", self.imports("sign").err)
+        refusal = self.imports("sign").err
+        self.assertIn("refuses to import", refusal)
+        self.assertNotRegex(refusal, "FIPS|policy")
+        self.assertNotIn("enf-kept-", self.token.vendor_tool("--list-objects"))
+
+    def test_attributes_that_an_import_had_to_omit_are_still_checked(self):
+        """SoftHSM's default is a key that may also decrypt and unwrap."""
+        self.node("like-nshield", 1)
+        self.token.begin("import-no-unwrap")
+        refusal = self.imports("sign").err
+        self.assertIn("is TRUE and must be FALSE", refusal)
+        self.assertNotIn("accept", refusal)
         self.assertNotIn("enf-kept-", self.token.vendor_tool("--list-objects"))
 
     def rules(self):

@@ -270,6 +270,9 @@ static CK_RV create(CK_SESSION_HANDLE s, CK_ATTRIBUTE *at, CK_ULONG count, CK_OB
     for (CK_ULONG i = 0; i < count; i++)
         if (at[i].type == CKA_CLASS && *(CK_OBJECT_CLASS *)at[i].pValue == CKO_PRIVATE_KEY && has("no-private-import"))
             return CKR_TEMPLATE_INCONSISTENT;
+    for (CK_ULONG i = 0; i < count; i++)
+        if (at[i].type == CKA_UNWRAP && has("import-no-unwrap"))
+            return CKR_ATTRIBUTE_TYPE_INVALID;
     return inner->C_CreateObject(s, at, count, ret);
 }
 
