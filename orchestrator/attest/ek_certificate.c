@@ -39,24 +39,55 @@ static bool is_revoked(const struct cert_bundle *trusted, X509 *certificate)
     return false;
 }
 
-static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, uint64_t now_ms,
-                  char name[EK_CERTIFICATE_NAME_MAX], struct err *err)
+static int check_revocations(const struct cert_bundle *trusted, const STACK_OF(X509) * chain, struct err *err)
 {
+    char name[EK_CERTIFICATE_NAME_MAX];
+    for (int i = 0; i < sk_X509_num(chain); i++)
+        if (is_revoked(trusted, sk_X509_value(chain, i)))
+            return err_set(err, ERR_REVOKED, "%s has revoked a certificate of the EK's chain",
+                           issuer_of(sk_X509_value(chain, i), name));
+    return 0;
+}
+
+/* Returns X509_V_OK, or the reason why the chain is not valid. */
+static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, const struct cert_bundle *presented,
+                  uint64_t now_ms, unsigned long flags)
+{
+    X509_STORE_CTX_cleanup(ctx);
+    if (X509_STORE_CTX_init(ctx, NULL, cert_bundle_at(presented, 0), presented->certificates) != 1)
+        return X509_V_ERR_OUT_OF_MEM;
+
     X509_STORE_CTX_set0_trusted_stack(ctx, trusted->certificates);
     X509_STORE_CTX_set_time(ctx, 0, (time_t)(now_ms / 1000));
+    X509_STORE_CTX_set_flags(ctx, flags);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), SECURITY_LEVEL);
+    if (X509_verify_cert(ctx) == 1)
+        return X509_V_OK;
 
-    if (X509_verify_cert(ctx) != 1)
+    const int error = X509_STORE_CTX_get_error(ctx);
+    return error != X509_V_OK ? error : X509_V_ERR_UNSPECIFIED;
+}
+
+/* Microsoft's bundle has AMD's issuing CAs without their roots. A partial chain ends at the lowest trusted CA, so it is
+ * the second choice: the first attempt also sees the dates and revocations of the CAs above. */
+static int check_chain(const struct cert_bundle *trusted, const struct cert_bundle *presented, uint64_t now_ms,
+                       char name[EK_CERTIFICATE_NAME_MAX], struct err *err)
+{
+    CLEANUP_POINTER(X509_STORE_CTX_free) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+    if (ctx == NULL)
+        return err_nomem(err);
+
+    int error = verify(ctx, trusted, presented, now_ms, 0);
+    TRY(check_revocations(trusted, X509_STORE_CTX_get0_chain(ctx), err));
+    if (error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT) /* the issuer of a trusted certificate */
+        error = verify(ctx, trusted, presented, now_ms, X509_V_FLAG_PARTIAL_CHAIN);
+    if (error != X509_V_OK)
         return err_set(err, ERR_EVIDENCE, "the EK's certificate has no valid chain to a trusted root: %s (issuer: %s)",
-                       X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)),
-                       issuer_of(X509_STORE_CTX_get_current_cert(ctx), name));
+                       X509_verify_cert_error_string(error), issuer_of(X509_STORE_CTX_get_current_cert(ctx), name));
 
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(ctx);
-    for (int i = 0; i < sk_X509_num(chain); i++) {
-        (void)issuer_of(sk_X509_value(chain, i), name);
-        if (is_revoked(trusted, sk_X509_value(chain, i)))
-            return err_set(err, ERR_REVOKED, "%s has revoked a certificate of the EK's chain", name);
-    }
+    const X509 *top = sk_X509_value(chain, sk_X509_num(chain) - 1);
+    (void)X509_NAME_oneline(X509_get_subject_name(top), name, EK_CERTIFICATE_NAME_MAX);
     return 0;
 }
 
@@ -70,11 +101,7 @@ static int check_leaf(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, 
         return err_set(err, ERR_EVIDENCE, "the EK's certificate is for a different key than the EK");
     if (!is_for_an_ek(leaf))
         return err_set(err, ERR_EVIDENCE, "the EK's certificate was issued for another purpose");
-
-    CLEANUP_POINTER(X509_STORE_CTX_free) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
-    if (ctx == NULL || X509_STORE_CTX_init(ctx, NULL, leaf, presented->certificates) != 1)
-        return err_nomem(err);
-    return verify(ctx, trusted, now_ms, ret_root, err);
+    return check_chain(trusted, presented, now_ms, ret_root, err);
 }
 
 int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, struct bytes certificates,

@@ -6,9 +6,9 @@
 
 #define EK_CERTIFICATE_NAME_MAX 256
 
-/* The self-signed certificates in `trusted` are the roots, and the others may complete a chain. Its revocation lists
+/* The chain must end at a CA in `trusted`: at a root, or at an issuing CA whose root is missing. Its revocation lists
  * are used without verification. `ek` and `certificates` come from enrol_request and are untrusted. ret_root
- * receives the name of the root. Errors: ERR_EVIDENCE, ERR_REVOKED, ERR_FORMAT, ERR_NOMEM. */
+ * receives the name of that CA. Errors: ERR_EVIDENCE, ERR_REVOKED, ERR_FORMAT, ERR_NOMEM. */
 MUST_CHECK int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, struct bytes certificates,
                                      uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err);
 /* Appends the common name of the first certificate's issuer, without verifying anything. `certificates` comes from

@@ -10,7 +10,19 @@
 #define CHAIN_FIRST 0x01c00100u
 #define CHAIN_LAST 0x01c001ffu
 
+/* The handles at which vendors and operating systems keep the EKs, by the TCG's provisioning guidance. */
+#define PERSISTENT_RSA 0x81010001u
+#define PERSISTENT_ECC 0x81010002u
+
 /* ---- deriving it */
+
+/* Deriving an RSA key can take a TPM a minute. The caller must check that the persistent key is the one it wants. */
+static bool load_persistent(struct tpm *t, const struct tpm_ek_kind *kind)
+{
+    const TPM2_HANDLE handle = tpm_key_type(kind->type)->curve != 0 ? PERSISTENT_ECC : PERSISTENT_RSA;
+    tpm_unload(t, &t->ek);
+    return tpm_read_persistent(t, handle, &t->ek, NULL) == 0 && tpm_key_ek_kind(&t->ek.public) == kind;
+}
 
 /* It is padded with zeros to the length of the key. */
 static int add_nonce(struct tpm *t, const struct tpm_ek_kind *kind, TPMT_PUBLIC *template, struct err *err)
@@ -85,6 +97,8 @@ static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct reques
     const EVP_PKEY *key = X509_get0_pubkey(leaf);
     if (key == NULL || (EVP_PKEY_get_bits(key) + 7) / 8 != tpm_key_type(kind->type)->bits / 8)
         return ERR_NOT_FOUND;
+    if (load_persistent(t, kind) && tpm_key_is_certified(&t->ek.public, leaf))
+        return 0;
     TRY(derive_vendors(t, kind, err));
     return tpm_key_is_certified(&t->ek.public, leaf) ? 0 : ERR_NOT_FOUND;
 }
@@ -155,6 +169,8 @@ static int load_ek(struct tpm *t, const TPMT_PUBLIC *ek, struct err *err)
     if (ek->type == 0)
         return derive_uncertified(t, NULL, err);
     const struct tpm_ek_kind *kind = tpm_key_ek_kind(ek);
+    if (kind != NULL && !is_loaded(t, ek))
+        (void)load_persistent(t, kind);
     if (kind != NULL && !is_loaded(t, ek))
         TRY(tpm_derive(t, tpm_key_ek_template(kind), &t->ek, err));
     if (kind != NULL && !is_loaded(t, ek))

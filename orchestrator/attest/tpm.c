@@ -59,13 +59,22 @@ int tpm_find(struct tpm *t, uint32_t place, struct err *err)
     return 0;
 }
 
-TSS2_RC tpm_read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret)
+static TSS2_RC read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret)
 {
     TPM2B_PUBLIC public = {0};
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_ReadPublic(t->sys, key, NULL, &public, NULL, NULL, NULL));
     *ret = public.publicArea;
     return rc;
+}
+
+int tpm_read_persistent(struct tpm *t, TPM2_HANDLE key, struct tpm_object *ret, struct err *err)
+{
+    TPMT_PUBLIC public;
+    TRY(tpm_find(t, key, err));
+    TRY(tpm_check(read_public(t, key, &public), "reading a persistent key", err));
+    *ret = (struct tpm_object){.handle = key, .is_persistent = true, .public = public};
+    return 0;
 }
 
 const struct tpm_key_type *tpm_default_type(struct tpm *t)
@@ -83,7 +92,7 @@ void tpm_flush(struct tpm *t, TPM2_HANDLE handle)
     TPM_SEND(rc, Tss2_Sys_FlushContext(t->sys, handle));
 }
 
-static void flush(struct tpm *t, struct tpm_object *o)
+void tpm_unload(struct tpm *t, struct tpm_object *o)
 {
     if (o->handle != NO_HANDLE && !o->is_persistent && t->sys != NULL)
         tpm_flush(t, o->handle);
@@ -111,7 +120,7 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
     TPM2_HANDLE handle = NO_HANDLE;
     TSS2_RC rc;
 
-    flush(t, o);
+    tpm_unload(t, o);
     o->public = template;
     TPM_SEND(rc, Tss2_Sys_CreatePrimary(t->sys, TPM2_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in, &no_data, &no_pcrs,
                                         &handle, &out, NULL, NULL, NULL, NULL, NULL));
@@ -120,16 +129,40 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
         return err_set(err, ERR_CONFIG, "TPM: cannot create a key (0x%08x): %s", rc, explain_refusal(rc));
     TRY(tpm_check(rc, "creating a key", err));
 
-    *o = (struct tpm_object){handle, false, out.publicArea};
+    *o = (struct tpm_object){.handle = handle, .public = out.publicArea};
     return 0;
+}
+
+/* The TPM encrypts the saved key for itself. If saving or loading fails, the key is derived again when it is needed. */
+static void save(struct tpm *t, struct tpm_object *o)
+{
+    if (o->handle == NO_HANDLE || o->is_persistent)
+        return;
+
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_ContextSave(t->sys, o->handle, &o->saved));
+    if (rc != TSS2_RC_SUCCESS)
+        o->saved.contextBlob.size = 0;
+}
+
+static void restore(struct tpm *t, struct tpm_object *o)
+{
+    if (o->saved.contextBlob.size == 0)
+        return;
+
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_ContextLoad(t->sys, &o->saved, &o->handle));
+    if (rc != TSS2_RC_SUCCESS)
+        o->handle = NO_HANDLE;
+    o->saved.contextBlob.size = 0;
 }
 
 /* ---- connection */
 
 static void disconnect(struct tpm *t)
 {
-    flush(t, &t->ek);
-    flush(t, &t->ak);
+    tpm_unload(t, &t->ek);
+    tpm_unload(t, &t->ak);
 
     if (t->sys != NULL) {
         Tss2_Sys_Finalize(t->sys);
@@ -242,7 +275,7 @@ static void flush_left_behind(struct tpm *t)
     for (UINT32 i = 0; i < found.data.handles.count; i++) {
         TPM2_HANDLE key = found.data.handles.handle[i];
         TPMT_PUBLIC public;
-        if (tpm_read_public(t, key, &public) == TSS2_RC_SUCCESS && is_ours(t, &public))
+        if (read_public(t, key, &public) == TSS2_RC_SUCCESS && is_ours(t, &public))
             tpm_flush(t, key);
     }
 }
@@ -256,8 +289,11 @@ int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
         rc = connect_tpm(t, err);
         if (rc == 0 && attempt > 0)
             flush_left_behind(t);
-        if (rc == 0)
+        if (rc == 0) {
+            restore(t, &t->ek);
+            restore(t, &t->ak);
             rc = operation(t, arg, err);
+        }
         if (rc != ERR_IO)
             break;
         disconnect(t);
@@ -271,6 +307,15 @@ static int op_nothing(struct tpm *t, void *arg, struct err *err)
 {
     (void)t, (void)arg, (void)err;
     return 0;
+}
+
+void tpm_suspend(struct tpm *t)
+{
+    pthread_mutex_lock(&t->lock);
+    save(t, &t->ek);
+    save(t, &t->ak);
+    disconnect(t);
+    pthread_mutex_unlock(&t->lock);
 }
 
 void tpm_close(struct tpm *t)

@@ -22,6 +22,8 @@ struct tpm;
  * that curve. */
 MUST_CHECK int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *err);
 void tpm_close(struct tpm *t); /* NULL is fine */
+/* Leaves the TPM to other programs until the next call, which loads the same keys without deriving them again. */
+void tpm_suspend(struct tpm *t);
 /* Asks the TPM for its vendor string. This guards against mistakes but proves nothing. */
 MUST_CHECK int tpm_is_software(struct tpm *t, bool *ret, struct err *err);
 /* Appends the maker, the model and the firmware's version, as the TPM reports them. */

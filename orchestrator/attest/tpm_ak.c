@@ -1,15 +1,6 @@
 /* tpm_ak: loads the attestation key that was selected in tpm_open. */
 #include "orchestrator/attest/tpm_inside.h"
 
-static int find_persistent(struct tpm *t, struct err *err)
-{
-    TPMT_PUBLIC public;
-    TRY(tpm_find(t, t->ak_place, err));
-    TRY(tpm_check(tpm_read_public(t, t->ak_place, &public), "reading the attestation key", err));
-    t->ak = (struct tpm_object){t->ak_place, true, public};
-    return 0;
-}
-
 /* Nearly every TPM supports P-256, so we ask for its capabilities only if it refuses. */
 static int derive_default(struct tpm *t, struct err *err)
 {
@@ -31,7 +22,7 @@ int tpm_ak_load(struct tpm *t, struct err *err)
     if (t->ak.handle != NO_HANDLE)
         return 0;
     if (t->ak_place >> 24 == TPM2_HT_PERSISTENT)
-        return find_persistent(t, err);
+        return tpm_read_persistent(t, t->ak_place, &t->ak, err);
     if (t->ak_place == 0 && t->ak_type == NULL)
         return derive_default(t, err);
 

@@ -26,6 +26,7 @@ struct tpm_object {
     TPM2_HANDLE handle; /* NO_HANDLE: not loaded */
     bool is_persistent;
     TPMT_PUBLIC public; /* its template until it is loaded */
+    TPMS_CONTEXT saved; /* by tpm_suspend; its blob is empty otherwise */
 };
 
 struct tpm_values { /* of the PCRs in the last quote */
@@ -55,11 +56,12 @@ bool tpm_has_refused(TSS2_RC rc); /* the TPM itself rejected a handle, session o
 bool tpm_asks_again(TSS2_RC rc, unsigned sent);
 MUST_CHECK int tpm_property(struct tpm *t, TPM2_PT which, uint32_t *ret, struct err *err);
 MUST_CHECK int tpm_find(struct tpm *t, uint32_t place, struct err *err); /* ERR_NOT_FOUND */
-TSS2_RC tpm_read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret);
 void tpm_flush(struct tpm *t, TPM2_HANDLE handle);
 const struct tpm_key_type *tpm_default_type(struct tpm *t);
 /* Creates a primary key and stores it in o, after flushing o's old key. Returns ERR_CONFIG if the TPM refuses. */
 MUST_CHECK int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct err *err);
+void tpm_unload(struct tpm *t, struct tpm_object *o);
+MUST_CHECK int tpm_read_persistent(struct tpm *t, TPM2_HANDLE key, struct tpm_object *ret, struct err *err);
 MUST_CHECK int tpm_ak_load(struct tpm *t, struct err *err);
 MUST_CHECK int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err);
 MUST_CHECK int tpm_nv_template(struct tpm *t, uint32_t index, TPMT_PUBLIC *ret, struct err *err);

@@ -12,18 +12,21 @@ class Connection(socketserver.BaseRequestHandler):
         with socket.socket(socket.AF_UNIX) as tpm, contextlib.suppress(ConnectionError):
             tpm.connect(self.server.real)
             while command := changing_pcr.receive(self.request):
-                if command[6:10] == changing_pcr.QUOTE:
-                    self.server.on_quote()
+                self.server.on_command(command)
                 tpm.sendall(command)
                 self.request.sendall(changing_pcr.receive(tpm))
 
 
 class Relay(socketserver.UnixStreamServer):
-    """Set `on_quote`, and give `tcti` to the workload."""
+    """Set `on_quote` or `on_command`, and give `tcti` to the workload."""
 
-    def __init__(self, w):
+    def __init__(self, w, tcti=None):
         path = w.dir / "hooked"
         super().__init__(str(path), Connection)
-        self.real, self.tcti = w.tcti.partition("path=")[2], f"swtpm:path={path}"
+        self.real, self.tcti = (tcti or w.tcti).partition("path=")[2], f"swtpm:path={path}"
         path.with_suffix(".ctrl").symlink_to(f"{self.real}.ctrl")
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def on_command(self, command):
+        if command[6:10] == changing_pcr.QUOTE:
+            self.on_quote()

@@ -20,6 +20,20 @@ static bool is_software_named(const struct tpm_proof_options *o)
     return o->software;
 }
 
+static int take_tpm(const struct tpm_proof_options *o, struct tpm **ret, struct err *err)
+{
+    *ret = o->kept;
+    return o->kept != NULL ? 0 : tpm_open(o->tcti, o->ak, ret, err);
+}
+
+static void leave_tpm(const struct tpm_proof_options *o, struct tpm *tpm)
+{
+    if (tpm == o->kept)
+        tpm_suspend(tpm);
+    else
+        tpm_close(tpm);
+}
+
 static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct enroll_file *request, struct err *err)
 {
     struct enrol_choice choice = {o->ek, o->ek_cert};
@@ -37,9 +51,9 @@ static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct 
 int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *request, struct err *err)
 {
     struct tpm *tpm = NULL;
-    TRY(tpm_open(o->tcti, o->ak, &tpm, err));
+    TRY(take_tpm(o, &tpm, err));
     int rc = read_keys(tpm, o, request, err);
-    tpm_close(tpm);
+    leave_tpm(o, tpm);
 
     if (rc != 0 || o->roots.count == 0)
         return rc;
@@ -100,9 +114,9 @@ int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file
     if (o->roots.count > 0)
         return err_set(err, ERR_USAGE, "--ek-roots is only valid in the operator's step `challenge`");
 
-    TRY(tpm_open(o->tcti, o->ak, &tpm, err));
+    TRY(take_tpm(o, &tpm, err));
     int rc = enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
-    tpm_close(tpm);
+    leave_tpm(o, tpm);
     return rc;
 }
 

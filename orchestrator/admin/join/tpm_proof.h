@@ -15,6 +15,7 @@ struct tpm_proof_options {
     const char *tcti, *ak, *ek, *ek_cert;
     struct cli_list roots;
     bool software;
+    struct tpm *kept; /* NULL, or that TPM, which the caller keeps so that it derives its keys only once */
 };
 
 /* Rows for a command's options, except --tcti. */

@@ -3,10 +3,11 @@ import base64
 import hashlib
 import os
 import re
+import shutil
 import struct
 import unittest
 
-from case import Case, files
+from case import TOP, Case, files
 from provisioned_tpm import Authority, Chip, der, pem
 
 P256, RSA, CHAIN = 0x01c0000a, 0x01c00002, 0x01c00100
@@ -14,6 +15,8 @@ EK = "fixedtpm|fixedparent|sensitivedataorigin|adminwithpolicy|restricted|decryp
 POLICY_B = bytes.fromhex("CA3D0A99A2B93906F7A3342414EFCFB3A385D44CD1FD459089D19B5071C0B7A0")
 FOR_EK = "2.23.133.8.1"
 GENUINE, UNKNOWN = "certified under /CN=vendor", "nothing proves that this TPM is genuine"
+BY_FACTORY = "certified under /CN=factory"
+BUNDLE = TOP.parent / "shared/samples/ek-bundle"
 INVENTORY = """enfilade: inventory/v1
 network: example.test
 version: 1
@@ -147,7 +150,7 @@ class Enrol(Case):
         (folder / "readme.txt").write_text("0 errors")
         self.local("--ek-roots", folder, code=2, says="holds no certificate, in PEM or DER")
         (folder / "one/factory.crt").write_bytes(pem(self.ca.certificate))
-        self.local("--ek-roots", folder, code=3, says="issuer: /CN=vendor")
+        self.local("--ek-roots", folder, says=BY_FACTORY)
         (folder / "one/Root CA/root.cer").write_bytes(der(self.root.certificate))
         for roots in (folder, self.file(("title\n" + text).replace("\n", "\r\n").encode("utf-16")),
                       self.file(text.replace("-\n-", "--").strip().encode("utf-8-sig"))):
@@ -155,6 +158,58 @@ class Enrol(Case):
         self.local("--ek-roots", self.file(text[:-60]), code=2, says="damaged or truncated")
         self.local("--ek-roots", "absent", code=2, says="absent")
         self.step("local", "--id=web", "--out=x", *self.office, *self.roots, code=2, says="--tcti")
+
+    def test_an_issuing_ca_is_trusted_without_its_root(self):
+        good = self.certify("ecc")
+        request = self.request("--ek-cert", self.file(pem(good) + self.chain))
+        self.challenge(request, "--ek-roots", self.file(der(self.ca.certificate)), says=BY_FACTORY)
+        self.finish(request)
+
+        expired = self.root.issue(self.ca.key.public_key(), "certify", name=self.ca.name, days=-1)
+        no_ca = self.root.issue(self.ca.key.public_key(), "sign", name=self.ca.name)
+        for trusted in (Authority("factory", self.root).certificate, Authority("sibling", self.root).certificate, expired, no_ca, good):
+            self.challenge(request, "--ek-roots", self.file(der(trusted)), code=3, says="no valid chain")
+        self.challenge(request, "--ek-roots", self.file(pem(self.ca.certificate) + pem(self.ca.revoke(good))), code=3, says="has revoked")
+
+    def test_the_cas_above_an_issuing_ca_still_count(self):
+        policy = Authority("policy", self.root)
+        self.ca = Authority("factory", policy)
+        request = self.request("--ek-cert", self.file(pem(self.certify("ecc"))))
+        lower = pem(self.ca.certificate) + pem(policy.certificate)
+        for root in (b"", pem(self.root.certificate)):
+            self.challenge(request, "--ek-roots", self.file(lower + root + pem(self.root.revoke(policy.certificate))), code=3, says="has revoked")
+        expired = self.root.issue(self.root.key.public_key(), "certify", name=self.root.name, days=-1)
+        self.challenge(request, "--ek-roots", self.file(lower + pem(expired)), code=3, says="expired")
+
+    def test_the_manual_turns_microsofts_bundle_into_roots(self):
+        """The bundle has our factory without its root among AMD's CAs, and the real files of two vendors if this machine has them."""
+        source = self.dir / "source"
+        if BUNDLE.exists():
+            shutil.copytree(BUNDLE, source)
+        for path, ca in (("AMD/IntermediateCA/our factory.crt", self.ca), ("Nuvoton/RootCA/other.cer", Authority("other")),
+                         ("Unwanted/RootCA/vendor.cer", self.root)):
+            (source / path).parent.mkdir(parents=True, exist_ok=True)
+            (source / path).write_bytes(der(ca.certificate))
+        self.call("sh", "-c", "cd source && gcab --create ../published.cab */*/*")
+
+        section = (TOP / "deploy/manual/platforms/tpm-server.md").read_text().partition("## The TPM vendors' certificates")[2]
+        download = 'curl() { [ "$2" = -o ] && cp published.cab "$3"; }\n'
+        self.call("bash", "-ec", download + re.search(r"(?s)```sh host\n(.*?)```", section)[1])
+        self.chip.store(P256, der(self.certify("ecc")))
+        self.local("--ek-roots", "ek-roots", says=BY_FACTORY)
+
+    def test_a_persistent_ek_is_not_derived_again(self):
+        self.chip.store(RSA, der(self.ca.issue(self.chip.public("createek", "-G", "rsa", persist="0x81010001"), "encipher", FOR_EK)))
+        tcti = self.chip.relayed("hardware", "no-rsa")
+        request = self.request(tcti=tcti)
+        self.challenge(request, *self.roots, says=GENUINE)
+        self.step("answer", "challenge", "--tcti", tcti, "--out=from-persistent")
+
+        self.chip.tool("evictcontrol", "-c", "0x81010001")
+        self.chip.public("createprimary", "-C", "o", "-G", "rsa2048:aes128cfb", persist="0x81010001")
+        self.assertEqual(fields(self.request())["ek"], fields(request)["ek"], "another key at that handle is ignored")
+        self.finish(request)
+        self.assertEqual((self.dir / "answer").read_text(), (self.dir / "from-persistent").read_text())
 
     def test_a_software_tpm_only_by_name(self):
         hidden = self.chip.relayed()

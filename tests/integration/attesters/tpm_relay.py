@@ -1,6 +1,7 @@
 # tpm_relay: relays the TCTI `cmd` to a swtpm, and imitates other TPMs on the way. Usage: tpm_relay.py SOCKET BEHAVIOUR...
 """hardware: it reports a hardware vendor. rsa: it has no P-256. once, always: PCR 10 is extended before the first quote, or before every quote.
-busy: it accepts each command only at the fourth try. stuck: it never accepts a quote. maker=NAME: it reports that maker."""
+busy: it accepts each command only at the fourth try. stuck: it never accepts a quote. maker=NAME: it reports that maker.
+no-rsa: it derives no RSA key."""
 import itertools
 import socket
 import sys
@@ -9,6 +10,7 @@ CREATE_PRIMARY, QUOTE, GET_CAPABILITY, TEST_PARMS = 0x131, 0x158, 0x17a, 0x18a
 EXTEND = bytes.fromhex("8002 00000041 00000182 0000000a 00000009 40000009 0000 00 0000"
                        "00000001 000b") + bytes(32)
 P256, NO_CURVE = bytes.fromhex("0003 0010"), bytes.fromhex("8001 0000000a 000001e6")
+RSA_2048 = bytes.fromhex("0800 00000000")
 AGAIN = [bytes.fromhex(f"8001 0000000a 00000{code}") for code in ("922", "908", "90a")]  # retry, yielded, testing
 excuses = itertools.cycle([*AGAIN, None])
 moods = set(sys.argv[2:])
@@ -36,6 +38,8 @@ def answer(command):
         moods.discard("once")
         ask(EXTEND)
     if code in (CREATE_PRIMARY, TEST_PARMS) and "rsa" in moods and P256 in command:
+        return NO_CURVE
+    if code == CREATE_PRIMARY and "no-rsa" in moods and RSA_2048 in command:
         return NO_CURVE
     if code == GET_CAPABILITY and "hardware" in moods:
         maker = next((mood[6:] for mood in moods if mood.startswith("maker=")), "IBM")

@@ -1,4 +1,4 @@
-foreach(name found nodes enroll fleet reset)
+foreach(name found nodes enroll fleet reset slow_tpm)
   enf_test(joining.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
 enf_test(joining.keys PYTHON keys_test.py TIMEOUT 900)

@@ -85,6 +85,8 @@ int enrollee_open(struct enrollee_options *o, struct enrollee *ret, struct err *
 void enrollee_close(struct enrollee *e)
 {
     enrollee_drop_self_signed(e);
+    if (e->options != NULL)
+        tpm_close(e->options->tpm.kept);
     config_free(e->config);
     join_workload_done(&e->workload);
     if (e->lock >= 0)
@@ -149,23 +151,20 @@ static int copy_pcrs(struct tpm *tpm, uint32_t required, struct buf *out, struct
 
 static int read_pcrs(struct enrollee *e, struct err *err)
 {
-    const struct enrollee_options *o = e->options;
-    struct tpm *tpm = NULL;
+    struct enrollee_options *o = e->options;
     uint32_t required = 0;
     if (o->pcrs != NULL)
         TRY(parse_pcrs(o->pcrs, &required, err));
 
-    TRY(tpm_open(o->tpm.tcti, o->tpm.ak, &tpm, err));
-    int rc = tpm_check_banks(tpm, err);
+    TRY(tpm_open(o->tpm.tcti, o->tpm.ak, &o->tpm.kept, err));
+    int rc = tpm_check_banks(o->tpm.kept, err);
     if (rc == ERR_EVIDENCE && o->pcrs != NULL) { /* the policy may read another bank */
         (void)fprintf(stderr, "enfilade: warning: %s\n", err->text);
         *err = (struct err){0};
         rc = 0;
     }
-    if (rc == 0)
-        rc = copy_pcrs(tpm, required, &e->workload.pcrs, err);
-    tpm_close(tpm);
-    return rc;
+    TRY(rc);
+    return copy_pcrs(o->tpm.kept, required, &e->workload.pcrs, err);
 }
 
 static void use_configured_tpm(struct enrollee *e)
