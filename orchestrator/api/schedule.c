@@ -4,6 +4,8 @@
 #include "orchestrator/walk/client.h"
 #include <string.h>
 
+#define QUOTE_QUEUE_MS 5000
+
 static bool is_walking(const struct engine *g)
 {
     return g->current != NULL && g->current->kind != REQUEST_WATCH;
@@ -15,10 +17,10 @@ static bool is_queued(const struct enf_request *r, uint64_t now)
     return r->state == REQUEST_QUEUED && r->end_ms > now && !r->is_cancelled;
 }
 
-/* Walks take turns at the attesters, and each must get its evidence well within CLIENT_EVIDENCE_MS. */
+/* Walks take turns at the attesters in each stage, and all of those waits must fit into a walk's deadline. */
 static size_t walks_max(const struct queue *q)
 {
-    uint64_t count = q->attesters != NULL ? CLIENT_EVIDENCE_MS / 2 / attesters_quote_ms(q->attesters) : q->walks_max;
+    uint64_t count = q->attesters != NULL ? QUOTE_QUEUE_MS / attesters_quote_ms(q->attesters) : q->walks_max;
     return count == 0 ? 1 : (size_t)min_u64(count, q->walks_max);
 }
 

@@ -3,7 +3,7 @@
  * One thread, the caller's, requests quotes, cancels them and collects them. The quoter's thread produces them one
  * at a time. A hung call cannot be interrupted, so quoter_free abandons the thread. If the call ever returns, that
  * thread frees the quoter and touches nothing that belongs to the caller. A process may have at most
- * QUOTERS_LEFT_MAX abandoned threads. */
+ * QUOTERS_LEFT_MAX abandoned threads. After a temporary failure, the thread tries a quote up to twice more. */
 #ifndef ENFILADE_ATTEST_QUOTER_H
 #define ENFILADE_ATTEST_QUOTER_H
 
@@ -21,6 +21,8 @@ struct quote;
 MUST_CHECK int quoter_new(struct attesters *attesters, void (*wake)(void *arg), void *arg, struct quoter **ret,
                           struct err *err);
 const struct attesters *quoter_attesters(const struct quoter *q);
+/* Sets ERR_DEADLINE, with a message that names the attester which was called last. */
+void quoter_explain_silence(const struct quoter *q, uint64_t waited_ms, struct err *err);
 
 /* Queues a call of attesters_make with a copy of the order. quoter_collect calls `done` once. The result is
  * borrowed, and `why` is NULL on success. Errors: ERR_FULL, ERR_NOMEM. */

@@ -6,9 +6,9 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#define TIME_LIMIT_MS_DEFAULT 8000
-#define TIME_LIMIT_MS_MAX 9000 /* a visit waits CLIENT_EVIDENCE_MS for all its evidence */
-#define TIME_LIMIT_TICK_MS 20  /* a waiting attester calls time_limit_check this often */
+#define TIME_LIMIT_MS_DEFAULT TIME_LIMIT_MS_MAX
+#define TIME_LIMIT_MS_MAX 27000 /* a visit waits CLIENT_EVIDENCE_MS for all its evidence */
+#define TIME_LIMIT_TICK_MS 20   /* a waiting attester calls time_limit_check this often */
 
 struct time_limit {
     uint64_t from_ms, span_ms;

@@ -11,7 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TIMEOUT_MS 7500L /* less than the attester's default, so that our message is the one that is shown */
+/* Both are less than the attester's default, so that our message is the one that is shown. A local service, which
+ * needs no credential, may have to wait for a host that throttles its reports. */
+#define TIMEOUT_MS 7500L
+#define LOCAL_TIMEOUT_MS 26500L
 #define BODY_MAX ((size_t)128 * 1024)
 #define TEXT_MAX ((size_t)32 * 1024)
 #define KUBERNETES_CREDENTIALS "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -85,7 +88,7 @@ static int send_request(struct verification *q, struct http_client_request r, co
     r.protocols = r.bearer != NULL ? "https" : "http";
     r.user_agent = "enfilade-jwt";
     r.content_type = "application/json";
-    r.timeout_ms = TIMEOUT_MS;
+    r.timeout_ms = r.bearer != NULL ? TIMEOUT_MS : LOCAL_TIMEOUT_MS;
     if (r.body_max == 0)
         r.body_max = BODY_MAX;
 

@@ -15,6 +15,7 @@
 
 #define DOCUMENTS_SENT_MAX (SHELF_ROOTS_UNPAGED + 16)
 #define ANSWER_MS 10000 /* per message; the plan gives silent members up earlier when it must */
+#define IDLE_MS 1000    /* a full node may close a connection that has been idle for this long */
 
 enum client_state { DIALING, PREPARING, SENT, BEGUN, QUOTING, ATTESTED, OVER };
 
@@ -29,6 +30,7 @@ struct client {
     struct tls_context *tls;
     struct quote_member member; /* its fields and wants also serve the answer to a Challenge */
     uint64_t begun_ms;          /* when the Begin was sent */
+    uint64_t asked_ms;          /* when the attester was last asked */
     bool is_accepted;           /* the node has reacted to it */
     name_text unmet;            /* formats that were asked for and not sent */
     struct quote *quote;        /* being made for a Challenge */
@@ -93,6 +95,14 @@ static void fail_with(struct client *c, int code, const char *text)
     struct err err = {0};
     err_set(&err, code, "%s", text);
     fail(c, &err);
+}
+
+static void fail_evidence(struct client *c, const struct err *why)
+{
+    struct err err = *why;
+    err_wrap(&err, err.code, "own evidence");
+    end(c);
+    c->events->on_no_evidence(c->arg, &err);
 }
 
 static void alive(struct client *c, uint64_t more_ms)
@@ -177,7 +187,7 @@ static void on_shared_quote(void *arg, const struct err *why)
 {
     struct client *c = arg;
     if (why != NULL) {
-        fail(c, why);
+        fail_evidence(c, why);
         return;
     }
 
@@ -188,7 +198,8 @@ static void on_shared_quote(void *arg, const struct err *why)
 static void await_evidence(struct client *c, enum client_state state)
 {
     c->state = state;
-    conn_deadline(dial_conn(c->dial), CLIENT_EVIDENCE_MS, "producing evidence: the local attester does not answer");
+    c->asked_ms = uv_now(c->order.loop);
+    conn_deadline(dial_conn(c->dial), CLIENT_EVIDENCE_MS, "waiting for evidence"); /* on_close names the attester */
     alive(c, CLIENT_EVIDENCE_MS);
 }
 
@@ -263,9 +274,7 @@ static void on_quote(void *arg, const struct attest_result *result, const struct
     struct client *c = arg;
     c->quote = NULL;
     if (why != NULL) {
-        struct err err = *why;
-        err_wrap(&err, err.code, "own evidence");
-        fail(c, &err);
+        fail_evidence(c, why);
         return;
     }
 
@@ -333,7 +342,7 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
     rc = quoter_ask(c->order.quoter, &order, on_quote, c, &c->quote, &err);
     wipe(&order, sizeof(order));
     if (rc != 0) {
-        fail(c, &err);
+        fail_evidence(c, &err);
         return;
     }
 
@@ -453,6 +462,8 @@ static const struct dial_events dial_events;
 static int dial_node(struct client *c, struct err *err)
 {
     struct dial_target to = {.node = &c->node, .source = c->order.source, .pool = c->order.pool};
+    if (client_awaits_evidence(c))
+        alive(c, 0); /* from here on, the time is the node's again */
     c->state = DIALING;
     drop_quote(c); /* for the connection that was lost */
     c->is_accepted = false;
@@ -467,13 +478,21 @@ static int dial_node(struct client *c, struct err *err)
 }
 
 /* If the connection is lost after Attest, the node may have logged a grant, and will repeat its answer. A kept
- * connection may have been closed long ago, which says nothing about the node. In both cases the client dials again. */
+ * connection may have been closed long ago, which says nothing about the node. Nor does the loss of one that was idle
+ * because our attester is slow. In these cases the client dials again. */
 static void on_close(void *arg, const struct err *why)
 {
     struct client *c = arg;
     struct err copy = *why;
+    const uint64_t waited_ms = client_awaits_evidence(c) ? uv_now(c->order.loop) - c->asked_ms : 0;
+    if (waited_ms >= CLIENT_EVIDENCE_MS && c->order.quoter != NULL) {
+        quoter_explain_silence(c->order.quoter, waited_ms, &copy);
+        fail_evidence(c, &copy);
+        return;
+    }
+
     bool has_attested = c->state == ATTESTED || (c->state == SENT && why->code != ERR_TLS);
-    bool may_help = (has_attested || dial_was_warm(c->dial)) && why->code != ERR_IDENTITY;
+    bool may_help = (has_attested || dial_was_warm(c->dial) || waited_ms >= IDLE_MS) && why->code != ERR_IDENTITY;
 
     c->was_turned_away = dial_was_turned_away(c->dial);
     dial_close(c->dial);
@@ -563,6 +582,11 @@ const char *client_awaits(const struct client *c)
                                         [ATTESTED] = "got our evidence, but has not answered",
                                         [OVER] = "over"};
     return words[c->state == SENT && c->is_accepted ? ATTESTED : c->state];
+}
+
+bool client_awaits_evidence(const struct client *c)
+{
+    return c != NULL && (c->state == PREPARING || c->state == QUOTING);
 }
 
 uint64_t client_round_trip_ms(const struct client *c)

@@ -7,7 +7,7 @@
  *
  * In SENT, the Attest was sent together with the Begin. Other members may share its quote (shared_quotes.h). Deny and
  * Busy end the conversation. NeedDocuments is answered with the documents and the same Begin. If the connection is lost
- * after the evidence was sent, the client dials once more.
+ * after the evidence was sent, or during a long wait for it, the client dials once more.
  *
  * The client verifies the node's identity. It checks that a Challenge asks for exactly the policy's factors, and that
  * the node knows no newer documents than the workload. harvest.h checks the content of the Release. Evidence is made on
@@ -20,7 +20,8 @@
 
 #define CLIENT_DOCUMENT_ROUNDS 3 /* the most NeedDocuments messages that are answered */
 #define CLIENT_DIALS_MAX 2       /* new connections for one visit: the second asks for an answer that was lost */
-#define CLIENT_EVIDENCE_MS 10000 /* the longest that making evidence may take */
+/* The longest that making evidence may take. The rest of the nonce's life is for sending it. */
+#define CLIENT_EVIDENCE_MS (NONCE_TTL_MS - 2000)
 
 struct client;
 struct approval_wait;
@@ -45,8 +46,8 @@ struct client_order {
     const uint8_t *sid, *prevhash;       /* [32] each */
 };
 
-/* The callbacks run on the loop, and never inside client_start. After on_release, on_failed, on_busy, on_pending or
- * on_behind, the visit is over and the owner must free the client. */
+/* The callbacks run on the loop, and never inside client_start. After on_release, on_failed, on_no_evidence, on_busy,
+ * on_pending or on_behind, the visit is over and the owner must free the client. */
 struct client_events {
     void (*on_alive)(void *arg, uint64_t quiet_until_ms); /* monotonic: uv_now of the loop */
     void (*on_attested)(void *arg); /* the node has the evidence, and its answer is awaited; may be NULL */
@@ -61,6 +62,8 @@ struct client_events {
      * either because `find` has the inventory or because nobody can supply it. */
     bool (*on_inventory)(void *arg);
     void (*on_failed)(void *arg, const struct err *why, bool denied, struct bytes denial_id);
+    /* The workload's own attester has failed or is too slow, which says nothing about the node. */
+    void (*on_no_evidence)(void *arg, const struct err *why);
 
     /* Writes at most `max` borrowed notes that match a node's want, and returns their number. */
     size_t (*find)(void *arg, const struct msg_document_want *want, struct msg_note *ret, size_t max);
@@ -72,6 +75,7 @@ MUST_CHECK int client_start(const struct client_order *order, const struct clien
                             struct client **ret, struct err *err);
 void client_free(struct client *c);                     /* ends the conversation; NULL is fine */
 const char *client_awaits(const struct client *c);      /* describes what it is waiting for, for messages */
+bool client_awaits_evidence(const struct client *c);    /* from the workload's own attester */
 uint64_t client_round_trip_ms(const struct client *c);  /* also during the handshake; 0: TCP is not connected */
 bool client_was_connected(const struct client *c);      /* its last dial has completed the handshake */
 bool client_was_turned_away(const struct client *c);    /* see dial_was_turned_away */

@@ -246,14 +246,13 @@ static int try_attester(struct enf *e, const struct attest_order *order, struct 
     TRY(quoter_ask(e->quoter, order, on_opened, &o, &quote, err));
 
     const uint64_t now = loop_now_ms(e->loop);
-    const uint64_t until_ms = min_u64(now + CLIENT_EVIDENCE_MS, max_u64(e->until_ms, now));
+    const uint64_t until_ms = max_u64(e->until_ms, now); /* no nonce is ageing yet, and deriving a key can be slow */
     if (!loop_run_while(e->loop, &o.busy, until_ms)) {
         quote_cancel(quote);
         if (loop_is_cancelled(e->loop))
             return err_plain(err, ERR_CANCELLED);
-        struct attester_name who = attesters_latest(quoter_attesters(e->quoter));
-        return err_set(err, ERR_DEADLINE, "attester %s: %s gave no answer in %.0f s", who.label, who.source,
-                       (double)(until_ms - now) / 1000);
+        quoter_explain_silence(e->quoter, until_ms - now, err);
+        return ERR_DEADLINE;
     }
 
     if (o.err.code != 0 && err != NULL)

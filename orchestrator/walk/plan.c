@@ -27,9 +27,33 @@ void plan_round_trip(struct plan *p, uint64_t measured_ms)
         p->round_trip_ms = min_u64(measured_ms, PLAN_ROUND_TRIP_MAX_MS);
 }
 
+static bool is_quoting(const struct plan_member *m, uint64_t now_ms)
+{
+    return m->state == PLAN_RUNNING && m->since_ms > now_ms;
+}
+
+/* Members that wait at the same time count once. */
+uint64_t plan_quoting_ms(const struct plan *p, uint64_t now_ms)
+{
+    uint64_t from_ms = now_ms;
+    for (const struct plan_member *m = p->members; m < p->members + p->count; m++)
+        if (is_quoting(m, now_ms))
+            from_ms = min_u64(from_ms, max_u64(m->quoting_from_ms, p->quoted_until_ms));
+    return p->quoted_ms + (now_ms - from_ms);
+}
+
+/* Returns the time at which the stage has this age, not counting its waits for our own attester so far. */
+static uint64_t aged_at(const struct plan *p, uint64_t age_ms, uint64_t now_ms)
+{
+    return p->started_ms + plan_quoting_ms(p, now_ms) + age_ms;
+}
+
 /* Takes the time since the member's last sign of life from the credit. Members that run in parallel pay once. */
 static void charge(struct plan *p, const struct plan_member *m, uint64_t now_ms)
 {
+    p->quoted_ms = plan_quoting_ms(p, now_ms); /* the event may end this member's wait for the attester */
+    p->quoted_until_ms = now_ms;
+
     uint64_t from_ms = max_u64(m->since_ms, p->charged_until_ms);
     if (now_ms <= from_ms)
         return;
@@ -64,9 +88,10 @@ void plan_working(struct plan *p, unsigned member, uint64_t now_ms)
     p->members[member].is_working = true;
 }
 
-void plan_quoting(struct plan *p, unsigned member, uint64_t until_ms)
+void plan_quoting(struct plan *p, unsigned member, uint64_t now_ms, uint64_t until_ms)
 {
     assert(member < p->count);
+    p->members[member].quoting_from_ms = now_ms;
     p->members[member].since_ms = until_ms;
     p->members[member].connected = true;
 }
@@ -153,7 +178,7 @@ void plan_failed(struct plan *p, unsigned member, int code, bool denied, uint64_
     m->state = PLAN_FAILED;
 
     uint64_t again_ms = now_ms + (uint64_t)PLAN_RETRY_MS * m->tries;
-    if (is_transient(code, denied) && m->tries < PLAN_TRIES_MAX && again_ms < p->started_ms + PLAN_LAST_RETRY_MS) {
+    if (is_transient(code, denied) && m->tries < PLAN_TRIES_MAX && again_ms < aged_at(p, PLAN_LAST_RETRY_MS, now_ms)) {
         m->state = PLAN_WAITING;
         m->since_ms = again_ms;
     }
@@ -171,6 +196,7 @@ void plan_pending(struct plan *p, unsigned member)
 void plan_resume(struct plan *p, uint64_t now_ms)
 {
     p->started_ms = now_ms;
+    p->quoted_ms = 0;
     p->credit_ms = PLAN_CREDIT_MAX_MS;
     for (struct plan_member *m = p->members; m < p->members + p->count; m++)
         if (m->state != PLAN_GOT && m->state != PLAN_LEFT_OUT)
@@ -359,15 +385,15 @@ static bool asks_all(const struct plan *p, uint64_t now_ms)
     bool is_held_up = false, is_served = false;
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
-        bool is_late = plan_is_late(p, i, now_ms), is_quoting = m->since_ms > now_ms;
+        bool is_late = plan_is_late(p, i, now_ms);
         if (is_late || is_busy(p, m, now_ms))
             is_held_up = true;
-        if (m->state == PLAN_RUNNING && !is_late && (m->has_answered || is_quoting))
+        if (m->state == PLAN_RUNNING && !is_late && (m->has_answered || is_quoting(m, now_ms)))
             is_served = true;
     }
 
     uint64_t age_ms = p->is_overloaded ? 2 * PLAN_LIMIT_MS : 2 * p->hedge_ms;
-    return p->credit_ms == 0 || (is_held_up && !is_served && now_ms >= p->started_ms + age_ms);
+    return p->credit_ms == 0 || (is_held_up && !is_served && now_ms >= aged_at(p, age_ms, now_ms));
 }
 
 bool plan_is_stalled(const struct plan *p, uint64_t now_ms)
@@ -424,8 +450,8 @@ static void wake_sooner(uint64_t *wake_ms, uint64_t at_ms, uint64_t now_ms)
 static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
 {
     uint64_t wake_ms = now_ms + p->hedge_ms;
-    wake_sooner(&wake_ms, p->started_ms + 2 * p->hedge_ms, now_ms);
-    wake_sooner(&wake_ms, p->started_ms + PLAN_LAST_RETRY_MS, now_ms);
+    wake_sooner(&wake_ms, p->started_ms + p->quoted_ms + 2 * p->hedge_ms, now_ms);
+    wake_sooner(&wake_ms, p->started_ms + p->quoted_ms + PLAN_LAST_RETRY_MS, now_ms);
     wake_sooner(&wake_ms, p->started_ms + PLAN_LIMIT_MS, now_ms);
     wake_sooner(&wake_ms, p->patient_until_ms, now_ms);
 
@@ -475,7 +501,7 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
         }
     }
 
-    if (now_ms >= p->started_ms + PLAN_LAST_RETRY_MS)
+    if (now_ms >= aged_at(p, PLAN_LAST_RETRY_MS, now_ms))
         end_waiting(p);
     if (team(p, LATE, now_ms) == 0)
         return (struct plan_action){.verb = PLAN_OVER, .code = plan_code(p, ERR_UNAVAILABLE)};

@@ -156,12 +156,10 @@ static void on_quote(void *arg, const struct attest_result *result, const struct
 {
     struct shared_quotes *all = arg;
     struct err err = {0};
-    if (why != NULL) {
+    if (why != NULL)
         err = *why;
-        err_wrap(&err, err.code, "own evidence");
-    } else if (copy_evidence(result, &all->making->evidence) != 0) {
+    else if (copy_evidence(result, &all->making->evidence) != 0)
         err_nomem(&err);
-    }
     finish_quote(all, err.code != 0 ? &err : NULL);
 }
 

@@ -2,6 +2,7 @@
 #include "common/admission/post_quantum.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/base/loop.h"
@@ -9,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define SLOW_EVIDENCE_MS 5000
 
 /* ---- reporting */
 
@@ -27,6 +30,26 @@ static void report_visit(struct attempt *a, int result, const char *detail, stru
                           .milliseconds = (double)took_us / 1000.0};
     a->retry_after_ms = 0;
     report_add(&w->report, &v, denial_id, g);
+}
+
+/* The node was never asked, so the visit took none of its time. */
+static void report_no_evidence(struct attempt *a)
+{
+    a->started_us = uv_hrtime() / 1000;
+    report_visit(a, ERR_CLOSED, "the workload's own evidence was not ready", BYTES_NONE, NULL);
+}
+
+/* The visits' times leave out the wait for evidence, so this explains a slow walk. */
+static void report_slow_evidence(const struct walk *w)
+{
+    if (w->plan.quoted_ms < SLOW_EVIDENCE_MS || w->in.notices == NULL)
+        return;
+
+    char text[NAME_MAX_LEN + 64];
+    snprintf(text, sizeof(text), "stage %s: this workload's attester took %llu s", stage_of(w)->name,
+             (unsigned long long)(w->plan.quoted_ms / 1000));
+    notices_add(w->in.notices,
+                &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = "attester", .text = text});
 }
 
 static void note_health(const struct attempt *a, bool down)
@@ -51,8 +74,12 @@ static void stop_all(struct walk *w, const char *why)
         if (plan_is_late(&w->plan, i, uv_now(w->in.loop)))
             note_health(&w->attempts[i], true);
 
+        const bool lacks_evidence = client_awaits_evidence(w->attempts[i].client);
         attempt_stop(&w->attempts[i]);
-        report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
+        if (lacks_evidence)
+            report_no_evidence(&w->attempts[i]);
+        else
+            report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
         w->plan.members[i].state = PLAN_FAILED;
     }
 }
@@ -331,10 +358,14 @@ static void on_alive(void *arg, uint64_t quiet_until_ms)
     if (plan_is_late(&w->plan, a->member, now)) /* its alternate may have to be recalled */
         uv_timer_start(&w->wake, on_wake, 0, 0);
 
+    const struct plan_member *m = &w->plan.members[a->member];
+    if (m->since_ms > now) /* it has waited for our attester, which is no part of the visit's time */
+        a->started_us = min_u64(a->started_us + (now - m->quoting_from_ms) * 1000, uv_hrtime() / 1000);
+
     walk_backoff_answered(a, false);
     plan_alive(&w->plan, a->member, now);
     if (quiet_until_ms > now)
-        plan_quoting(&w->plan, a->member, quiet_until_ms);
+        plan_quoting(&w->plan, a->member, now, quiet_until_ms);
 }
 
 static void on_accepted(void *arg, uint64_t rtt_ms)
@@ -401,6 +432,17 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
 
     attempt_failed(a, &copy, denied, denial_id);
     walk_step(w);
+}
+
+/* Every other member would need the same attester, and the quoter has already tried it again. */
+static void on_no_evidence(void *arg, const struct err *why)
+{
+    struct attempt *a = arg;
+    struct walk *w = a->walk;
+    attempt_stop(a);
+    report_no_evidence(a);
+    w->plan.members[a->member].state = PLAN_FAILED;
+    walk_finish(w, err_set(&w->err, why->code, "stage %s: %s", stage_of(w)->name, why->text));
 }
 
 static void on_busy(void *arg, uint64_t retry_after_ms)
@@ -489,6 +531,7 @@ static const struct client_events client_events = {.on_alive = on_alive,
                                                    .on_behind = on_behind,
                                                    .on_inventory = on_inventory,
                                                    .on_failed = on_failed,
+                                                   .on_no_evidence = on_no_evidence,
                                                    .find = documents_find,
                                                    .is_newer = documents_newer};
 
@@ -523,11 +566,12 @@ static void start_deadline(struct walk *w)
     uv_timer_start(&w->deadline, on_deadline, w->in.until_ms > now ? w->in.until_ms - now : 0, 0);
 }
 
-/* A member needs time for each share. Asking its alternate too early would double the load on slow tokens. */
+/* A member needs time for each share. Asking its alternate too early would double the load on slow tokens. A
+ * member does not get less time because our own attester was slow. */
 static void set_patience(struct walk *w, uint64_t now)
 {
     w->plan.credit_ms = PLAN_CREDIT_MAX_MS * w->in.secrets.count;
-    plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
+    plan_hasten(&w->plan, w->quoted_ms + (w->in.until_ms > now ? w->in.until_ms - now : 0));
 }
 
 /* A new walk would lose the grants of this one, and add to the load. This one must end before its chain expires. */
@@ -611,6 +655,7 @@ static void stage_done(struct walk *w)
 {
     route_passed(w->in.route, w->stage - 1, &w->plan);
     stop_all(w, "no longer needed");
+    report_slow_evidence(w);
     int rc = walk_grants_combine(w);
     if (rc != 0 || w->stage == w->in.chain->chain.stage_count) {
         walk_finish(w, rc);
@@ -618,6 +663,7 @@ static void stage_done(struct walk *w)
     }
 
     w->round_trip_ms = w->plan.round_trip_ms;
+    w->quoted_ms += w->plan.quoted_ms;
     w->stage++;
     stage_begin(w);
 }

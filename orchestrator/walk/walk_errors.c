@@ -10,11 +10,15 @@
 
 static int describe_stage(struct walk *w, int code, bool is_at_deadline)
 {
-    char list[ERR_TEXT_MAX - 128] = "", late[64] = "";
+    char list[ERR_TEXT_MAX - 128] = "", late[64] = "", own[64] = "";
     const char *before = "";
     size_t used = 0, got = w->grant_count[w->stage - 1];
     if (is_at_deadline)
         snprintf(late, sizeof(late), " within %llu s", (unsigned long long)(w->in.deadline_ms / 1000));
+
+    const uint64_t quoted_s = (w->quoted_ms + plan_quoting_ms(&w->plan, uv_now(w->in.loop))) / 1000;
+    if (is_at_deadline && quoted_s > 0)
+        snprintf(own, sizeof(own), ", of which this workload's attester took %llu s", (unsigned long long)quoted_s);
 
     for (unsigned i = 0; i < w->plan.count && used < sizeof(list) - 1; i++) {
         const struct attempt *a = &w->attempts[i];
@@ -32,8 +36,8 @@ static int describe_stage(struct walk *w, int code, bool is_at_deadline)
         used += n > 0 ? (size_t)n : 0;
     }
 
-    return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s: %s", stage_of(w)->name, got,
-                   w->plan.need, late, list);
+    return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s%s: %s", stage_of(w)->name, got,
+                   w->plan.need, late, own, list);
 }
 
 int walk_errors_stage(struct walk *w, int code)

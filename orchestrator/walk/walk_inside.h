@@ -53,6 +53,7 @@ struct walk {
     struct secret *secrets[STAGE_MAX];
 
     uint64_t round_trip_ms;    /* as the earlier stages measured it */
+    uint64_t quoted_ms;        /* how long the earlier stages waited for our own attester */
     uint64_t no_quorum_ms;     /* when a member of this stage first lacked its quorum, or 0 */
     uint64_t patient_until_ms; /* walk_backoff.c sets this and the next two */
     bool heard_busy;

@@ -310,7 +310,7 @@ static void test_no_alternate_during_slow_quotes(void **state)
     at(0);
     for (unsigned i = 1; i <= 2; i++) {
         answered(10, i);
-        plan_quoting(&plan, i - 1, T0 + 10010);
+        plan_quoting(&plan, i - 1, T0 + 10, T0 + 10010);
     }
     until(10, 2400);
     answered(2400, 1);
@@ -319,6 +319,22 @@ static void test_no_alternate_during_slow_quotes(void **state)
     answered(4800, 2);
     got(4900, 2);
     assert_string_equal(story, "0 start 1\n0 start 2\n4900 done\n");
+}
+
+static void test_a_slow_quote_takes_away_no_retry(void **state)
+{
+    (void)state;
+    begin(1, 1);
+    at(0);
+    answered(10, 1);
+    plan_quoting(&plan, 0, T0 + 10, T0 + 28010);
+    until(10, 12010);
+    answered(12010, 1);
+    failed(12020, 1, ERR_CLOSED, false);
+    until(12020, 12500);
+    got(12500, 1);
+    assert_int_equal(plan_quoting_ms(&plan, T0 + 12500), 12000);
+    assert_string_equal(story, "0 start 1\n12420 start 1\n12500 done\n");
 }
 
 static void test_no_alternate_for_a_working_member(void **state)
@@ -649,6 +665,7 @@ int main(void)
         cmocka_unit_test(test_no_alternate_at_a_round_trip_of_400_ms),
         cmocka_unit_test(test_a_member_cannot_claim_an_endless_round_trip),
         cmocka_unit_test(test_no_alternate_during_slow_quotes),
+        cmocka_unit_test(test_a_slow_quote_takes_away_no_retry),
         cmocka_unit_test(test_no_alternate_for_a_working_member),
         cmocka_unit_test(test_a_working_member_that_hangs_gets_an_alternate),
         cmocka_unit_test(test_a_member_cannot_claim_to_work_for_ever),

@@ -375,14 +375,14 @@ class WalkTest(unittest.TestCase):
     def step_09_a_tpm_that_hangs_ends_the_walk(self):
         path = self.w.tmp / "hangs"
         stuck = self.w.config("stuck")
-        stuck.write_text(re.sub(r'device: "swtpm:path=[^"]*"', f'device: "swtpm:path={path}"', self.w.config().read_text()))
+        stuck.write_text(re.sub(r'device: "swtpm:path=[^"]*"', f'device: "swtpm:path={path}"', self.w.config().read_text()) + "deadline_s: 3\n")
         with socket.socket(socket.AF_UNIX) as commands, socket.socket(socket.AF_UNIX) as control:
             for line, name in ((commands, path), (control, f"{path}.ctrl")):
                 line.bind(str(name))
                 line.listen()
             done = self.w.enfilade("open", "unlock-db", config="stuck", seconds=10)
         self.assertEqual((done.code, done.out), (4, ""), done.err)
-        self.assertIn("no answer in 10 s", done.err)
+        self.assertRegex(done.err, "the TPM gave no answer in [0-3] s")
 
     # ---- where the secret is, and where it is not
 
