@@ -81,7 +81,13 @@ static int time_ms(const ASN1_TIME *time, uint64_t *ret)
     struct tm tm = {0};
     if (ASN1_TIME_to_tm(time, &tm) != 1)
         return ERR_FORMAT;
-    time_t s = timegm(&tm);
+
+    /* Counts in days, because a time_t of 32 bits ends in 2038. */
+    const struct tm epoch = {.tm_year = 70, .tm_mday = 1};
+    int days = 0, seconds = 0;
+    if (OPENSSL_gmtime_diff(&days, &seconds, &epoch, &tm) != 1)
+        return ERR_FORMAT;
+    const int64_t s = (int64_t)days * 86400 + seconds;
     *ret = s > 0 ? (uint64_t)s * 1000 : 0;
     return 0;
 }

@@ -269,6 +269,13 @@ static bool add_alt_names(X509 *x, const char *common_name, const char *address)
 
 /* ---- certificates */
 
+/* Counts in days, because a time_t of 32 bits ends in 2038. */
+static bool set_time(ASN1_TIME *t, uint64_t ms)
+{
+    const uint64_t day_s = 86400, s = ms / 1000;
+    return ASN1_TIME_adj(t, 0, (int)(s / day_s), (long)(s % day_s)) != NULL;
+}
+
 /* Version, random serial, validity. Seconds: an X.509 time has no parts of a second. */
 static bool set_frame(X509 *x, uint64_t not_before_ms, uint64_t not_after_ms)
 {
@@ -278,9 +285,8 @@ static bool set_frame(X509 *x, uint64_t not_before_ms, uint64_t not_after_ms)
     serial[0] = (uint8_t)((serial[0] & 0x7f) | 0x40); /* positive, always 16 bytes */
     BIGNUM *n = BN_bin2bn(serial, sizeof(serial), NULL);
     bool ok = n != NULL && BN_to_ASN1_INTEGER(n, X509_get_serialNumber(x)) != NULL &&
-              X509_set_version(x, X509_VERSION_3) == 1 &&
-              ASN1_TIME_set(X509_getm_notBefore(x), (time_t)(not_before_ms / 1000)) != NULL &&
-              ASN1_TIME_set(X509_getm_notAfter(x), (time_t)(not_after_ms / 1000)) != NULL;
+              X509_set_version(x, X509_VERSION_3) == 1 && set_time(X509_getm_notBefore(x), not_before_ms) &&
+              set_time(X509_getm_notAfter(x), not_after_ms);
     BN_free(n);
     return ok;
 }
