@@ -2,17 +2,12 @@
  *
  * A quote is waiting, in progress (held by the thread) or made. `lock` guards the lists. */
 #include "orchestrator/attest/quoter.h"
-#include "common/base/clock.h"
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#define TRIES 3
-#define RETRY_PAUSE_MS 400
-#define LAST_RETRY_MS 15000 /* half of a nonce's life */
 
 struct quote {
     struct quote *next;
@@ -104,43 +99,6 @@ static struct quote *take(struct quoter *q)
     return quote;
 }
 
-static struct timespec time_after(unsigned ms)
-{
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_nsec += (long)(ms % 1000) * 1000000;
-    t.tv_sec += ms / 1000 + t.tv_nsec / 1000000000;
-    t.tv_nsec %= 1000000000;
-    return t;
-}
-
-/* Returns false if nobody wants the quote any more. */
-static bool pause_for_retry(struct quoter *q, const struct quote *quote)
-{
-    const struct timespec until = time_after(RETRY_PAUSE_MS);
-    pthread_mutex_lock(&q->lock);
-    for (int rc = 0; rc == 0 && !q->stopping;)
-        rc = pthread_cond_timedwait(&q->changed, &q->lock, &until);
-    const bool is_wanted = !q->stopping && quote->done != NULL;
-    pthread_mutex_unlock(&q->lock);
-    return is_wanted;
-}
-
-/* An order that is not bound only opens the devices, and its caller decides how long to wait for them. */
-static void make(struct quoter *q, struct quote *quote)
-{
-    const uint64_t until_ms = clock_system_monotonic_ms() + LAST_RETRY_MS;
-    for (unsigned tries = 1;; tries++) {
-        quote->rc = attesters_make(q->attesters, &quote->order, &quote->result, &quote->err);
-
-        const bool is_temporary = quote->rc != 0 && quote->order.bound && err_exit(quote->rc) == EXIT_UNAVAILABLE;
-        const bool may_retry = tries < TRIES && clock_system_monotonic_ms() < until_ms;
-        if (!is_temporary || !may_retry || !pause_for_retry(q, quote))
-            return;
-        attest_result_done(&quote->result);
-    }
-}
-
 static void hand_back(struct quoter *q, struct quote *quote)
 {
     pthread_mutex_lock(&q->lock);
@@ -163,7 +121,7 @@ static void *thread_main(void *arg)
 {
     struct quoter *q = arg;
     for (struct quote *quote; (quote = take(q)) != NULL;) {
-        make(q, quote);
+        quote->rc = attesters_make(q->attesters, &quote->order, &quote->result, &quote->err);
         hand_back(q, quote);
     }
     attesters_free(q->attesters);
@@ -333,10 +291,16 @@ void quoter_stop(struct quoter *q)
 
 void quoter_free(struct quoter *q, unsigned timeout_ms)
 {
+    struct timespec until;
     if (q == NULL)
         return;
 
-    const struct timespec until = time_after(timeout_ms);
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += timeout_ms / 1000;
+    until.tv_nsec += (long)(timeout_ms % 1000) * 1000000;
+    until.tv_sec += until.tv_nsec / 1000000000;
+    until.tv_nsec %= 1000000000;
+
     pthread_mutex_lock(&q->lock);
     int rc = 0;
     while (!q->ended && rc == 0)

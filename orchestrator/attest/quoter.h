@@ -3,7 +3,7 @@
  * One thread, the caller's, requests quotes, cancels them and collects them. The quoter's thread produces them one
  * at a time. A hung call cannot be interrupted, so quoter_free abandons the thread. If the call ever returns, that
  * thread frees the quoter and touches nothing that belongs to the caller. A process may have at most
- * QUOTERS_LEFT_MAX abandoned threads. After a temporary failure, the thread tries a quote up to twice more. */
+ * QUOTERS_LEFT_MAX abandoned threads. */
 #ifndef ENFILADE_ATTEST_QUOTER_H
 #define ENFILADE_ATTEST_QUOTER_H
 

@@ -200,7 +200,7 @@ static void await_evidence(struct client *c, enum client_state state)
     c->state = state;
     c->asked_ms = uv_now(c->order.loop);
     conn_deadline(dial_conn(c->dial), CLIENT_EVIDENCE_MS, "waiting for evidence"); /* on_close names the attester */
-    alive(c, CLIENT_EVIDENCE_MS);
+    alive(c, CLIENT_EVIDENCE_MS + IDLE_MS); /* so that the wait is still ours when that deadline passes */
 }
 
 static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)

@@ -39,17 +39,22 @@ static void report_no_evidence(struct attempt *a)
     report_visit(a, ERR_CLOSED, "the workload's own evidence was not ready", BYTES_NONE, NULL);
 }
 
+static void notify_attester(const struct walk *w, const char *news, const char *more)
+{
+    char text[ERR_TEXT_MAX + 64];
+    snprintf(text, sizeof(text), "%s%s", news, more);
+    if (w->in.notices != NULL)
+        notices_add(w->in.notices,
+                    &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = "attester", .text = text});
+}
+
 /* The visits' times leave out the wait for evidence, so this explains a slow walk. */
 static void report_slow_evidence(const struct walk *w)
 {
-    if (w->plan.quoted_ms < SLOW_EVIDENCE_MS || w->in.notices == NULL)
-        return;
-
-    char text[NAME_MAX_LEN + 64];
-    snprintf(text, sizeof(text), "stage %s: this workload's attester took %llu s", stage_of(w)->name,
-             (unsigned long long)(w->plan.quoted_ms / 1000));
-    notices_add(w->in.notices,
-                &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = "attester", .text = text});
+    char span[32];
+    snprintf(span, sizeof(span), "%llu s", (unsigned long long)(w->plan.quoted_ms / 1000));
+    if (w->plan.quoted_ms >= SLOW_EVIDENCE_MS)
+        notify_attester(w, "this workload's attester took ", span);
 }
 
 static void note_health(const struct attempt *a, bool down)
@@ -63,6 +68,7 @@ static void attempt_stop(struct attempt *a)
 {
     client_free(a->client);
     a->client = NULL;
+    a->again_ms = 0;
     a->behind = false;
 }
 
@@ -74,7 +80,7 @@ static void stop_all(struct walk *w, const char *why)
         if (plan_is_late(&w->plan, i, uv_now(w->in.loop)))
             note_health(&w->attempts[i], true);
 
-        const bool lacks_evidence = client_awaits_evidence(w->attempts[i].client);
+        const bool lacks_evidence = client_awaits_evidence(w->attempts[i].client) || w->attempts[i].again_ms != 0;
         attempt_stop(&w->attempts[i]);
         if (lacks_evidence)
             report_no_evidence(&w->attempts[i]);
@@ -385,6 +391,7 @@ static void on_working(void *arg)
 static void on_attested(void *arg)
 {
     struct walk *w = ((struct attempt *)arg)->walk;
+    w->no_evidence.code = 0;
     if (w->dialled_after == w->stage)
         return;
     w->dialled_after = w->stage;
@@ -434,15 +441,25 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     walk_step(w);
 }
 
-/* Every other member would need the same attester, and the quoter has already tried it again. */
+/* Every other member would need the same attester, so this one stays in the plan as waiting for it. */
 static void on_no_evidence(void *arg, const struct err *why)
 {
     struct attempt *a = arg;
     struct walk *w = a->walk;
+    const uint64_t now = uv_now(w->in.loop);
     attempt_stop(a);
-    report_no_evidence(a);
-    w->plan.members[a->member].state = PLAN_FAILED;
-    walk_finish(w, err_set(&w->err, why->code, "stage %s: %s", stage_of(w)->name, why->text));
+    a->again_ms = now + PLAN_RETRY_MS;
+    on_alive(a, now + CLIENT_EVIDENCE_MS);
+
+    (void)err_set(&w->no_evidence, why->code, "stage %s: %s", stage_of(w)->name, why->text);
+    if (err_exit(why->code) != EXIT_UNAVAILABLE) {
+        w->err = w->no_evidence;
+        walk_finish(w, why->code);
+        return;
+    }
+
+    notify_attester(w, why->text, "; trying again until the deadline");
+    walk_step(w);
 }
 
 static void on_busy(void *arg, uint64_t retry_after_ms)
@@ -684,10 +701,27 @@ static void give_up_member(struct walk *w, unsigned member, int code)
     report_visit(a, code, a->why, BYTES_NONE, NULL);
 }
 
+/* Starts the visits that have paused for long enough after our attester failed. Returns when the next one is due. */
+static uint64_t resume_attempts(struct walk *w, uint64_t now)
+{
+    uint64_t next_ms = UINT64_MAX;
+    for (struct attempt *a = w->attempts; a < w->attempts + w->plan.count; a++) {
+        if (a->again_ms > now) {
+            next_ms = min_u64(next_ms, a->again_ms);
+        } else if (a->again_ms != 0) {
+            a->again_ms = 0;
+            on_alive(a, 0);
+            attempt_start(a);
+        }
+    }
+    return next_ms;
+}
+
 static void walk_step(struct walk *w)
 {
     while (w->is_running && w->waits_since_ms == 0 && !loop_is_cancelled(w->in.loop)) {
         uint64_t now = uv_now(w->in.loop);
+        const uint64_t again_ms = resume_attempts(w, now);
         walk_backoff_seek_other_chain(w);
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {
@@ -704,7 +738,7 @@ static void walk_step(struct walk *w)
             wait_for_approvals(w);
             break;
         case PLAN_WAIT:
-            uv_timer_start(&w->wake, on_wake, act.wake_ms - now, 0);
+            uv_timer_start(&w->wake, on_wake, min_u64(act.wake_ms, again_ms) - now, 0);
             return;
         case PLAN_DONE:
             stage_done(w);

@@ -47,6 +47,8 @@ int walk_errors_stage(struct walk *w, int code)
 
 int walk_errors_deadline(struct walk *w)
 {
+    if (w->no_evidence.code != 0 && plan_code(&w->plan, 0) == 0)
+        return err_set(&w->err, w->no_evidence.code, "%s", w->no_evidence.text);
     return describe_stage(w, plan_code(&w->plan, ERR_DEADLINE), true);
 }
 

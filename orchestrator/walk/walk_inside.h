@@ -17,6 +17,7 @@ struct attempt { /* a visit to one member of the current stage */
     struct msg_document_version versions[VERSIONS_MAX];
     uint8_t version_hash[VERSIONS_MAX][HASH_LEN];
     uint64_t started_us;
+    uint64_t again_ms;       /* our attester has failed, and the visit starts again at this time; or 0 */
     bool behind;             /* it waits for newer documents */
     bool asked;              /* the member was asked for the documents that it named */
     bool disagrees;          /* it failed for a reason that other documents could explain */
@@ -54,6 +55,7 @@ struct walk {
 
     uint64_t round_trip_ms;    /* as the earlier stages measured it */
     uint64_t quoted_ms;        /* how long the earlier stages waited for our own attester */
+    struct err no_evidence;    /* its last failure, unless it has worked since */
     uint64_t no_quorum_ms;     /* when a member of this stage first lacked its quorum, or 0 */
     uint64_t patient_until_ms; /* walk_backoff.c sets this and the next two */
     bool heard_busy;

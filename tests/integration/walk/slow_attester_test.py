@@ -56,7 +56,7 @@ class SlowAttester(unittest.TestCase):
         self.delay_first_quote(lambda: time.sleep(25))
         done, visits = self.walk()
         self.assert_opens_without_a_spare(done, visits)
-        self.assertRegex(done.err, r"stage gate: this workload's attester took 2\d s")
+        self.assertRegex(done.err, r"this workload's attester took 2\d s")
         self.assertNotRegex(done.err, r"after \d{5} ms")
 
     def test_a_throttle_does_no_harm_while_the_spare_node_is_down(self):
@@ -68,9 +68,9 @@ class SlowAttester(unittest.TestCase):
 
     def test_an_attester_that_hangs_is_named(self):
         self.hang()
-        done, visits = self.walk()
+        done, visits = self.walk(deadline_s=33)
         self.assertEqual((done.code, len(visits)), (4, 1), done.err)
-        self.assertRegex(done.err, r"own evidence: attester \S+: the TPM gave no answer in 28 s")
+        self.assertRegex(done.err, r"stage gate: own evidence: attester \S+: the TPM gave no answer in 28 s")
         self.assertNotRegex(done.err, NODES)
 
     def test_the_deadline_says_how_much_of_it_the_attester_took(self):
@@ -79,24 +79,31 @@ class SlowAttester(unittest.TestCase):
         self.assertEqual((done.code, len(visits)), (4, 1), done.err)
         self.assertRegex(done.err, r"within 4 s, of which this workload's attester took [1-4] s")
 
-    def walk_with_failures(self, count):
+    def test_a_mistake_in_the_attester_ends_the_walk_at_once(self):
+        done, visits = self.walk(attester={"kind": "command", "command": [str(self.w.dir / "absent")]})
+        self.assertEqual((done.code, len(visits)), (2, 1), done.err)
+        self.assertLess(done.seconds, 30)
+        self.assertNotRegex(done.err, NODES)
+
+    def walk_with_failures(self, count, deadline_s):
         home = self.w.dir / f"failures-{count}"
         home.mkdir()
         (home / "failures").write_text("x\n" * count)
         script = f"cd {home}; ENFILADE={world.BIN}/enfilade CONFIG={self.w.config()}\n{ATTESTER}"
         (home / "attester").write_text(script)
-        done, visits = self.walk(attester={"kind": "command", "command": ["sh", "-e", str(home / "attester")]})
+        done, visits = self.walk(deadline_s, attester={"kind": "command", "command": ["sh", "-e", str(home / "attester")]})
         return done, visits, (home / "runs").stat().st_size
 
     def test_a_temporary_failure_is_tried_again_for_the_same_node(self):
-        done, visits, runs = self.walk_with_failures(2)
+        done, visits, runs = self.walk_with_failures(5, 60)
         self.assert_opens_without_a_spare(done, visits)
-        self.assertEqual(runs, 3)
+        self.assertEqual(runs, 6)
 
     def test_a_lasting_failure_names_no_node(self):
-        done, visits, runs = self.walk_with_failures(9)
-        self.assertEqual((done.code, len(visits), runs), (4, 1, 3), done.err)
-        self.assertIn("the host is busy", done.err)
+        done, visits, runs = self.walk_with_failures(99, 4)
+        self.assertEqual((done.code, len(visits)), (4, 1), done.err)
+        self.assertGreater(runs, 1)
+        self.assertRegex(done.err, "stage gate: own evidence: .*the host is busy")
         self.assertNotRegex(done.err, NODES)
 
 
