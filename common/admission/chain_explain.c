@@ -78,7 +78,7 @@ void chain_explain(const struct needs *needs, const struct chain_candidate *all,
 
     for (const struct chain_candidate *c = all; c < all + count; c++) {
         const char *name = c->pool.template->name;
-        buf_printf(out, "%s%s: ", name[0] != '\0' ? "template " : "the policy's only chain", name);
+        buf_printf(out, "%s%s: ", name[0] != '\0' ? "template " : "the policy's stages", name);
         if (c->why.code != 0)
             buf_printf(out, "no: %s", c->why.text);
         else

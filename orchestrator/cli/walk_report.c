@@ -73,17 +73,25 @@ void walk_report_again(struct walk_report *r)
     r->is_again = true;
 }
 
-void walk_report_table(const struct walk_report *r)
+void walk_report_print_heads(void)
 {
     fprintf(stderr, "%-14s %-4s %-14s %-28s %9s %8s\n", "stage", "slot", "node", "factors or reason", "ms", "entry");
-    for (size_t i = 0; i < r->count; i++) {
-        const struct enf_visit *v = &r->visits[i];
-        char entry[24] = "-";
-        if (v->result == 0)
-            snprintf(entry, sizeof(entry), "%" PRIu64, v->entry_index);
-        fprintf(stderr, "%-14s %-4u %-14s %-28s %9.1f %8s\n", v->stage, v->slot, v->node,
-                v->result == 0 ? v->detail : enf_error_name(v->result), v->milliseconds, entry);
-    }
+}
+
+void walk_report_print_visit(const struct enf_visit *v)
+{
+    char entry[24] = "-";
+    if (v->result == 0)
+        snprintf(entry, sizeof(entry), "%" PRIu64, v->entry_index);
+    fprintf(stderr, "%-14s %-4u %-14s %-28s %9.1f %8s\n", v->stage, v->slot, v->node,
+            v->result == 0 ? v->detail : enf_error_name(v->result), v->milliseconds, entry);
+}
+
+void walk_report_table(const struct walk_report *r)
+{
+    walk_report_print_heads();
+    for (size_t i = 0; i < r->count; i++)
+        walk_report_print_visit(&r->visits[i]);
 }
 
 static void put_session(struct json *j, const struct walk_session *s)

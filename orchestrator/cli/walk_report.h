@@ -27,6 +27,9 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
 /* After a walk that succeeded: with json an object {notices} on stderr, if there are any. */
 void walk_report_pass(const struct walk_report *r, bool json);
 void walk_report_table(const struct walk_report *r); /* on stderr */
+/* The first line of that table, and one of its rows. */
+void walk_report_print_heads(void);
+void walk_report_print_visit(const struct enf_visit *v);
 /* Writes the JSON object described in deploy/manual/reference/logs.md ("Receipts"). */
 MUST_CHECK int walk_report_write(const struct walk_report *r, const struct enf *e, const char *operation,
                                  const struct err *result, const char *path, struct err *err);

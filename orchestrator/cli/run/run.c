@@ -19,8 +19,8 @@ static int run_with_variables(const struct supervisor_options *o, const struct w
 {
     if (has_pipe)
         return cli_usage("run: give either a name for the pipe, or --file, --template and --env");
-    if (c->version != NULL || c->chain != NULL || c->explain || c->report != NULL || c->table)
-        return cli_usage("run: --version, --chain, --explain, --report and --table apply only to a secret in a pipe");
+    if (c->version != NULL || c->chain != NULL || c->report != NULL)
+        return cli_usage("run: --version, --chain and --report apply only to a secret in a pipe");
     return supervisor_run(o, c, command);
 }
 
@@ -123,7 +123,7 @@ const struct command command_run = {
         "A secret may have up to 256 KiB, and a variable up to 128 KiB and no zero byte.\n"
         "\n"
         "With NAME in place of --file, --template and --env, the command reads that one secret from a pipe on its "
-        "descriptor 3. --fd, --version, --chain, --explain, --report and --table apply only to this form.",
+        "descriptor 3. --fd, --version, --chain and --report apply only to this form.",
     .notes =
         "Fields. In JSON, FIELD is a key or a pointer such as /db/hosts/0. A string arrives without its quotes, null "
         "is refused, and any other value arrives as it was written, without white space. A dotenv file has lines "

@@ -5,6 +5,7 @@
 #include "orchestrator/api/call.h"
 #include "orchestrator/cli/walk_report.h"
 #include "orchestrator/cli/warnings.h"
+#include <stdio.h>
 #include <string.h>
 
 #define NOT_DUE UINT64_MAX
@@ -225,6 +226,21 @@ static void record_failure(struct source *s, uint64_t now)
         s->due_ms = now + s->pause_ms;
 }
 
+/* A request that has only sorted its sources into groups has made no visit, and the groups' requests follow. */
+static void print_walks(const struct walk_call *call, const struct enf_request *r)
+{
+    const struct enf_result *result = enf_result_of(r);
+    const bool has_visits = enf_visit_at(r, 0) != NULL;
+    if (call->explain && (has_visits || result->code != 0))
+        (void)fputs(result->explanation, stderr);
+    if (!call->table || !has_visits)
+        return;
+
+    walk_report_print_heads();
+    for (size_t i = 0; enf_visit_at(r, i) != NULL; i++)
+        walk_report_print_visit(enf_visit_at(r, i));
+}
+
 /* The request has its sources in their order. */
 static int finish_opening(struct sources *all, struct enf_request *r, struct err *err)
 {
@@ -286,6 +302,7 @@ int sources_step(struct sources *all, struct err *err)
     for (size_t i = 0; i < SOURCES_OPENINGS_MAX; i++) {
         if (all->openings[i] == NULL || enf_step(all->openings[i]) == ENF_PENDING)
             continue;
+        print_walks(all->call, all->openings[i]);
         int rc = finish_opening(all, all->openings[i], err);
         enf_request_free(all->openings[i]);
         all->openings[i] = NULL;
