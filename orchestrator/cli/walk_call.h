@@ -18,8 +18,9 @@ struct walk_call {
 /* NOLINTBEGIN(bugprone-macro-parentheses): `c` is a member's name */
 #define WALK_CALL_ROWS(type, c) \
     OPTION_TEXT(type, c.version, "version", "N", "Use this version of the secret, not the current one."), \
-    OPTION_TEXT(type, c.chain, "chain", "FILE", "Use this chain. By default the chain comes from the configuration " \
-                "server, or else the command generates one that the policy allows."), \
+    OPTION_TEXT(type, c.chain, "chain", "FILE", "Use this chain. By default the command generates one from the " \
+                "policy and the needs. Only for an entry of `operations` in client.yaml, it first tries a chain " \
+                "that the configuration server stores."), \
     OPTION_LIST(type, c.needs, "need", "KEY=VALUE", "A requirement for the chain. Can be repeated: class=NAME, " \
                 "regions=A,B, avoid_regions=A,B, near=REGION, min_regions=N, min_operators=N, min_vendors=N, " \
                 "latency_ms=N", .keys = &cli_last_of_each_key), \

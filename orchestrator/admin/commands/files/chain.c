@@ -4,6 +4,8 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/base/loop.h"
@@ -88,31 +90,60 @@ struct request {
     struct buf explanation;
 };
 
-static int check_admissible(const struct shelf *s, struct document *d, struct err *err)
+static int check_offline(const struct request *r, const struct document *d, struct err *err)
 {
+    CLEANUP(loader_close) struct loader loader = {0};
+    TRY(load_documents(r->config, &r->files, &loader, err));
+
+    const struct shelf *s = loader.shelf;
     struct chain_world w = world(s, shelf_find_hash(s, DOCUMENT_POLICY, d->chain.policy_hash),
                                  shelf_find_hash(s, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
     if (w.policy == NULL || w.envelope == NULL || w.roster == NULL || w.status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the policy, envelope, roster or status for this chain is missing");
+    return chain_check(&w, d, now_ms(), err);
+}
 
-    TRY(chain_check(&w, d, now_ms(), err));
-    puts("admissible");
-    return 0;
+/* Servers find an envelope by its secret's name, which a chain has only as a comment. */
+static struct bytes secret_of(const struct document *chain)
+{
+    struct cursor c = {chain->text};
+    struct bytes line;
+    const size_t label_len = strlen(SECRET_NAME_LINE);
+    while (cursor_line(&c, &line) == 0)
+        if (bytes_start_with(line, SECRET_NAME_LINE))
+            return BYTES(line.p + label_len, line.len - label_len);
+    return bytes_str(chain->chain.operation);
+}
+
+static int check_online(const struct request *r, const struct document *d, const char *path, struct err *err)
+{
+    struct enf *e = NULL;
+    struct gather_result p = {0};
+    char name[SECRET_NAME_MAX + 1];
+    WORDS_COPY_BYTES(name, secret_of(d));
+    TRY(open_new(cli_config(r->config), &e, err));
+
+    int rc = open_gather_documents(e, name, path, &p, err);
+    if (rc == ERR_NOT_FOUND)
+        rc = err_wrap(err, ERR_DOCUMENTS, "cannot find the secret of %s, which a line `%sNAME` must name", path,
+                      SECRET_NAME_LINE);
+
+    gather_result_done(&p);
+    open_free(e);
+    return rc;
 }
 
 static int chain_judge(void *arguments, struct operands operands, struct err *err)
 {
     const struct request *r = arguments;
-    struct document *d = NULL;
-    struct loader shelf = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(load_chain(operands.at[0], &d, err));
 
-    int rc = load_documents(r->config, &r->files, &shelf, err);
+    int rc = check_offline(r, d, err);
+    if (rc == ERR_DOCUMENTS && r->files.count == 0)
+        rc = check_online(r, d, operands.at[0], err);
     if (rc == 0)
-        rc = check_admissible(shelf.shelf, d, err);
-
-    document_unref(d);
-    loader_close(&shelf);
+        puts("admissible");
     return rc;
 }
 
@@ -126,7 +157,8 @@ const struct command command_chain_check = {
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct request, check_options),
-    .description = "The command checks that the current documents allow the chain. The exit code is 3 if they do not.",
+    .description = "The command checks that the current documents allow the chain. The exit code is 3 if they do not. "
+                   "Unless you give --documents, it fetches those that this machine lacks.",
     .example = "enfilade chain check unlock.chain --config client.yaml",
     .run = chain_judge,
 };
@@ -160,10 +192,13 @@ static int take_needs(const struct request *r, const struct client_operation *kn
     return 0;
 }
 
-/* Allows any order of the members. Otherwise all workloads that get this chain from a configuration server would ask
- * its first members. */
-static int leave_open(const struct client_config *config, const struct chain_request *wish, struct buf *text)
+/* Names the secret for `chain check`, and allows any order of the members. Otherwise all workloads that get this chain
+ * from a configuration server would ask its first members. */
+static int finish_text(const struct client_config *config, const struct client_operation *secret,
+                       const struct chain_request *wish, struct buf *text)
 {
+    if (secret != NULL && secret->is_derived)
+        buf_printf(text, SECRET_NAME_LINE "%s\n", secret->alias);
     if (preference_is_none(wish) && (config == NULL || !config->keeps_order))
         buf_put(text, bytes_str(PREFERENCE_SPREAD_LINE));
     return buf_ok(text) ? 0 : ERR_NOMEM;
@@ -184,15 +219,14 @@ static void warn_of_unknown_names(const struct needs *needs, const struct cli_li
             warnings_add("--avoid: the roster has no node '%s'", avoid->at[i]);
 }
 
-static int generate(struct loader *s, struct request *r, struct buf *text, struct err *err)
+/* Generates a chain for the envelope that the search has found. */
+static int generate(const struct shelf *shelf, const struct client_config *config, const struct search *search,
+                    struct request *r, struct buf *text, struct err *err)
 {
     struct chain_hint hints[CLI_LIST_MAX] = {0};
     const struct cli_list *avoid = &r->avoid;
-    const struct client_operation *known = s->config != NULL ? config_secret(s->config, r->operation) : NULL;
-    const char *operation = known != NULL ? known->name : r->operation;
-    struct search search = {.operation = operation, .expected = known};
     struct needs needs;
-    struct chain_request wish = {.operation = operation,
+    struct chain_request wish = {.operation = search->operation,
                                  .now_ms = now_ms(),
                                  .needs = &needs,
                                  .hints = hints,
@@ -200,19 +234,18 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
                                  .explanation = &r->explanation};
 
     TRY(cli_span(r->lifetime != NULL ? r->lifetime : "1h", "lifetime", &wish.lifetime_ms, err));
-    TRY(take_needs(r, known, &needs, err));
+    TRY(take_needs(r, search->expected, &needs, err));
     for (size_t i = 0; i < avoid->count; i++) {
         TRY(cli_value(text_name(avoid->at[i], "--avoid", err), err));
         snprintf(hints[i].node, sizeof(hints[i].node), "%s", avoid->at[i]);
         hints[i].down = true;
     }
 
-    shelf_each(s->shelf, on_document, &search);
-    if (search.found == NULL)
-        return err_set(err, ERR_DOCUMENTS, "no envelope for operation '%s' was found", operation);
+    if (search->found == NULL)
+        return err_set(err, ERR_DOCUMENTS, "no envelope for operation '%s' was found", search->operation);
 
-    const char *policy = search.found->envelope.policy_name;
-    struct chain_world w = world(s->shelf, shelf_policy_in_force(s->shelf, bytes_str(policy)), search.found);
+    const char *policy = search->found->envelope.policy_name;
+    struct chain_world w = world(shelf, shelf_policy_in_force(shelf, bytes_str(policy)), search->found);
     if (w.roster == NULL || w.status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the roster or the status is missing");
     if (w.policy == NULL)
@@ -221,17 +254,26 @@ static int generate(struct loader *s, struct request *r, struct buf *text, struc
 
     warn_of_unknown_names(&needs, avoid, w.roster);
     TRY(chain_choose(&w, &wish, text, err));
-    return leave_open(s->config, &wish, text);
+    return finish_text(config, search->expected, &wish, text);
 }
 
 static int generate_offline(struct request *r, struct buf *text, struct err *err)
 {
-    CLEANUP(loader_close) struct loader shelf = {0};
-    TRY(load_documents(r->config, &r->files, &shelf, err));
-    return generate(&shelf, r, text, err);
+    CLEANUP(loader_close) struct loader loader = {0};
+    TRY(load_documents(r->config, &r->files, &loader, err));
+
+    const struct client_operation *known = loader.config != NULL ? config_secret(loader.config, r->operation) : NULL;
+    struct search search = {.operation = known != NULL ? known->name : r->operation, .expected = known};
+    shelf_each(loader.shelf, on_document, &search);
+    return generate(loader.shelf, loader.config, &search, r, text, err);
 }
 
-/* Returns the chain that a workload with this configuration would get. */
+/* Is the chain to differ from the one that a workload with this configuration would get? */
+static bool is_customised(const struct request *r)
+{
+    return r->lifetime != NULL || r->avoid.count > 0;
+}
+
 static int generate_online(struct request *r, struct buf *text, struct err *err)
 {
     struct enf *e = NULL;
@@ -251,16 +293,21 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
                                          .notices = &e->notices,
                                          .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
                                          .wanted = &order.wanted,
-                                         .needs = &order.needs,
+                                         .needs = is_customised(r) ? NULL : &order.needs, /* `generate` applies them */
                                          .health = &health,
                                          .explanation = &r->explanation};
         rc = gather_documents(&s, order.wanted.name, NULL, &p, err);
     }
 
-    if (rc == 0)
+    if (rc == 0 && is_customised(r)) {
+        const struct search search = {p.envelope->envelope.operation, &order.wanted, p.envelope};
+        r->explanation.len = 0;
+        rc = generate(depot_shelf(e->depot), e->config, &search, r, text, err);
+    } else if (rc == 0) {
         buf_put(text, p.chain->text);
-    if (rc == 0 && p.is_generated)
-        rc = leave_open(e->config, &(struct chain_request){.needs = &order.needs}, text);
+        if (p.is_generated)
+            rc = finish_text(e->config, &order.wanted, &(struct chain_request){.needs = &order.needs}, text);
+    }
 
     gather_result_done(&p);
     open_free(e);
@@ -277,12 +324,15 @@ static int chain_make(void *arguments, struct operands operands, struct err *err
 
     buf_init(&text, CHAIN_MAX);
     buf_init(&r->explanation, CHAIN_MAX);
-    bool online = !r->offline && r->files.count == 0 && r->lifetime == NULL && r->avoid.count == 0;
-    int rc;
-    if (online)
-        rc = generate_online(r, &text, err);
-    else
+
+    /* A customised chain comes from the local documents if they are enough, so that it needs no server. */
+    const bool may_fetch = !r->offline && r->files.count == 0;
+    int rc = ERR_DOCUMENTS;
+    if (!may_fetch || is_customised(r))
         rc = generate_offline(r, &text, err);
+    if (may_fetch && rc == ERR_DOCUMENTS)
+        rc = generate_online(r, &text, err);
+
     if (r->explain && r->explanation.len > 0)
         fprintf(stderr, "%.*s", PRINTF_BYTES(r->explanation));
     buf_done(&r->explanation);
@@ -296,7 +346,8 @@ static int chain_make(void *arguments, struct operands operands, struct err *err
 }
 
 static const struct command_option generate_options[] = {
-    OPTION_TEXT(struct request, operation, "operation", "NAME", "The operation that the chain is for."),
+    OPTION_TEXT(struct request, operation, "operation", "NAME",
+                "The secret, or the operation of client.yaml, that the chain is for."),
     OPTION_TEXT(struct request, lifetime, "lifetime", "SPAN", "Default: 1h. The policy limits it."),
     OPTION_LIST(struct request, avoid, "avoid", "NODE", "Rank this node last. Can be repeated."),
     OPTION_LIST(struct request, needs, "need", "KEY=VALUE",
