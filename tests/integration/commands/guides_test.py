@@ -7,7 +7,7 @@ run, and only the output of those that fail is shown. A PAGE is a name such as `
 the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them, and `debian13` runs README.md's
 deploy/quickstart.
 
-At the end of a page, `network status` must say `ok`, unless the page has stopped its network."""
+The commands must print each block that is marked "text output". At the end of a page, `network status` must say `ok`, unless the page has stopped its network."""
 import json
 import os
 import pathlib
@@ -21,6 +21,7 @@ import time
 
 import installed
 import only_case
+import page_output
 import verdicts
 import world
 
@@ -66,7 +67,7 @@ def commands(page):
     for line in page.read_text().splitlines():
         if line.strip() == "```":
             indent = None
-        lines.append("" if indent is None or line.startswith("deploy/quickstart") else line.removeprefix(indent))
+        lines.append("" if indent is None else line.removeprefix(indent))
         if line.strip() == "```sh":
             indent = line.partition("`")[0]
     return lines
@@ -107,7 +108,10 @@ def run(page, prefix):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", check=False)
         report = scratch / "status.json"
         complaints = verdicts.complaints(json.loads(report.read_text())) if report.exists() else []
-    return done.returncode == 0 and not complaints, done.stdout + "".join(f"network status warns: {text}\n" for text in complaints)
+    faults = [f"network status warns: {text}\n" for text in complaints]
+    faults += [f"the commands did not print:\n{block}" for block in page_output.blocks(page.read_text())
+               if not page_output.is_printed(block, done.stdout)]
+    return done.returncode == 0 and not faults, done.stdout + "".join(faults)
 
 
 def main(names):

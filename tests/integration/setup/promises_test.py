@@ -64,7 +64,7 @@ class Promises(unittest.TestCase):
         found = {"setup.md": self.lint("carol"),
                  "setup.md with Secure Boot": self.lint_text(re.sub(r"(?m)^ *- index: (?!7\n).*\n *values:\n.*\n", "", first)),
                  "policies.md": self.lint_commands(quote("guides/policies.md", r"enfilade policy new .*?records.yaml")),
-                 "policies.md's templates": self.lint_text(head + quote("guides/policies.md", r"\ntemplates:\n[^`]*")),
+                 "policies.md's templates": self.lint_text(head + quote("guides/policies.md", r"\ntemplates:\n(?: [^\n]*\n)+")),
                  "approvals.md": self.lint_commands(quote("guides/approvals.md", r"for name in .*?>approvers\n")
                                                     + quote("guides/approvals.md", r"enfilade policy new .*?backups.yaml"))}
 
