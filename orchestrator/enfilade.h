@@ -115,9 +115,10 @@ struct enf_secret;
 
 /* Opens the newest version of a secret, which may have up to 256 KiB. Blocks. `name` is an entry of `operations` in
  * client.yaml, or a name such as "shop/db" that begins with a prefix of its `owners`. chain_path names a file with the
- * chain to walk. With NULL, the library uses the configuration server's chain, or else generates one that the policy
- * allows. ENF_ERR_NOT_FOUND: there is no such secret, or it was removed. ENF_ERR_USAGE: the name is that of a key that
- * stays in an HSM; see enf_request_sign and enf_request_public_key. */
+ * chain to walk. With NULL, the library generates one from the policy and the needs. Only for an entry of `operations`,
+ * it first tries a chain that the configuration server stores. ENF_ERR_NOT_FOUND: there is no such secret, or it was
+ * removed. ENF_ERR_USAGE: the name is that of a key that stays in an HSM; see enf_request_sign and
+ * enf_request_public_key. */
 ENF_API int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret);
 /* Opens 1 to ENF_NAMES_MAX secrets in as few walks as possible, as enf_request_unseal_many does. Blocks. It stores
  * either all `count` secrets in ret_secrets, in the order of the names, or none. enf_error then names the secret that
