@@ -23,5 +23,6 @@ enf_test(setup.two_companies.bolt_cheats PYTHON two_companies_test.py ARGS BoltC
 foreach(case every_command_is_considered alice bob carol first_owner ci withheld_lift)
   enf_test(setup.leaving.${case} PYTHON leaving_test.py ARGS Leaving.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+enf_test(setup.remarks PYTHON remarks_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(setup.differences PYTHON differences_test.py TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(setup.promises PYTHON promises_test.py TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
