@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
+import page_output
 import wording
 import world
 from story import story
@@ -145,6 +146,16 @@ class KeepTest(unittest.TestCase):
         self.assertTrue(self.first.out.startswith(ROWS + "\nThe network is running"), self.first.out)
         self.assertNotRegex(self.first.err, "envelope|generation|seal")
 
+    def step_1_the_readme_shows_its_output(self):
+        """Slots, nodes, times, entries and ids differ from run to run."""
+        def steady(text):
+            return re.sub(r"[0-9a-f]{32}|(?<= )n?[\d.]+(?= +(?:n\d|\d|device)|$)", "N", text, flags=re.M)
+
+        shown = page_output.blocks((world.TOP / "README.md").read_text(), "text")[0]
+        self.assertRegex(shown, r"(?s) gate .* denial ")
+        self.assertTrue(page_output.is_printed(steady(shown), steady(self.first.err)), self.first.err)
+        self.assertFalse(page_output.is_printed(steady(shown.replace("final", "last")), steady(self.first.err)))
+
     def step_2_the_transcript_holds(self):
         judged = world.execute([CHECK, self.json])
         self.assertEqual(judged.code, 0, judged.err)
@@ -186,6 +197,7 @@ class KeepTest(unittest.TestCase):
     def step_4_twice_works_and_leaves_nothing_running(self):
         again = self.quickstart("--evidence", "snp", self.dir)
         self.assertIn("the secret of mixed\nthe secret of guest\n", again.out, again.err)
+        self.assertRegex(again.err, r"(?m)^gate .* evidence:snp .*\n(vault .* evidence:tdx .*\n)+final .* evidence:tpm2 ")
         self.assertEqual(again.code, 0, again.err)
         self.assertEqual(again.err.splitlines()[-1], "enfilade: ok")
         self.assertEqual(self.left_running(), [])
