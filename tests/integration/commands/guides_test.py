@@ -5,9 +5,10 @@
 Each page has its own namespaces and a fresh development network in `demo`, unless it starts a network itself. Without arguments, all pages
 run, and only the output of those that fail is shown. A PAGE is a name such as `guides/audit`, or a file; its output is shown for comparison with
 the page. Blocks with another mark, such as "sh host", need real hosts; other tests run many of them, and `debian13` runs README.md's
-deploy/quickstart.
+first block.
 
-The commands must print each block that is marked "text output". At the end of a page, `network status` must say `ok`, unless the page has stopped its network."""
+The commands must print each block that is marked "text output". At the end of a page, `network status` must say `ok`,
+unless the page has stopped its network."""
 import json
 import os
 import pathlib
