@@ -191,6 +191,14 @@ bool status_halts(const struct document *status, struct bytes node, struct bytes
     return revoked_check_policy(status, policy) == ERR_REVOKED; /* a workload may lack the part, but no node does */
 }
 
+bool status_lists_policy_halt(const struct document *status, const char *policy)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (policy[0] != '\0' && str_equal(status->status.halts[i].policy, policy))
+            return true;
+    return false;
+}
+
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)
 {
     if (kind == REVOKED_DEVICE)

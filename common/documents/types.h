@@ -302,6 +302,9 @@ void status_sort(struct status *s);
 const char *revoked_kind_name(enum revoked_kind kind); /* such as "node" */
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash);
 bool status_halts(const struct document *status, struct bytes node, struct bytes policy);
+/* Returns whether the text halts this policy by its name. Unlike status_halts, it ignores a halt of the whole network
+ * and the rows of revoked.h. */
+bool status_lists_policy_halt(const struct document *status, const char *policy);
 const char *role_name(enum role role);
 
 #endif

@@ -26,10 +26,7 @@ void prefix_policies_add(struct prefix_policies *s, const struct document *polic
 
 static bool is_halted(const struct document *status, const char *policy)
 {
-    for (size_t i = 0; i < status->status.halt_count; i++)
-        if (str_equal(status->status.halts[i].policy, policy))
-            return true;
-    return revoked_is_removed_policy(status, bytes_str(policy));
+    return status_lists_policy_halt(status, policy) || revoked_is_removed_policy(status, bytes_str(policy));
 }
 
 void prefix_policies_open(struct prefix_policies *s, const struct shelf *shelf)

@@ -299,15 +299,6 @@ const struct document *change_draft_policy(const struct shelf *base, const struc
     return e->type == DOCUMENT_POLICY ? shelf_find(base, DOCUMENT_POLICY, bytes_str(e->name)) : NULL;
 }
 
-static bool is_halted(const struct shelf *base, const char *policy)
-{
-    const struct status *status = &shelf_last_status(base)->status;
-    for (size_t i = 0; i < status->halt_count; i++)
-        if (policy[0] != '\0' && str_equal(status->halts[i].policy, policy))
-            return true;
-    return false;
-}
-
 /* One that was renewed today is left out, so that the next change has room for the others. */
 static bool policy_expires_soon(const struct document *policy, uint64_t now_ms)
 {
@@ -318,7 +309,7 @@ static bool policy_expires_soon(const struct document *policy, uint64_t now_ms)
 bool change_draft_policy_is_due(const struct shelf *base, const struct document *policy, uint64_t now_ms,
                                 uint64_t lifetime_ms)
 {
-    if (policy == NULL || policy_end_ms(policy) != 0 || is_halted(base, policy->name))
+    if (policy == NULL || policy_end_ms(policy) != 0 || status_lists_policy_halt(shelf_last_status(base), policy->name))
         return false;
     return lifetime_ms != lifetime_of(policy) || policy->issued_ms > now_ms + CLOCK_SKEW_MS ||
            policy_expires_soon(policy, now_ms);
@@ -342,7 +333,7 @@ bool change_draft_renewal_is_due(const struct shelf *base, uint64_t now_ms)
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *d = shelf_find(base, e->type, bytes_str(e->name));
-        if (d == NULL || is_halted(base, d->name))
+        if (d == NULL || status_lists_policy_halt(status, d->name))
             continue;
 
         const bool expires_soon = next_version_is_due(d, now_ms) && d->expires_ms < now_ms + CHANGE_RENEW_AHEAD_MS;

@@ -56,14 +56,6 @@ static void open_network(const struct change *c, size_t phases, const struct she
     access_network_open(ret);
 }
 
-static bool is_halted(const struct document *status, const char *policy)
-{
-    for (size_t i = 0; i < status->status.halt_count; i++)
-        if (str_equal(status->status.halts[i].policy, policy))
-            return true;
-    return false;
-}
-
 static struct compared_policy pair_of(const struct document *before, const struct document *after, bool is_left_out)
 {
     struct compared_policy p = {
@@ -81,9 +73,9 @@ static void add_policy(struct comparison *k, const char *name, const struct docu
         after = before;
     k->all[k->all_count++] = pair_of(before, after, is_left_out);
 
-    if (is_halted(k->both.network[BEFORE].status, name))
+    if (status_lists_policy_halt(k->both.network[BEFORE].status, name))
         before = NULL;
-    if (is_halted(k->both.network[AFTER].status, name) || change_has_edit(c, CHANGE_HALT_POLICY, name))
+    if (status_lists_policy_halt(k->both.network[AFTER].status, name) || change_has_edit(c, CHANGE_HALT_POLICY, name))
         after = NULL;
     if (before != NULL || after != NULL)
         k->both.policies[k->both.policy_count++] = pair_of(before, after, is_left_out);
@@ -113,7 +105,8 @@ static void add_current_policies(struct comparison *k, struct change_words *w)
             shelf_find_hash(k->both.live, DOCUMENT_POLICY, policy != NULL ? policy->hash : e->hash);
         if (held != NULL)
             policy = held;
-        missing_count += policy == NULL && needs_all && !is_halted(k->both.network[AFTER].status, e->name);
+        missing_count +=
+            policy == NULL && needs_all && !status_lists_policy_halt(k->both.network[AFTER].status, e->name);
         if (policy != NULL)
             add_policy(k, e->name, policy, is_left_out);
     }

@@ -88,17 +88,10 @@ static bool stops_more(const struct checking *k)
 
 /* ---- policies */
 
-static bool halts_policy(const struct document *status, const char *name)
-{
-    for (size_t i = 0; i < status->status.halt_count; i++)
-        if (str_equal(status->status.halts[i].policy, name))
-            return true;
-    return false;
-}
-
 static bool is_newly_halted(const struct checking *k, size_t phases, const char *name)
 {
-    return halts_policy(k->during[phases].status, name) && !halts_policy(k->during[0].status, name);
+    return status_lists_policy_halt(k->during[phases].status, name) &&
+           !status_lists_policy_halt(k->during[0].status, name);
 }
 
 static void find_versions(const struct checking *k, struct compared_policy *p)
