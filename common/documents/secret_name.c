@@ -85,6 +85,24 @@ const struct root_owner *secret_name_owner(const struct root_owner *owners, size
     return found;
 }
 
+const struct root_owner *root_owner_of(const struct root *root, const char *name)
+{
+    return secret_name_owner(root->owners, root->owner_count, name);
+}
+
+const struct root_owner *root_find_prefix(const struct root *root, const char *prefix)
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (str_equal(root->owners[i].prefix, prefix))
+            return &root->owners[i];
+    return NULL;
+}
+
+bool root_owner_has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    return o != NULL && memcmp(o->key.public, key, ED25519_PUBLIC_LEN) == 0;
+}
+
 void secret_name_want(const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation, name_text ret)
 {
     hex_encode(BYTES(id, ENVELOPE_ID_LEN), ret);

@@ -27,6 +27,10 @@ void secret_name_id(const char *network, const uint8_t owner[ED25519_PUBLIC_LEN]
                     uint8_t ret[ENVELOPE_ID_LEN]);
 /* Returns the owner with the longest prefix of the name, or NULL. */
 const struct root_owner *secret_name_owner(const struct root_owner *owners, size_t count, const char *name);
+const struct root_owner *root_owner_of(const struct root *root, const char *name); /* the same among a root's owners */
+/* Returns the owner of exactly this prefix, or NULL. */
+const struct root_owner *root_find_prefix(const struct root *root, const char *prefix);
+bool root_owner_has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN]); /* false for NULL */
 
 /* In GetDocuments, an envelope's name is ID for the newest generation. From level 3 on it may be ID-GENERATION. */
 void secret_name_want(const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation /* 0: the newest */, name_text ret);

@@ -124,7 +124,7 @@ const struct team_line *team_find_grant(const struct document *root, const uint8
 
 static const struct root_owner *owner_of(const struct document *root, const char *name)
 {
-    return root != NULL ? secret_name_owner(root->root.owners, root->root.owner_count, name) : NULL;
+    return root != NULL ? root_owner_of(&root->root, name) : NULL;
 }
 
 /* Returns the role that the key has now in one of the root's prefixes, or TEAM_REMOVED if it has none. */

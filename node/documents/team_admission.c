@@ -25,7 +25,7 @@ static const struct document *root_of(const struct node *n)
 static int check_name(const struct node *n, const struct document *d, const char *name, struct err *err)
 {
     const struct root *root = &root_of(n)->root;
-    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, name);
+    const struct root_owner *owner = root_owner_of(root, name);
     if (d->signed_by.role == TEAM_FIRST_KEY && (owner == NULL || name[0] == '\0'))
         return 0;
 

@@ -32,7 +32,7 @@ static struct refusal_party party_of(const struct visit *v)
 static void note_owner(const struct visit *v, const struct envelope *e, struct refusal_party p)
 {
     const struct root *root = &shelf_root(v->node->shelf)->root;
-    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, e->secret_name);
+    const struct root_owner *owner = root_owner_of(root, e->secret_name);
     if (owner == NULL)
         return;
 

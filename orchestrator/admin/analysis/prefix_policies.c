@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
@@ -49,24 +50,16 @@ void prefix_policies_done(struct prefix_policies *s)
 
 /* ---- prefixes */
 
-static bool has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    return o != NULL && memcmp(o->key.public, key, ED25519_PUBLIC_LEN) == 0;
-}
-
 const struct root_owner *prefix_policies_find_prefix(const struct prefix_policies *s, const char *prefix)
 {
-    for (size_t i = 0; i < s->root->owner_count; i++)
-        if (str_equal(s->root->owners[i].prefix, prefix))
-            return &s->root->owners[i];
-    return NULL;
+    return root_find_prefix(s->root, prefix);
 }
 
 size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     size_t count = 0;
     for (size_t i = 0; i < s->root->owner_count; i++)
-        count += has_key(&s->root->owners[i], key);
+        count += root_owner_has_key(&s->root->owners[i], key);
     return count;
 }
 
@@ -74,11 +67,11 @@ size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uin
 static const struct root_owner *find_first(const struct prefix_policies *s, const struct root *root, const uint8_t *key)
 {
     for (size_t i = 0; i < root->owner_count; i++) {
-        if (!has_key(&root->owners[i], key))
+        if (!root_owner_has_key(&root->owners[i], key))
             continue;
 
         const struct root_owner *present = prefix_policies_find_prefix(s, root->owners[i].prefix);
-        if (has_key(present, key))
+        if (root_owner_has_key(present, key))
             return present;
     }
     return NULL;

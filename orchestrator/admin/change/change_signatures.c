@@ -147,7 +147,7 @@ static const struct root_owner *find_claimed(const struct root *root, const stru
                                              const struct note_key *owner)
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
-    const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, claim.text);
+    const struct root_owner *o = root_owner_of(root, claim.text);
     const bool is_found = claim.is_claimed && o != NULL && str_equal(o->prefix, claim.text);
     return is_found && change_keys_include(&o->key, 1, owner->public) ? o : NULL;
 }
@@ -208,7 +208,7 @@ static int add_granters(struct change_signatures *s, const struct change_documen
     const struct root *before = &d->before->root, *next = &d->next->root;
     for (size_t i = before->team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
-        const struct root_owner *o = secret_name_owner(next->owners, next->owner_count, line->prefix);
+        const struct root_owner *o = root_owner_of(next, line->prefix);
         if (line->role == TEAM_REMOVED)
             continue;
 
@@ -556,7 +556,7 @@ const struct document *change_signatures_policy(const struct change_signatures *
     size_t count = 0;
     for (size_t i = 0; i < planned->holder_count; i++) {
         const struct team_line *h = &planned->holders[i];
-        if (has_holder_signed(s, root, secret_name_owner(root->owners, root->owner_count, h->prefix)))
+        if (has_holder_signed(s, root, root_owner_of(root, h->prefix)))
             holders[count++] = *h;
     }
     for (size_t i = 0; i < planned->owner_count; i++)

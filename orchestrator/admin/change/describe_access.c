@@ -196,8 +196,7 @@ static bool has_same_former_holders(const struct document *a, const struct docum
 static bool is_alike(const struct root *root, const struct document *a, const struct document *b)
 {
     return has_same_holders(&a->envelope, &b->envelope) && has_same_former_holders(a, b) &&
-           secret_name_owner(root->owners, root->owner_count, a->envelope.secret_name) ==
-               secret_name_owner(root->owners, root->owner_count, b->envelope.secret_name);
+           root_owner_of(root, a->envelope.secret_name) == root_owner_of(root, b->envelope.secret_name);
 }
 
 /* Most secrets of a policy have the same members, so one envelope stands for all of them. */

@@ -54,7 +54,7 @@ static void describe_hosts(const struct change *c, const struct document *root, 
 
 static void describe_prefix(const struct root *before, const struct root_owner *o, struct change_words *w)
 {
-    const struct root_owner *old = secret_name_owner(before->owners, before->owner_count, o->prefix);
+    const struct root_owner *old = root_owner_of(before, o->prefix);
     if (before->is_founding || (old != NULL && change_keys_include(&old->key, 1, o->key.public)))
         return;
 

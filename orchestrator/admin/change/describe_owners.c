@@ -17,26 +17,10 @@ struct comparison {
     size_t moved_count, closed_count;
 };
 
-static const struct root_owner *owner_of(const struct document *root, const char *name)
-{
-    return secret_name_owner(root->root.owners, root->root.owner_count, name);
-}
-
-static const struct root_owner *find_prefix(const struct document *root, const char *prefix)
-{
-    const struct root_owner *o = owner_of(root, prefix);
-    return o != NULL && str_equal(o->prefix, prefix) ? o : NULL;
-}
-
-static bool has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    return o != NULL && change_keys_include(&o->key, 1, key);
-}
-
 static void describe_move(struct comparison *k, const char *prefix)
 {
-    const struct root_owner *was = owner_of(k->before, prefix), *is = owner_of(k->next, prefix);
-    if (was == NULL || has_key(is, was->key.public))
+    const struct root_owner *was = root_owner_of(&k->before->root, prefix), *is = root_owner_of(&k->next->root, prefix);
+    if (was == NULL || root_owner_has_key(is, was->key.public))
         return;
 
     k->moved_count++;
@@ -54,7 +38,7 @@ static void describe_prefixes(struct comparison *k)
 {
     const struct root *a = &k->before->root, *b = &k->next->root;
     for (size_t i = 0; i < a->owner_count; i++) {
-        if (find_prefix(k->next, a->owners[i].prefix) != NULL)
+        if (root_find_prefix(&k->next->root, a->owners[i].prefix) != NULL)
             continue;
         change_words_add(k->words, WORDS_CHANGES, "%s no longer owns the names %s*.",
                          describe_key(k->next, &a->owners[i].key).text, a->owners[i].prefix);
@@ -62,8 +46,8 @@ static void describe_prefixes(struct comparison *k)
     }
 
     for (size_t i = 0; i < b->owner_count; i++) {
-        const struct root_owner *o = &b->owners[i], *old = find_prefix(k->before, o->prefix);
-        if (has_key(old, o->key.public) && str_equal(old->key.name, o->key.name))
+        const struct root_owner *o = &b->owners[i], *old = root_find_prefix(&k->before->root, o->prefix);
+        if (root_owner_has_key(old, o->key.public) && str_equal(old->key.name, o->key.name))
             continue;
         change_words_add(k->words, WORDS_CHANGES, "The names %s* belong to %s.", o->prefix,
                          describe_key(k->next, &o->key).text);
@@ -87,10 +71,11 @@ static int check_secret(void *arg, struct document *d, struct err *err)
 {
     struct comparison *k = arg;
     const struct envelope *e = &d->envelope;
-    const struct root_owner *was = owner_of(k->before, e->secret_name);
+    const struct root_owner *was = root_owner_of(&k->before->root, e->secret_name);
     (void)err;
 
-    if (e->secret_name[0] == '\0' || !has_key(was, e->owner) || has_key(owner_of(k->next, e->secret_name), e->owner))
+    if (e->secret_name[0] == '\0' || !root_owner_has_key(was, e->owner) ||
+        root_owner_has_key(root_owner_of(&k->next->root, e->secret_name), e->owner))
         return 0;
 
     if (k->closed_count++ < SECRETS_SHOWN)

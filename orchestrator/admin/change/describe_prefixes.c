@@ -11,13 +11,7 @@
 
 static const struct root_owner *owner_of(const struct compared *k, enum side side, const char *name)
 {
-    const struct root *root = k->in_force[side].root;
-    return secret_name_owner(root->owners, root->owner_count, name);
-}
-
-static bool has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    return o != NULL && change_keys_include(&o->key, 1, key);
+    return root_owner_of(k->in_force[side].root, name);
 }
 
 static struct compared_policy *find_policy(const struct compared *k, const char *name)
@@ -78,7 +72,7 @@ static json_t *prefixes_for(const struct compared *k, const struct envelope *e, 
     const struct compared_policy *p = find_policy(k, e->policy_name);
     if (p == NULL || policy_owners_find(p->version[side], e->owner) == NULL)
         return NULL;
-    return has_key(owner_of(k, side, e->secret_name), e->owner) ? p->prefixes[side] : NULL;
+    return root_owner_has_key(owner_of(k, side, e->secret_name), e->owner) ? p->prefixes[side] : NULL;
 }
 
 static bool adds_prefix(void *compared, const struct envelope *e)
@@ -227,7 +221,7 @@ static void describe_other_policy(const struct compared *k, const struct root_ow
 static void describe_prefix_for_put(const struct compared *k, const struct root_owner *o, struct change_words *w)
 {
     const struct prefix_policies *before = &k->in_force[BEFORE], *after = &k->in_force[AFTER];
-    const bool is_new = !has_key(prefix_policies_find_prefix(before, o->prefix), o->key.public);
+    const bool is_new = !root_owner_has_key(prefix_policies_find_prefix(before, o->prefix), o->key.public);
     const size_t count = count_policies(after, o->key.public);
     if (count > 1 && (is_new || count_policies(before, o->key.public) <= 1))
         change_words_add(w, WORDS_WARNINGS,

@@ -284,7 +284,7 @@ static bool has_new_owner(const struct compared *both, const struct document *po
 {
     const struct root *root = both->in_force[AFTER].root;
     for (EACH_MEMBER(i, prefixes)) {
-        const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, json_object_iter_key(i));
+        const struct root_owner *o = root_owner_of(root, json_object_iter_key(i));
         if (o == NULL || policy_owners_find(policy, o->key.public) == NULL)
             return true;
     }

@@ -267,7 +267,7 @@ struct description survey_secrets_advise_workload(const struct survey *s, const 
 {
     CLEANUP(prefix_policies_done) struct prefix_policies policies;
     prefix_policies_open(&policies, s->remote->shelf);
-    const struct root_owner *o = secret_name_owner(policies.root->owners, policies.root->owner_count, e->secret_name);
+    const struct root_owner *o = root_owner_of(policies.root, e->secret_name);
     const struct document *own = o != NULL && o->prefix[0] != '\0' ? prefix_policies_own(&policies, o) : NULL;
     const bool is_own = own != NULL && str_equal(own->name, e->policy_name);
 

@@ -59,8 +59,7 @@ static bool is_open(void *search, const struct envelope *e)
     const struct search *s = search;
     const struct root *root = &plan_final_root(s->plan)->root;
     const struct planned_policy *draft = plan_find_policy(s->plan, e->policy_name);
-    return secret_name_owner(root->owners, root->owner_count, e->secret_name) == s->owner && draft != NULL &&
-           admits(s->plan, draft, s->device);
+    return root_owner_of(root, e->secret_name) == s->owner && draft != NULL && admits(s->plan, draft, s->device);
 }
 
 static void note_version(void *search, const struct document *d)
@@ -113,7 +112,7 @@ static int search_former_keys(struct search *s, struct err *err)
     const struct note_key *last = &s->owner->key;
     for (size_t i = shelf_roots_count(shelf); i-- > 0;) {
         const struct root *root = &shelf_roots_at(shelf, i)->root;
-        const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, s->owner->prefix);
+        const struct root_owner *o = root_owner_of(root, s->owner->prefix);
         if (o == NULL || change_keys_include(last, 1, o->key.public))
             continue;
 

@@ -63,7 +63,7 @@ const struct note_key *plan_root_find(const struct root *root, const uint8_t key
         if (memcmp(line->key.public, key, ED25519_PUBLIC_LEN) != 0)
             continue;
 
-        const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, line->prefix);
+        const struct root_owner *owner = root_owner_of(root, line->prefix);
         if (owner != NULL)
             each_member_of(root, owner, find_key, &search);
     }

@@ -4,6 +4,7 @@
  * Only the second one can know its name. */
 #include "orchestrator/admin/commands/plan/plan_removals.h"
 #include "common/base/macros.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
@@ -18,14 +19,6 @@ static bool has_member(const struct file_member *members, size_t count, const ch
 {
     for (size_t i = 0; i < count; i++)
         if (str_equal(members[i].name, name))
-            return true;
-    return false;
-}
-
-static bool has_prefix(const struct root *root, const char *prefix)
-{
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (str_equal(root->owners[i].prefix, prefix))
             return true;
     return false;
 }
@@ -75,7 +68,7 @@ static bool is_kept(const struct planning *p, const struct file_removal *r)
     case REMOVAL_POLICY:
         return p->policies != NULL ? plan_find_policy(p, r->name) != NULL : !plan_is_halted(p, "policy", r->name);
     case REMOVAL_OWNER:
-        return has_prefix(root, r->name);
+        return root_find_prefix(root, r->name) != NULL;
     case REMOVAL_MEMBER:
         return has_team_member(p, r->name);
     default:
@@ -166,7 +159,8 @@ static void add_root(struct missing *m, const struct root *root)
     for (size_t i = root->team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
         const bool leaves_team = line->role == TEAM_REMOVED && change_team_has_lines(root, line->team, line->prefix);
-        if (leaves_team && has_prefix(next, line->prefix) && plan_root_find(next, line->key.public) != NULL)
+        if (leaves_team && root_find_prefix(next, line->prefix) != NULL &&
+            plan_root_find(next, line->key.public) != NULL)
             add_name(m, REMOVAL_MEMBER, name_member(m->plan, line->prefix, &line->key).text);
     }
 }

@@ -23,12 +23,6 @@ struct building {
     struct err *err;
 };
 
-static const struct root_owner *find_prefix(const struct root *root, const char *prefix)
-{
-    const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, prefix);
-    return o != NULL && str_equal(o->prefix, prefix) ? o : NULL;
-}
-
 static bool is_member(const struct root *root, const struct root_owner *o, enum team_role role, const uint8_t *key)
 {
     const struct note_key *members[TEAM_MEMBERS_MAX];
@@ -64,7 +58,7 @@ static int append(struct building *b, const struct root_owner *o, enum team_role
 /* A prefix keeps its first key as long as one of its holders stays. Otherwise a new owner takes it over. */
 static const struct note_key *find_kept_key(const struct building *b, const struct file_owner *wanted)
 {
-    const struct root_owner *old = find_prefix(b->before, wanted->parsed_prefix);
+    const struct root_owner *old = root_find_prefix(b->before, wanted->parsed_prefix);
     for (size_t i = 0; old != NULL && i < wanted->member_count; i++)
         if (is_member(b->before, old, TEAM_HOLDER, network_file_key(b->plan->file, wanted->members[i])->public))
             return &old->key;
@@ -196,7 +190,7 @@ static int add_grants(struct building *b)
 static bool stays(const struct building *b, const struct root_owner *old, const uint8_t *key)
 {
     const struct network_file *f = b->plan->file;
-    const struct root_owner *now = find_prefix(b->next, old->prefix);
+    const struct root_owner *now = root_find_prefix(b->next, old->prefix);
     if (now != NULL && change_keys_include(&now->key, 1, old->key.public)) {
         const struct file_owner *wanted = &f->owners[now - b->next->owners];
         return lists_key(f, wanted->members, wanted->member_count, key) ||
@@ -302,7 +296,7 @@ static bool has_same_owners(const struct root *before, const struct root *next)
 {
     bool is_same = before->owner_count == next->owner_count && before->team_line_count == next->team_line_count;
     for (size_t i = 0; is_same && i < next->owner_count; i++) {
-        const struct root_owner *old = find_prefix(before, next->owners[i].prefix);
+        const struct root_owner *old = root_find_prefix(before, next->owners[i].prefix);
         is_same = old != NULL && change_keys_include(&old->key, 1, next->owners[i].key.public);
     }
     return is_same;

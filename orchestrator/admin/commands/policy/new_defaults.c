@@ -1,6 +1,7 @@
 /* new_defaults: fetches the root and the roster, and takes the owner and the stages from them. */
 #include "orchestrator/admin/commands/policy/new_defaults.h"
 #include "common/base/cleanup.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -14,10 +15,8 @@ static const struct note_key *owner_of_prefix(const struct root *root, const cha
     if (prefix == NULL || prefix[0] == '\0')
         return NULL;
 
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (str_equal(root->owners[i].prefix, prefix))
-            return &root->owners[i].key;
-    return NULL;
+    const struct root_owner *owner = root_find_prefix(root, prefix);
+    return owner != NULL ? &owner->key : NULL;
 }
 
 /* The owner for whom the user is a holder, or else the only owner. */

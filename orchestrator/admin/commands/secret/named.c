@@ -34,8 +34,7 @@ int named_connect(const struct named_options *o, struct remote **ret, struct err
 
 const struct root_owner *named_root_owner(const struct remote *r, const char *name)
 {
-    const struct root *root = &shelf_root(r->shelf)->root;
-    return secret_name_owner(root->owners, root->owner_count, name);
+    return root_owner_of(&shelf_root(r->shelf)->root, name);
 }
 
 static struct named make(const struct remote *r, const char *name, const uint8_t owner[ED25519_PUBLIC_LEN])

@@ -53,7 +53,7 @@ static const char *name_of(const struct access_group *g, size_t index)
 static bool is_of_team(const struct showing *s)
 {
     const struct root *root = &s->access.network->root->root;
-    const struct root_owner *o = secret_name_owner(root->owners, root->owner_count, s->envelope->envelope.secret_name);
+    const struct root_owner *o = root_owner_of(root, s->envelope->envelope.secret_name);
     return o != NULL && change_team_has_lines(root, s->envelope->envelope.owner, o->prefix);
 }
 
