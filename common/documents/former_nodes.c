@@ -63,6 +63,14 @@ const struct roster_node *former_nodes_find_hsm(const struct roster *roster, con
     return NULL;
 }
 
+bool former_nodes_include(const struct roster *roster, const char *name)
+{
+    for (size_t i = 0; i < roster->former_count; i++)
+        if (str_equal(roster->former[i].name, name))
+            return true;
+    return false;
+}
+
 int former_nodes_inherit(const struct roster *last, struct roster *next, struct arena *memory, struct err *err)
 {
     struct former_node *all = arena_alloc(memory, last->former_count + last->count + 1, sizeof(*all));

@@ -25,5 +25,6 @@ MUST_CHECK int former_nodes_inherit(const struct roster *last, struct roster *ne
 /* Is this the node's log key? For an HSM node of the roster, only its present key counts. */
 bool former_nodes_has_log_key(const struct roster *roster, const char *node, const uint8_t key[ED25519_PUBLIC_LEN]);
 const struct roster_node *former_nodes_find_hsm(const struct roster *roster, const char *name); /* or NULL */
+bool former_nodes_include(const struct roster *roster, const char *name);
 
 #endif

@@ -86,10 +86,7 @@ void roster_successors_write(const struct roster *roster, struct buf *out)
 
 static bool has_had_node(const struct roster *roster, const char *name)
 {
-    for (size_t i = 0; i < roster->former_count; i++)
-        if (str_equal(roster->former[i].name, name))
-            return true;
-    return former_nodes_find_hsm(roster, name) != NULL;
+    return former_nodes_include(roster, name) || former_nodes_find_hsm(roster, name) != NULL;
 }
 
 int roster_successors_check(const struct roster *last, const struct roster *next, const struct document *status,

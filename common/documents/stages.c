@@ -26,6 +26,15 @@ const struct envelope_sharing *envelope_sharing(const struct envelope *e, const 
     return NULL;
 }
 
+bool envelope_has_member(const struct envelope *e, const char *node)
+{
+    for (size_t s = 0; s < e->stage_count; s++)
+        for (size_t m = 0; m < e->stages[s].count; m++)
+            if (str_equal(e->stages[s].members[m].node, node))
+                return true;
+    return false;
+}
+
 const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage)
 {
     return &envelope_sharing(e, c->template)->stages[stage - 1];

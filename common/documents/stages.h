@@ -283,6 +283,7 @@ const struct envelope_sharing *envelope_sharing(const struct envelope *e, const 
 const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage);
 const char *envelope_template_of(const struct envelope *e, size_t stage); /* index in e->stages; "": none */
 struct bytes envelope_pin_hash(const struct envelope_stage *s);           /* empty: it has no pin */
+bool envelope_has_member(const struct envelope *e, const char *node);     /* in any stage */
 
 /* Returns whether the owner alone could open the secret under a weaker template of p than it was sealed for. */
 bool envelope_is_exposed(const struct envelope *e, const struct policy *p);

@@ -35,14 +35,8 @@ static bool is_revoked(const struct shelf *s, const char *name)
 static int count_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct sealed_to *l = arg;
-    const struct envelope *sealed = &e->document->envelope;
-    bool is_member = false;
     (void)err;
-
-    for (size_t i = 0; i < sealed->stage_count; i++)
-        for (size_t k = 0; k < sealed->stages[i].count; k++)
-            is_member = is_member || str_equal(sealed->stages[i].members[k].node, l->node);
-    l->count += is_member;
+    l->count += envelope_has_member(&e->document->envelope, l->node);
     return 0;
 }
 

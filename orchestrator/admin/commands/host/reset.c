@@ -72,15 +72,6 @@ struct dependents {
     struct buf *names;
 };
 
-static bool has_member(const struct envelope *e, const char *node)
-{
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
-        for (size_t i = 0; i < s->count; i++)
-            if (str_equal(s->members[i].node, node))
-                return true;
-    return false;
-}
-
 static int add_dependent(void *arg, const struct document *envelope, bool is_removed, struct err *err)
 {
     struct dependents *d = arg;
@@ -91,7 +82,7 @@ static int add_dependent(void *arg, const struct document *envelope, bool is_rem
     CLEANUP_POINTER(document_unref) struct document *effective = NULL;
     if (repair_apply(envelope, shelf_roster(d->live->shelf), shelf_last_status(d->live->shelf), &effective) != 0)
         return err_nomem(err);
-    if (!has_member(&effective->envelope, d->node))
+    if (!envelope_has_member(&effective->envelope, d->node))
         return 0;
 
     memcpy(d->last_id, e->id, ENVELOPE_ID_LEN);

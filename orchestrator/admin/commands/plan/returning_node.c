@@ -4,6 +4,7 @@
  * mirrors that lack the longest copy must be too few to be that quorum. */
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "common/base/minmax.h"
+#include "common/documents/former_nodes.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <inttypes.h>
 #include <string.h>
@@ -76,17 +77,6 @@ static int report_risk(struct remote *r, const struct document *roster, const ch
     return 0;
 }
 
-static const struct former_node *find_former(const struct document *roster, const char *name)
-{
-    if (roster_find(roster, bytes_str(name)) != NULL)
-        return NULL;
-
-    for (size_t i = 0; i < roster->roster.former_count; i++)
-        if (str_equal(roster->roster.former[i].name, name))
-            return &roster->roster.former[i];
-    return NULL;
-}
-
 /* Returns an error for the first log that is at risk. If `w` is not NULL, it gets a line for each such log instead. */
 static int check_logs(const struct change *c, struct remote *r, struct change_words *w, struct err *err)
 {
@@ -104,7 +94,7 @@ static int check_logs(const struct change *c, struct remote *r, struct change_wo
 
     for (size_t i = 0; i < after->roster.count; i++) {
         const struct roster_node *n = &after->roster.nodes[i];
-        if (find_former(before, n->name) != NULL)
+        if (roster_find(before, bytes_str(n->name)) == NULL && former_nodes_include(&before->roster, n->name))
             TRY(report_risk(r, after, n->name, w, err));
     }
     return 0;

@@ -1,5 +1,6 @@
 /* repair_command: `enfilade repair` finds out which nodes are being replaced, and runs passes until nothing changes. */
 #include "common/base/subprocess.h"
+#include "common/documents/former_nodes.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_pending.h"
@@ -31,14 +32,6 @@ struct invocation {
 
 /* ---- the nodes that are being replaced */
 
-static bool is_former_node(const struct roster *roster, const char *node)
-{
-    for (size_t i = 0; i < roster->former_count; i++)
-        if (str_equal(roster->former[i].name, node))
-            return true;
-    return false;
-}
-
 static int add_named(struct invocation *c, const char *word, struct err *err)
 {
     struct repair_replacement *r = &c->wishes.replacements[c->wishes.replacement_count++];
@@ -50,7 +43,7 @@ static int add_named(struct invocation *c, const char *word, struct err *err)
         return err_set(err, ERR_USAGE, "--replace: give the name of a node, or OLD=NEW");
 
     memcpy(r->node, node.p, node.len);
-    if (roster_find(roster, node) == NULL && !is_former_node(&roster->roster, r->node) &&
+    if (roster_find(roster, node) == NULL && !former_nodes_include(&roster->roster, r->node) &&
         !status_revokes(shelf_last_status(c->remote->shelf), REVOKED_NODE, node))
         return err_set(err, ERR_USAGE, "--replace: the network has no node %s, and has not removed one", r->node);
 

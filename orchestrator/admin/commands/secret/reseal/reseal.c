@@ -82,22 +82,13 @@ static bool count_other(void *arg, const struct envelope_header *c)
     return !is_other;
 }
 
-static bool is_member(const struct envelope *e, const char *node)
-{
-    for (size_t s = 0; s < e->stage_count; s++)
-        for (size_t m = 0; m < e->stages[s].count; m++)
-            if (str_equal(e->stages[s].members[m].node, node))
-                return true;
-    return false;
-}
-
 static int count_job(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct batch *b = arg;
     (void)err;
     b->count++;
     for (size_t i = 0; i < b->terms.overrides.count; i++)
-        b->is_member[i] |= is_member(&e->document->envelope, b->terms.overrides.at[i].node);
+        b->is_member[i] |= envelope_has_member(&e->document->envelope, b->terms.overrides.at[i].node);
     return 0;
 }
 
