@@ -1,4 +1,5 @@
 /* root: the schema of the document that says who may sign what. */
+#include "common/crypto/note_keys.h"
 #include "common/documents/schema.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team_lines.h"
@@ -207,3 +208,31 @@ static void write_root(const struct document *d, struct buf *out)
 }
 
 const struct schema root_schema = {&root_value, read_root, write_root};
+
+bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    return note_keys_find(role->keys, role->count, key) != NULL;
+}
+
+bool role_keys_are_identical(const struct role_keys *a, const struct role_keys *b)
+{
+    if (a->threshold != b->threshold || a->count != b->count)
+        return false;
+
+    for (size_t i = 0; i < a->count; i++)
+        if (memcmp(a->keys[i].public, b->keys[i].public, ED25519_PUBLIC_LEN) != 0 ||
+            !str_equal(a->keys[i].name, b->keys[i].name))
+            return false;
+    return true;
+}
+
+bool role_keys_are_equivalent(const struct role_keys *a, const struct role_keys *b)
+{
+    if (a->threshold != b->threshold || a->count != b->count)
+        return false;
+
+    for (size_t i = 0; i < b->count; i++)
+        if (!role_keys_include(a, b->keys[i].public))
+            return false;
+    return true;
+}

@@ -38,15 +38,7 @@ void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, st
 /* A signature names its key, so a key with another name is another key. */
 bool shelf_roots_have_same_role(const struct document *x, const struct document *y, enum role role)
 {
-    const struct role_keys *a = &x->root.role[role], *b = &y->root.role[role];
-    if (a->threshold != b->threshold || a->count != b->count)
-        return false;
-
-    for (size_t i = 0; i < a->count; i++)
-        if (memcmp(a->keys[i].public, b->keys[i].public, ED25519_PUBLIC_LEN) != 0 ||
-            !str_equal(a->keys[i].name, b->keys[i].name))
-            return false;
-    return true;
+    return role_keys_are_identical(&x->root.role[role], &y->root.role[role]);
 }
 
 /* Without the recent roots, the one that a status names may be missing. The one before it must then have its roles. */

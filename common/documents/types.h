@@ -306,5 +306,9 @@ bool status_halts(const struct document *status, struct bytes node, struct bytes
  * and the rows of revoked.h. */
 bool status_lists_policy_halt(const struct document *status, const char *policy);
 const char *role_name(enum role role);
+bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Both require the same threshold and the same public keys. The first also compares their names and their order. */
+bool role_keys_are_identical(const struct role_keys *a, const struct role_keys *b);
+bool role_keys_are_equivalent(const struct role_keys *a, const struct role_keys *b);
 
 #endif

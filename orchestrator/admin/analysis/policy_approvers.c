@@ -2,20 +2,14 @@
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
+#include "common/documents/approval_check.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/team.h"
 #include "common/factors/approvals.h"
 #include <string.h>
 
 #define KEY_TEXT_LEN 44u /* the base64 at the end of a key's text */
-
-static bool includes(const struct note_key *keys, size_t count, const uint8_t *key)
-{
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
-}
 
 static const char *short_name(const char *network, const struct note_key *key)
 {
@@ -41,10 +35,10 @@ void policy_approvers_each_key(const struct root *root, void (*visit)(void *arg,
 bool policy_approvers_is_person(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     for (enum role role = 0; role < ROLE_COUNT; role++)
-        if (role != ROLE_STATUS && includes(root->role[role].keys, root->role[role].count, key))
+        if (role != ROLE_STATUS && note_keys_find(root->role[role].keys, root->role[role].count, key) != NULL)
             return true;
-    return includes(root->auditors, root->auditor_count, key) || team_has_member(root, NULL, key, TEAM_HOLDER) ||
-           team_has_member(root, NULL, key, TEAM_WRITER);
+    return note_keys_find(root->auditors, root->auditor_count, key) != NULL ||
+           team_has_member(root, NULL, key, TEAM_HOLDER) || team_has_member(root, NULL, key, TEAM_WRITER);
 }
 
 struct search {
@@ -62,7 +56,7 @@ static void search_name(void *search, const struct note_key *key)
     if (!policy_approvers_is_person(&s->root->root, key->public) && !mutant("APPROVER_IS_PERSON"))
         return;
 
-    s->is_ambiguous |= s->found != NULL && !includes(s->found, 1, key->public);
+    s->is_ambiguous |= s->found != NULL && note_keys_find(s->found, 1, key->public) == NULL;
     s->found = key;
 }
 
@@ -84,12 +78,8 @@ int policy_approvers_resolve(const struct document *root, const char *name, cons
 
 const struct note_key *policy_approvers_find(const struct document *policy, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < policy->policy.approver_set_count; i++) {
-        const struct approver *who = approver_by_key(&policy->policy.approver_sets[i], key);
-        if (who != NULL)
-            return &who->key;
-    }
-    return NULL;
+    const struct approver *who = approval_find_approver(policy, key);
+    return who != NULL ? &who->key : NULL;
 }
 
 /* A team's first key stays in `owners` as its identifier, which gives its holder no say. */
@@ -138,7 +128,7 @@ struct description policy_approvers_advice(const struct document *root, const st
     const char *name = short_name(root->network, approver);
     const struct note_key *present = NULL;
     const bool has_new_key = policy_approvers_resolve(root, name, &present, &(struct err){0}) == 0 &&
-                             !includes(present, 1, approver->public);
+                             note_keys_find(present, 1, approver->public) == NULL;
     description_add(&text, "",
                     "The administrators and an owner run `enfilade add --replace approver/%s=%s --for policy/%s`", name,
                     has_new_key ? name : "SUCCESSOR", policy->name);

@@ -30,7 +30,7 @@ static void compare_keys(const struct listing *k, const char *group, struct role
     for (size_t i = 0; i < after.count; i++) {
         const struct note_key *key = &after.keys[i];
         const char *verb = has_name(before, key) ? "replace the key of" : "add";
-        if (!change_keys_include(before.keys, before.count, key->public))
+        if (!role_keys_include(&before, key->public))
             k->visit(k->arg, group, verb, change_key_name(k->network, key));
     }
 
@@ -41,11 +41,7 @@ static void compare_keys(const struct listing *k, const char *group, struct role
 
 static bool is_like_root_role(const struct root *root, enum role role)
 {
-    const struct role_keys *a = &root->role[ROLE_ROOT], *b = &root->role[role];
-    bool is_same = a->count == b->count && a->threshold == b->threshold;
-    for (size_t i = 0; i < b->count; i++)
-        is_same &= change_keys_include(a->keys, a->count, b->keys[i].public);
-    return is_same;
+    return role_keys_are_equivalent(&root->role[ROLE_ROOT], &root->role[role]);
 }
 
 static void compare_roles(const struct listing *k, const struct root *before, const struct root *after)

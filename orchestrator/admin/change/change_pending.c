@@ -61,7 +61,7 @@ bool change_pending_is_from_role(const struct document *root, const struct remot
         return false;
 
     for (enum role role = 0; role < ROLE_COUNT; role++)
-        if (change_keys_include(root->root.role[role].keys, root->root.role[role].count, author.p))
+        if (role_keys_include(&root->root.role[role], author.p))
             return true;
     return false;
 }
@@ -417,7 +417,7 @@ static int put(struct remote *r, const struct change *c, const char *suffix, str
 static void add_reader(struct msg_item *item, const struct root *base, const struct note_key *key)
 {
     for (enum role role = 0; role < ROLE_COUNT; role++)
-        if (change_keys_include(base->role[role].keys, base->role[role].count, key->public))
+        if (role_keys_include(&base->role[role], key->public))
             return;
     for (size_t i = 0; i < item->readers.count; i++)
         if (bytes_equal(item->readers.at[i].hash, BYTES_OF(key->public)))

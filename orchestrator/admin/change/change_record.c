@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -232,13 +233,7 @@ static int post_and_load(struct remote *r, struct change_record *c, struct bytes
 
 static const struct note_key *own_role_key(const struct remote *r, const struct change_record *c)
 {
-    if (r->key == NULL)
-        return NULL;
-
-    for (size_t i = 0; i < c->role->count; i++)
-        if (memcmp(c->role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
-            return &c->role->keys[i];
-    return NULL;
+    return r->key != NULL ? note_keys_find(c->role->keys, c->role->count, r->key->signer.public) : NULL;
 }
 
 int change_record_check(struct remote *r, struct change_record *c, struct err *err)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/succession.h"
 #include "common/documents/team.h"
@@ -23,10 +24,7 @@
 
 bool change_keys_include(const struct note_key *keys, size_t count, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < count; i++)
-        if (memcmp(keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
+    return note_keys_find(keys, count, key) != NULL;
 }
 
 static struct change_signer *find_signer(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
@@ -45,19 +43,10 @@ const struct change_signer *change_signatures_find(const struct change_signature
 
 /* ---- who must sign */
 
-static bool has_same_keys(const struct role_keys *a, const struct role_keys *b)
-{
-    bool is_same = a->threshold == b->threshold && a->count == b->count;
-    for (size_t i = 0; is_same && i < a->count; i++)
-        is_same = str_equal(a->keys[i].name, b->keys[i].name) &&
-                  memcmp(a->keys[i].public, b->keys[i].public, ED25519_PUBLIC_LEN) == 0;
-    return is_same;
-}
-
 static bool is_same_need(const struct change_need *n, const char *what, const struct role_keys *who)
 {
     const struct role_keys keys = {n->threshold, (struct note_key *)(uintptr_t)n->keys, n->count};
-    return str_equal(n->what, what) && has_same_keys(who, &keys);
+    return str_equal(n->what, what) && role_keys_are_identical(who, &keys);
 }
 
 /* Returns false if there is no room for them. */
@@ -99,7 +88,7 @@ static int add_role(struct change_signatures *s, const struct document *root, en
     const struct role_keys *who = &root->root.role[role];
     char what[sizeof(s->needs->what)];
     (void)snprintf(what, sizeof(what), "%s%s role",
-                   has_same_keys(who, &s->change->base_root->root.role[role]) ? "" : "new ", role_name(role));
+                   role_keys_are_identical(who, &s->change->base_root->root.role[role]) ? "" : "new ", role_name(role));
     return add_need(s, what, who, document, err);
 }
 
@@ -592,9 +581,9 @@ static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25
     /* A key that loses a role may not cancel, or a stolen key could prevent its own replacement. The same holds for an
      * owner's key. */
     for (enum role role = 0; role < ROLE_COUNT; role++) {
-        if (!change_keys_include(before->role[role].keys, before->role[role].count, key))
+        if (!role_keys_include(&before->role[role], key))
             continue;
-        if (!before->is_founding && !change_keys_include(after->role[role].keys, after->role[role].count, key))
+        if (!before->is_founding && !role_keys_include(&after->role[role], key))
             return false;
         may = true;
     }

@@ -62,7 +62,7 @@ static void describe_role(const struct document *before, const struct document *
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
             change_words_add(w, WORDS_CHANGES, "The %s role loses %s.%s", name, describe_key(next, &a->keys[i]).text,
-                             role == ROLE_STATUS && !change_keys_include(b->keys, b->count, a->keys[i].public)
+                             role == ROLE_STATUS && !role_keys_include(b, a->keys[i].public)
                                  ? " Afterwards, destroy that key and its backups, because older roots still list it."
                                  : "");
 
@@ -70,7 +70,7 @@ static void describe_role(const struct document *before, const struct document *
     for (size_t i = 0; i < b->count; i++) {
         if (!has_key(a->keys, a->count, &b->keys[i]))
             change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, describe_key(next, &b->keys[i]).text);
-        new_count += !change_keys_include(a->keys, a->count, b->keys[i].public);
+        new_count += !role_keys_include(a, b->keys[i].public);
     }
 
     if (a->threshold != b->threshold)
@@ -92,11 +92,7 @@ static void describe_role(const struct document *before, const struct document *
 static void describe_spare_key(const struct root *before, const struct root *next, struct change_words *w)
 {
     const struct role_keys *a = &before->role[ROLE_ROOT], *b = &next->role[ROLE_ROOT];
-    bool is_unchanged = a->count == b->count && a->threshold == b->threshold;
-    for (size_t i = 0; i < b->count; i++)
-        is_unchanged &= change_keys_include(a->keys, a->count, b->keys[i].public);
-
-    if (b->count <= b->threshold && !is_unchanged)
+    if (b->count <= b->threshold && !role_keys_are_equivalent(a, b))
         change_words_add(w, WORDS_WEAKER,
                          "The root role needs %u of %zu keys, so one lost key would end all changes that it must sign: "
                          "nobody could replace a key or lift a halt any more.",

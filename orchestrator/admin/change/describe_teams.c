@@ -277,7 +277,7 @@ static void describe_trusted_leavers(const struct change *c, const struct change
     struct trust t = {.change = c, .root = root, .seen = seen, .words = w};
 
     for (size_t i = 0; i < were->count; i++)
-        if (!change_keys_include(are->keys, are->count, were->keys[i].public))
+        if (!role_keys_include(are, were->keys[i].public))
             describe_trust(&t, &were->keys[i]);
     for (size_t i = 0; i < before->auditor_count; i++)
         if (!policy_approvers_is_person(next, before->auditors[i].public))

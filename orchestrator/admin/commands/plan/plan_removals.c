@@ -135,7 +135,7 @@ static void add_name(struct missing *m, enum removal_kind kind, const char *name
 static bool leaves_with_node(const struct planning *p, const struct note_key *key)
 {
     const struct role_keys *role = &plan_current(p, DOCUMENT_ROOT)->root.role[ROLE_STATUS];
-    const bool is_status_key = change_keys_include(role->keys, role->count, key->public);
+    const bool is_status_key = role_keys_include(role, key->public);
     return is_status_key && plan_removes_node(p, change_key_name(p->file->network, key));
 }
 

@@ -41,12 +41,12 @@ static bool is_key_of_removed_node(const struct building *b, const char *holder)
     const struct planning *p = b->plan;
     const uint8_t *key = network_file_key(p->file, holder)->public;
     const struct role_keys *administrators = &b->before->role[ROLE_ROOT], *signers = &b->before->role[ROLE_STATUS];
-    if (change_keys_include(administrators->keys, administrators->count, key))
+    if (role_keys_include(administrators, key))
         return false;
 
     const bool has_left = roster_find(plan_current(p, DOCUMENT_ROSTER), bytes_str(holder)) == NULL &&
                           status_revokes(p->status, REVOKED_NODE, bytes_str(holder));
-    return plan_removes_node(p, holder) || (has_left && !change_keys_include(signers->keys, signers->count, key));
+    return plan_removes_node(p, holder) || (has_left && !role_keys_include(signers, key));
 }
 
 static int choose_signers(const struct building *b, struct file_role *ret, struct err *err)
@@ -154,7 +154,7 @@ static int check_founding_key(const struct building *b, struct err *err)
         return 0;
 
     for (enum role role = 0; role < ROLE_COUNT; role++)
-        if (change_keys_include(b->next.role[role].keys, b->next.role[role].count, founding->keys[0].public))
+        if (role_keys_include(&b->next.role[role], founding->keys[0].public))
             return err_set(err, ERR_CONFIG,
                            "%s: the %s role has the founding key, which is deleted after the first change; give the "
                            "role to a key from `enfilade connect`",

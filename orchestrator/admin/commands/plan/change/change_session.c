@@ -295,7 +295,7 @@ static bool is_of_administrators(const struct change *c, const struct change_nee
     const struct role_keys *role = &c->base_root->root.role[ROLE_ROOT];
     bool is_same = n->threshold == role->threshold && n->count == role->count;
     for (size_t i = 0; i < n->count; i++)
-        is_same &= change_keys_include(role->keys, role->count, n->keys[i].public);
+        is_same &= role_keys_include(role, n->keys[i].public);
     return is_same;
 }
 

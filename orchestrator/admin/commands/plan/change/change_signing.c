@@ -237,7 +237,7 @@ static int each_device(struct enrolling *e, const uint8_t *key, change_devices_v
     const struct change *c = e->session->chosen->change;
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
         const struct role_keys *role = &phase->root->root.role[ROLE_INVENTORY];
-        if (!change_keys_include(role->keys, role->count, key))
+        if (!role_keys_include(role, key))
             continue;
 
         for (size_t i = 0; i < phase->document_count; i++)

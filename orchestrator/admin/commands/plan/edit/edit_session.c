@@ -282,7 +282,7 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
                        "`enfilade add --replace OLD=NEW`. If the key is stolen, give --force");
 
     /* The nodes show no secrets to a newcomer, and the administrators must sign too. */
-    const bool is_administrator = change_keys_include(before->keys, before->count, key);
+    const bool is_administrator = role_keys_include(before, key);
     const bool sees_secrets = is_administrator || s->chosen == &s->own;
     if ((s->words.is_unchecked || s->words.has_unlisted_versions) && sees_secrets)
         return err_set(err, ERR_UNAVAILABLE,

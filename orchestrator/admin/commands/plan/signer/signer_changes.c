@@ -19,19 +19,11 @@
 
 /* ---- applying */
 
-static bool has_key(const struct role_keys *role, const struct note_key *key)
-{
-    for (size_t i = 0; i < role->count; i++)
-        if (memcmp(role->keys[i].public, key->public, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
-}
-
 static bool removes_status_key(const struct change *c, size_t phase)
 {
     const struct role_keys *before = &change_find(c, phase, DOCUMENT_ROOT, "")->root.role[ROLE_STATUS];
     for (size_t i = 0; i < before->count; i++)
-        if (!has_key(&c->phases[phase].root->root.role[ROLE_STATUS], &before->keys[i]))
+        if (!role_keys_include(&c->phases[phase].root->root.role[ROLE_STATUS], before->keys[i].public))
             return true;
     return false;
 }
