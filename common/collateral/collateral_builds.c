@@ -13,9 +13,8 @@ void collateral_builds_each(const struct shelf *s, void (*visit)(void *arg, cons
         return;
 
     for (size_t i = 0; i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
-        if (d == NULL || !status_entry_names(e, d))
+        const struct document *d = shelf_policy_of_entry(s, &status->status.documents[i]);
+        if (d == NULL)
             continue;
         for (size_t k = 0; k < d->policy.stage_count; k++)
             evidence_each_with_builds(&d->policy.stages[k].factors, visit, arg);

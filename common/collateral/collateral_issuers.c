@@ -61,9 +61,8 @@ static void search_policies(struct search *s, const struct shelf *shelf)
         return;
 
     for (size_t i = 0; i < s->status->status.document_count; i++) {
-        const struct status_entry *e = &s->status->status.documents[i];
-        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(shelf, e->type, e->hash) : NULL;
-        if (d == NULL || !status_entry_names(e, d))
+        const struct document *d = shelf_policy_of_entry(shelf, &s->status->status.documents[i]);
+        if (d == NULL)
             continue;
         for (size_t k = 0; k < d->policy.stage_count; k++)
             search_tree(s, &d->policy.stages[k].factors);

@@ -254,7 +254,12 @@ struct document *shelf_policy_in_force(const struct shelf *s, struct bytes name)
 {
     const struct document *status = s->in_force[IN_FORCE_STATUS];
     const struct status_entry *e = status != NULL ? status_find_entry(&status->status, DOCUMENT_POLICY, name) : NULL;
-    struct document *d = e != NULL ? shelf_find_hash(s, DOCUMENT_POLICY, e->hash) : NULL;
+    return e != NULL ? shelf_policy_of_entry(s, e) : NULL;
+}
+
+struct document *shelf_policy_of_entry(const struct shelf *s, const struct status_entry *e)
+{
+    struct document *d = shelf_find_hash(s, DOCUMENT_POLICY, e->hash);
     return d != NULL && status_entry_names(e, d) ? d : NULL;
 }
 

@@ -82,6 +82,8 @@ struct document *shelf_inventory(const struct shelf *s);
 struct document *shelf_status(const struct shelf *s);
 /* The version of a policy that the status in force names, or NULL: it names none, or that version is not here. */
 struct document *shelf_policy_in_force(const struct shelf *s, struct bytes name);
+/* The policy that this entry of a status names, or NULL: the entry is of another type, or that version is not here. */
+struct document *shelf_policy_of_entry(const struct shelf *s, const struct status_entry *e);
 struct document *shelf_find_hash(const struct shelf *s, enum document_type type, const uint8_t hash[HASH_LEN]);
 /* That owner's newest generation, or NULL: an id alone may be another owner's. */
 struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],

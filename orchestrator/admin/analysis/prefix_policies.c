@@ -35,9 +35,8 @@ void prefix_policies_open(struct prefix_policies *s, const struct shelf *shelf)
     const struct document *status = shelf_last_status(shelf);
     prefix_policies_init(s, shelf, shelf_root(shelf));
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        const struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, e->hash);
-        if (policy != NULL && status_entry_names(e, policy) && !is_halted(status, e->name))
+        const struct document *policy = shelf_policy_of_entry(shelf, &status->status.documents[i]);
+        if (policy != NULL && !is_halted(status, policy->name))
             prefix_policies_add(s, policy, false);
     }
 }

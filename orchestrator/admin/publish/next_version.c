@@ -56,15 +56,7 @@ void next_version_each_due(const struct shelf *s, uint64_t now_ms, void (*due)(v
 
 static const struct status_entry *find_entry(const struct document *status, const struct document *d)
 {
-    if (status == NULL)
-        return NULL;
-
-    for (size_t i = 0; i < status->status.document_count; i++) {
-        const struct status_entry *e = &status->status.documents[i];
-        if (e->type == d->type && str_equal(e->name, d->name))
-            return e;
-    }
-    return NULL;
+    return status != NULL ? status_find_entry(&status->status, d->type, bytes_str(d->name)) : NULL;
 }
 
 /* A renewed document replaces all earlier versions, so only the newest may be renewed. */

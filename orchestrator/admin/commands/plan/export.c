@@ -11,6 +11,7 @@
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
@@ -288,7 +289,6 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
 {
     const struct document *roster = shelf_roster(e->shelf);
     const struct document *inventory = shelf_inventory(e->shelf);
-    bool has_policies = false;
     if (e->root == NULL || e->status == NULL || roster == NULL || inventory == NULL)
         return err_set(err, ERR_DOCUMENTS, "an export needs the network's root, roster, inventory and status");
 
@@ -298,8 +298,7 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
     TRY(write_nodes(e, roster, err));
     TRY(write_workloads(e, inventory, err));
 
-    for (size_t i = 0; i < e->status->status.document_count; i++)
-        has_policies = has_policies || e->status->status.documents[i].type == DOCUMENT_POLICY;
+    const bool has_policies = change_guard_has_policies(e->status);
 
     buf_printf(out, "enfilade: " NETWORK_FILE_TYPE "\nnetwork: %s\nholders:\n", e->root->network);
     for (size_t i = 0; i < e->holder_count; i++) {

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include <dirent.h>
 #include <errno.h>
@@ -245,14 +246,6 @@ static int read_directory(struct planning *p, const char *directory, unsigned de
     return rc;
 }
 
-static bool has_policies(const struct planning *p)
-{
-    for (size_t i = 0; i < p->status->status.document_count; i++)
-        if (p->status->status.documents[i].type == DOCUMENT_POLICY)
-            return true;
-    return false;
-}
-
 /* ---- without files */
 
 static bool is_removed(const struct network_file *f, const char *policy)
@@ -299,7 +292,8 @@ int plan_read_policies(struct planning *p, struct err *err)
         return copy_current_policies(p, err);
 
     /* In a network with policies, a mistyped directory would halt them all. */
-    if (access(directory.text, F_OK) != 0 && errno == ENOENT && !has_policies(p) && p->options->admits == NULL)
+    if (access(directory.text, F_OK) != 0 && errno == ENOENT && !change_guard_has_policies(p->status) &&
+        p->options->admits == NULL)
         return 0;
 
     for (enum file_kind kind = FILE_POLICY; kind < FILE_OTHER; kind++) {
