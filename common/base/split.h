@@ -15,4 +15,15 @@ static inline struct bytes bytes_take_until(struct bytes *text, char separator)
     return BYTES(all.p, len);
 }
 
+/* Consumes a line, and returns what follows its first space. That is empty if there is no line or no space. */
+static inline struct bytes cursor_line_value(struct cursor *c)
+{
+    struct bytes line;
+    if (cursor_line(c, &line) != 0)
+        return BYTES_NONE;
+
+    (void)bytes_take_until(&line, ' ');
+    return line;
+}
+
 #endif

@@ -1,6 +1,7 @@
 /* withdrawal_request: accepts a request only if writing its values again gives the same text. */
 #include "common/documents/withdrawal_request.h"
 #include "common/base/cleanup.h"
+#include "common/base/split.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
@@ -38,26 +39,16 @@ int withdrawal_request_sign(const char *network, const struct withdrawal *w, con
     return note_sign_by(buf_view(&text), KEY_NAME, signer, ret_note, err);
 }
 
-/* Returns what follows the first space of the next line. */
-static struct bytes next_value(struct cursor *c)
-{
-    struct bytes line;
-    if (cursor_line(c, &line) != 0 || line.len == 0)
-        return BYTES_NONE;
-    const uint8_t *space = memchr(line.p, ' ', line.len);
-    return space != NULL ? BYTES(space + 1, line.len - (size_t)(space + 1 - line.p)) : BYTES_NONE;
-}
-
 static int read_values(struct bytes text, struct withdrawal *w)
 {
     struct cursor c = {text};
-    (void)next_value(&c);
-    (void)next_value(&c);
+    (void)cursor_line_value(&c);
+    (void)cursor_line_value(&c);
 
-    TRY(hex_decode(next_value(&c), w->owner, sizeof(w->owner)));
-    TRY(hex_decode(next_value(&c), w->envelope, sizeof(w->envelope)));
+    TRY(hex_decode(cursor_line_value(&c), w->owner, sizeof(w->owner)));
+    TRY(hex_decode(cursor_line_value(&c), w->envelope, sizeof(w->envelope)));
 
-    struct bytes digits = next_value(&c);
+    struct bytes digits = cursor_line_value(&c);
     for (size_t i = 0; i < digits.len; i++) /* other characters and overflows fail the comparison of the texts */
         w->least_generation = w->least_generation * 10 + (digits.p[i] & 0x0fu);
     return w->least_generation >= 1 && w->least_generation <= VERSION_MAX ? 0 : ERR_FORMAT;

@@ -2,6 +2,7 @@
  *
  * The report is a GET_MEASUREMENTS request followed by its response. Source: DMTF DSP0274 (SPDM) 1.1. */
 #include "common/evidence/nvidia/nvidia.h"
+#include "common/base/split.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -100,8 +101,7 @@ static int read_report(struct verification *q, struct bytes data, struct report 
 
 static struct bytes before(struct bytes text, char end)
 {
-    const uint8_t *at = text.len > 0 ? memchr(text.p, end, text.len) : NULL;
-    return at != NULL ? BYTES(text.p, (size_t)(at - text.p)) : text;
+    return bytes_take_until(&text, end);
 }
 
 static void describe(struct verification *q, const struct report *r)

@@ -1,6 +1,7 @@
 /* change_claim_note: accepts a claim only if writing its values again gives the same text. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/split.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include <inttypes.h>
 #include <string.h>
@@ -28,21 +29,10 @@ int change_claim_sign(const struct change *c, const struct change_claim *claim, 
     return note_sign_by(buf_view(&text), KEY_NAME, key, ret_note, err);
 }
 
-/* Returns what follows the first space of the next line. */
-static struct bytes next_value(struct cursor *c)
-{
-    struct bytes line;
-    if (cursor_line(c, &line) != 0 || line.len == 0)
-        return BYTES_NONE;
-
-    const uint8_t *space = memchr(line.p, ' ', line.len);
-    return space != NULL ? BYTES(space + 1, line.len - (size_t)(space + 1 - line.p)) : BYTES_NONE;
-}
-
 /* Other characters and overflows fail the comparison of the texts. */
 static uint64_t next_number(struct cursor *c)
 {
-    struct bytes digits = next_value(c);
+    struct bytes digits = cursor_line_value(c);
     uint64_t number = 0;
     for (size_t i = 0; i < digits.len; i++)
         number = number * 10 + (digits.p[i] & 0x0fu);
@@ -53,13 +43,13 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
 {
     struct cursor lines = {text};
     for (unsigned i = 0; i < 3; i++)
-        (void)next_value(&lines);
+        (void)cursor_line_value(&lines);
 
     claim->phase = next_number(&lines);
     claim->status_version = next_number(&lines);
 
     char time[CLOCK_TEXT_LEN + 1] = "";
-    struct bytes value = next_value(&lines);
+    struct bytes value = cursor_line_value(&lines);
     if (value.len == CLOCK_TEXT_LEN)
         memcpy(time, value.p, value.len);
     TRY(clock_parse(time, &claim->time_ms));
