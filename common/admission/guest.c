@@ -30,9 +30,7 @@ static bool can_meet(const struct factor *f, bool with_evidence)
     size_t met = 0;
     for (size_t i = 0; i < f->child_count; i++)
         met += can_meet(&f->children[i], with_evidence);
-    if (f->kind == FACTOR_ALL)
-        return met == f->child_count;
-    return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
+    return met >= factors_need(f);
 }
 
 static const char *why_closed_to_guests(const struct factor *f, bool is_first)

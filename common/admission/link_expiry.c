@@ -6,6 +6,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/factors/approvals.h"
+#include "common/factors/leaves.h"
 #include "common/factors/time.h"
 
 #define EDGES_MAX 256 /* window openings and closings that are examined; a link expires at the last one */
@@ -32,10 +33,7 @@ static const struct policy_stage *stage_of(const struct link_expiry_walk *w, uin
 
 static bool has_window(const struct factor *f)
 {
-    for (size_t i = 0; i < f->child_count; i++)
-        if (has_window(&f->children[i]))
-            return true;
-    return f->type == &time_factor;
+    return factors_have_type(f, &time_factor);
 }
 
 struct moment {
@@ -58,9 +56,7 @@ static bool holds(const struct factor *f, struct moment *m)
     size_t met = 0;
     for (size_t i = 0; i < f->child_count; i++)
         met += holds(&f->children[i], m);
-    if (f->kind == FACTOR_ALL)
-        return met == f->child_count;
-    return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
+    return met >= factors_need(f);
 }
 
 /* Windows that touch or overlap count as one. */

@@ -1,6 +1,7 @@
 /* measurement_pin: extracts measurements from claims, using each format's table of claims. */
 #include "common/admission/measurement_pin.h"
 #include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,9 +37,7 @@ bool measurement_pin_is_enforceable(const struct factor *tree)
         without += !measurement_pin_is_enforceable(&tree->children[i]);
 
     /* The children that need no measurement must be too few to meet the group. */
-    if (tree->kind == FACTOR_ALL)
-        return without < tree->child_count;
-    return without < (tree->kind == FACTOR_ANY ? 1 : tree->at_least);
+    return without < factors_need(tree);
 }
 
 /* Sets v->value to the claim's text, or to a hash if the claim is a list (such as firmware components). It is empty if

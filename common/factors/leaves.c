@@ -47,6 +47,14 @@ bool factors_hold(const struct factor *tree, uint64_t met)
     return holds(tree, &met);
 }
 
+bool factors_have_type(const struct factor *tree, const struct factor_type *type)
+{
+    for (size_t i = 0; i < tree->child_count; i++)
+        if (factors_have_type(&tree->children[i], type))
+            return true;
+    return tree->type == type;
+}
+
 unsigned factors_level(const struct factor *tree)
 {
     if (tree->kind == FACTOR_LEAF)

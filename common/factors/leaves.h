@@ -9,6 +9,7 @@ size_t factors_need(const struct factor *branch); /* how many of its children mu
 size_t factors_leaves(const struct factor *tree, const struct factor *ret[FACTOR_LEAVES_MAX]);
 /* Returns whether the tree is met if exactly the leaves in `met` are. Bit i stands for leaf i. */
 bool factors_hold(const struct factor *tree, uint64_t met);
+bool factors_have_type(const struct factor *tree, const struct factor_type *type); /* in any leaf */
 
 unsigned factors_level(const struct factor *tree); /* the lowest level that can read the tree */
 unsigned factors_first_level(const void *terms);   /* factor_type.level for types of release 0.1 */

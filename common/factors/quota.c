@@ -61,14 +61,6 @@ const struct quota_terms *quota_of(const struct factor *f)
     return f->type == &quota_factor ? f->terms : NULL;
 }
 
-static bool has_quota(const struct factor *f)
-{
-    for (size_t i = 0; i < f->child_count; i++)
-        if (has_quota(&f->children[i]))
-            return true;
-    return quota_of(f) != NULL;
-}
-
 static bool is_same_counter(const struct quota_terms *a, const struct quota_terms *b)
 {
     return a != NULL && b != NULL && a->per == b->per && a->window_ms == b->window_ms;
@@ -78,7 +70,7 @@ int quota_check_placement(struct reader *r, const struct factor *top)
 {
     for (size_t i = 0; i < top->child_count; i++) {
         const struct factor *f = &top->children[i];
-        if (has_quota(f) && (top->kind != FACTOR_ALL || quota_of(f) == NULL))
+        if (factors_have_type(f, &quota_factor) && (top->kind != FACTOR_ALL || quota_of(f) == NULL))
             return read_fail(r, ERR_FORMAT, NULL,
                              "a quota must be the only factor or be directly under the topmost all");
 

@@ -41,14 +41,6 @@ void description_add_factor(struct description *p, const char *between, const st
         description_add(p, between, "%s%s", lead_in, f.expected);
 }
 
-static bool has_type(const struct factor *f, const struct factor_type *type)
-{
-    bool has = f->type == type;
-    for (size_t i = 0; i < f->child_count && !has; i++)
-        has = has_type(&f->children[i], type);
-    return has;
-}
-
 /* Describes the workload's evidence, and why the first failing evidence factor of `other` rejects it. */
 static void add_evidence(struct description *p, struct hypothetical *s, const struct factor *other)
 {
@@ -56,7 +48,7 @@ static void add_evidence(struct description *p, struct hypothetical *s, const st
     struct appraise_facts facts = hypothetical_facts(s, other);
     size_t count = factors_leaves(other, leaves);
 
-    if (s->evidence_count == 0 && has_type(other, &evidence_factor))
+    if (s->evidence_count == 0 && factors_have_type(other, &evidence_factor))
         description_add(p, ", ", "without evidence");
 
     for (size_t e = 0; e < s->evidence_count; e++) {
@@ -103,16 +95,16 @@ void description_add_situation(struct description *p, struct hypothetical *s, co
         description_add(p, ", ", "with a certificate for %s", s->spiffe_id);
 
     hex_encode(BYTES_OF(s->ca), text);
-    if (has_type(tree, &device_ca_factor) || has_type(other, &device_ca_factor))
+    if (factors_have_type(tree, &device_ca_factor) || factors_have_type(other, &device_ca_factor))
         description_add(p, ", ", "of %s%s", bytes_is_zero(BYTES_OF(s->ca)) ? "another CA" : "the CA ",
                         bytes_is_zero(BYTES_OF(s->ca)) ? "" : text);
 
     network_address_text(s->address, text);
-    if (has_type(tree, &network_factor) || has_type(other, &network_factor))
+    if (factors_have_type(tree, &network_factor) || factors_have_type(other, &network_factor))
         description_add(p, ", ", "from %s", text);
 
     clock_text(s->at_ms, text);
-    if (has_type(tree, &time_factor) || has_type(other, &time_factor))
+    if (factors_have_type(tree, &time_factor) || factors_have_type(other, &time_factor))
         description_add(p, ", ", "at %s", text);
 
     add_vouchers(p, &s->vouchers, tree, other);
