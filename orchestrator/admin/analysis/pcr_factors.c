@@ -153,13 +153,9 @@ static json_t *values_of(json_t *bank, unsigned index)
 
 static bool includes(const json_t *list, const json_t *part)
 {
-    for (size_t i = 0; i < json_array_size(part); i++) {
-        size_t k = 0;
-        while (k < json_array_size(list) && !json_equal(json_array_get(list, k), json_array_get(part, i)))
-            k++;
-        if (k == json_array_size(list))
+    for (size_t i = 0; i < json_array_size(part); i++)
+        if (!policy_body_list_has(list, json_array_get(part, i)))
             return false;
-    }
     return true;
 }
 

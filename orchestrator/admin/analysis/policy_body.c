@@ -128,3 +128,11 @@ void policy_body_dump(const json_t *value, size_t flags, struct buf *out)
     if (json_dump_callback(value, append, out, flags) != 0)
         out->failed = true;
 }
+
+bool policy_body_list_has(const json_t *list, const json_t *item)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (json_equal(json_array_get(list, i), item))
+            return true;
+    return false;
+}

@@ -1,6 +1,7 @@
 /* policy_entries: walks the factors of each stage in a policy's JSON tree. */
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/precheck.h"
 #include <string.h>
@@ -17,14 +18,6 @@ static json_t *children_of(json_t *factor)
 static json_t *patterns_of(const json_t *factor)
 {
     return json_object_get(json_object_get(factor, "device_name"), "patterns");
-}
-
-static bool includes(const json_t *list, const json_t *item)
-{
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (json_equal(json_array_get(list, i), item))
-            return true;
-    return false;
 }
 
 /* ---- listing */
@@ -52,7 +45,7 @@ static json_t *list_stage(json_t *stage)
     for (const struct pcr_factor *f = all.at; f < all.at + all.count; f++)
         for (size_t i = 0; i < json_array_size(f->names); i++) {
             json_t *list = json_object_get(entries, json_string_value(json_array_get(f->names, i)));
-            if (list != NULL && !includes(list, f->evidence))
+            if (list != NULL && !policy_body_list_has(list, f->evidence))
                 (void)json_array_append(list, f->evidence);
         }
     return entries;
@@ -86,7 +79,7 @@ static bool includes_pcrs(const json_t *list, const json_t *part)
 {
     for (size_t i = 0; i < json_array_size(part); i++) {
         const json_t *wanted = json_object_get(json_array_get(part, i), "pcrs");
-        bool is_found = includes(list, json_array_get(part, i));
+        bool is_found = policy_body_list_has(list, json_array_get(part, i));
         for (size_t k = 0; k < json_array_size(list); k++)
             is_found |= json_equal(json_object_get(json_array_get(list, k), "pcrs"), wanted) != 0;
         if (!is_found)

@@ -2,6 +2,7 @@
 #include "common/documents/devices.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/describe_compared.h"
@@ -66,13 +67,9 @@ static bool could_be_checked(const struct compared *k, struct compared_policy *p
 
 static bool has_new_values(const json_t *was, const json_t *is)
 {
-    for (size_t i = 0; i < json_array_size(is); i++) {
-        bool is_old = false;
-        for (size_t n = 0; n < json_array_size(was); n++)
-            is_old |= json_equal(json_array_get(was, n), json_array_get(is, i)) != 0;
-        if (!is_old)
+    for (size_t i = 0; i < json_array_size(is); i++)
+        if (!policy_body_list_has(was, json_array_get(is, i)))
             return true;
-    }
     return json_is_null(is) && !json_is_null(was);
 }
 

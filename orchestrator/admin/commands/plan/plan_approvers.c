@@ -7,6 +7,7 @@
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -36,11 +37,7 @@ static struct note_key key_of(const json_t *person)
 
 static bool has_device(const json_t *person, const json_t *device)
 {
-    const json_t *devices = json_object_get(person, "devices");
-    for (size_t i = 0; i < json_array_size(devices); i++)
-        if (json_equal(json_array_get(devices, i), device))
-            return true;
-    return false;
+    return policy_body_list_has(json_object_get(person, "devices"), device);
 }
 
 /* Adds the key unless the list has it, and adds `devices` to that person's. */

@@ -7,6 +7,7 @@
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/suggest.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,14 +66,6 @@ static json_t *values_of(const struct sample_piece *p, enum platform platform)
     return values;
 }
 
-static bool has(const json_t *array, const json_t *value)
-{
-    for (size_t i = 0; i < json_array_size(array); i++)
-        if (json_equal(json_array_get(array, i), value))
-            return true;
-    return false;
-}
-
 static json_t *value_at(const struct fleet *f, size_t sample, const char *key, const char *index)
 {
     json_t *value = json_object_get(f->values[sample], key);
@@ -103,7 +96,7 @@ static json_t *all_values(const struct fleet *f, const char *key, const char *in
         json_t *value = value_at(f, i, key, index);
         for (size_t j = 0; j < (json_is_array(value) ? json_array_size(value) : 1); j++) {
             json_t *one = json_is_array(value) ? json_array_get(value, j) : value;
-            if (!has(all, one))
+            if (!policy_body_list_has(all, one))
                 (void)json_array_append(all, one);
         }
     }
@@ -179,7 +172,7 @@ static bool add_phases(const struct fleet *f, size_t sample, const char *own, js
         char hex[2 * HASH512_LEN + 1];
         hex_encode(BYTES(values.at[i].value, values.digest_len), hex);
         json_t *value = json_string(hex);
-        if (!has(to, value))
+        if (!policy_body_list_has(to, value))
             (void)json_array_append(to, value);
         json_decref(value);
     }
