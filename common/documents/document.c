@@ -109,6 +109,16 @@ void document_unref(struct document *d)
     }
 }
 
+bool document_keep_newest(struct document **place, struct document *d)
+{
+    if (*place != NULL && (*place)->version >= d->version)
+        return false;
+
+    document_unref(*place);
+    *place = document_ref(d);
+    return true;
+}
+
 /* ---- parsing */
 
 static int fill(struct document *d, bool skips_certificates, const char *source, struct err *err)

@@ -64,4 +64,7 @@ struct document *document_ref(struct document *d);
 void document_unref(struct document *d); /* NULL is fine */
 DEFINE_CLEANUP_POINTER(struct document, document_unref)
 
+/* Puts a reference to d in *place, and returns true, unless *place has that version or a newer one. */
+bool document_keep_newest(struct document **place, struct document *d);
+
 #endif

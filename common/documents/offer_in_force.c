@@ -142,16 +142,6 @@ static int check_succession(const struct offer *o, const struct document *d)
     return 0;
 }
 
-/* Takes the place of an older one. */
-static bool keep_newest(struct document **place, struct document *d)
-{
-    if (*place != NULL && (*place)->version >= d->version)
-        return false;
-    document_unref(*place);
-    *place = document_ref(d);
-    return true;
-}
-
 /* Returns whether d has become the BASELINE. A node hands its baseline on, so it needs all parts of it. */
 static bool keep_baseline(const struct offer *o, struct document *d)
 {
@@ -161,7 +151,8 @@ static bool keep_baseline(const struct offer *o, struct document *d)
 
     const bool lacks_parts = !shelf_is_exempt(s, SHELF_MAY_LACK_PARTS) && !parts_is_complete(d->parts);
     const uint64_t first_root = offer_is_from_store(o) ? 1 : o->first_root; /* see is_kept_for_others */
-    return !lacks_parts && is_signed_by_root(s, d, first_root) && keep_newest(&s->baseline[shelf_slot(d->type)], d);
+    return !lacks_parts && is_signed_by_root(s, d, first_root) &&
+           document_keep_newest(&s->baseline[shelf_slot(d->type)], d);
 }
 
 /* A node enforces every row, so it accepts no document with a missing part. This runs after check_succession, so that a
@@ -284,7 +275,7 @@ static int put_in_force(struct offer *o, struct document *d)
     settle_incomplete(&o->s->incomplete[slot], d, rc);
     const bool may_lack_baseline = rc == ERR_THRESHOLD && d->type != DOCUMENT_ROSTER;
     if (may_lack_baseline)
-        (void)keep_newest(&o->s->waiting[slot], d);
+        (void)document_keep_newest(&o->s->waiting[slot], d);
     TRY(rc);
 
     document_unref(*place);

@@ -207,14 +207,6 @@ static bool is_wanted(const struct policy_context *s, const char *network)
     return str_equal(network, s->policy->network) || str_equal(s->policy->network, DRAFT_NETWORK);
 }
 
-static void keep_newer(struct document **place, struct document *d)
-{
-    if (*place != NULL && (*place)->version >= d->version)
-        return;
-    document_unref(*place);
-    *place = document_ref(d);
-}
-
 static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
 {
     struct buf words;
@@ -291,7 +283,7 @@ static void keep(void *arg, struct document *d)
                                                            [DOCUMENT_INVENTORY] = &s->inventory,
                                                            [DOCUMENT_STATUS] = &s->status};
     if (places[d->type] != NULL)
-        keep_newer(places[d->type], d);
+        (void)document_keep_newest(places[d->type], d);
     if (d->type == DOCUMENT_POLICY && !d->policy.repair.is_allowed)
         s->all_policies_allow_repair = false;
 }
