@@ -33,11 +33,7 @@ static int add_node(const char *verb, const struct document *roster, const struc
                     struct change_words *w, struct err *err)
 {
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
-    struct buf entry = {0};
-    int rc = join_request_of_node(n, roster->network, &entry, err);
-    join_request_fingerprint(buf_view(&entry), fingerprint);
-    buf_done(&entry);
-    TRY(rc);
+    TRY(join_request_node_fingerprint(n, roster->network, fingerprint, err));
 
     struct buf addresses;
     buf_init(&addresses, 1024);

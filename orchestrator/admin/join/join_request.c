@@ -28,6 +28,15 @@ int join_request_of_node(const struct roster_node *node, const char *network, st
     return document_write(&d, ret_body, err);
 }
 
+int join_request_node_fingerprint(const struct roster_node *node, const char *network,
+                                  char ret[JOIN_FINGERPRINT_LEN + 1], struct err *err)
+{
+    CLEANUP(buf_done) struct buf body = {0};
+    TRY(join_request_of_node(node, network, &body, err));
+    join_request_fingerprint(buf_view(&body), ret);
+    return 0;
+}
+
 /* Only one spelling is accepted, because the node is later recognised in the roster by the same fingerprint. */
 static int parse_node(struct join_request *q, const char *network, struct err *err)
 {

@@ -45,5 +45,8 @@ void join_request_fingerprint(struct bytes body, char ret[JOIN_FINGERPRINT_LEN +
  * recognise a node of the current roster by its fingerprint. Errors: those of document_write. */
 MUST_CHECK int join_request_of_node(const struct roster_node *node, const char *network, struct buf *ret_body,
                                     struct err *err);
+/* The fingerprint of that body, with the same errors. */
+MUST_CHECK int join_request_node_fingerprint(const struct roster_node *node, const char *network,
+                                             char ret[JOIN_FINGERPRINT_LEN + 1], struct err *err);
 
 #endif

@@ -227,10 +227,7 @@ int host_network_print_lines(const struct host *h, struct node_command_result re
         TRY(host_keys_status_key(h, &key, err));
 
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
-    struct buf body;
-    TRY(join_request_of_node(&h->me.node, h->network, &body, err));
-    join_request_fingerprint(buf_view(&body), fingerprint);
-    buf_done(&body);
+    TRY(join_request_node_fingerprint(&h->me.node, h->network, fingerprint, err));
 
     CLEANUP(buf_done) struct buf key_text;
     buf_init(&key_text, KEY_TEXT_MAX);

@@ -129,10 +129,7 @@ static int await(struct restoring *r, int (*check)(struct restoring *r, struct e
 static int print_entry(const struct host *h, struct err *err)
 {
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
-    struct buf entry;
-    TRY(join_request_of_node(&h->me.node, h->network, &entry, err));
-    join_request_fingerprint(buf_view(&entry), fingerprint);
-    buf_done(&entry);
+    TRY(join_request_node_fingerprint(&h->me.node, h->network, fingerprint, err));
 
     const struct node_command_result result = {.node = h->name, .state = "pending", .fingerprint = fingerprint};
     return node_command_finish(h->command, result, err,

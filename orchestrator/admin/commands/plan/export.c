@@ -163,11 +163,7 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
 
     buf_str(&e->body, "nodes:\n");
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
-        struct buf entry = {0};
-        int rc = join_request_of_node(n, roster->network, &entry, err);
-        join_request_fingerprint(buf_view(&entry), fingerprint);
-        buf_done(&entry);
-        TRY(rc);
+        TRY(join_request_node_fingerprint(n, roster->network, fingerprint, err));
 
         buf_printf(&e->body, "  - {name: %s, fingerprint: %s", n->name, fingerprint);
         write_succeeds(&roster->roster, n->name, &e->body);

@@ -35,12 +35,9 @@ static int has_fingerprint(const struct roster_node *n, const char *network, con
                            struct err *err)
 {
     char own[JOIN_FINGERPRINT_LEN + 1];
-    struct buf entry = {0};
-    int rc = join_request_of_node(n, network, &entry, err);
-    join_request_fingerprint(buf_view(&entry), own);
-    buf_done(&entry);
+    TRY(join_request_node_fingerprint(n, network, own, err));
     *ret = str_equal(own, fingerprint);
-    return rc;
+    return 0;
 }
 
 static int fetch_entry(struct planning *p, const struct file_member *wanted, struct join_request *ret, struct err *err)

@@ -54,10 +54,8 @@ static int check_root(const struct document *root, const char *server, const cha
 
 static int check_server(const struct document *roster, const char *fingerprint, struct err *err)
 {
-    CLEANUP(buf_done) struct buf entry = {0};
     char own[JOIN_FINGERPRINT_LEN + 1];
-    TRY(join_request_of_node(roster->roster.nodes, roster->network, &entry, err));
-    join_request_fingerprint(buf_view(&entry), own);
+    TRY(join_request_node_fingerprint(roster->roster.nodes, roster->network, own, err));
     return str_equal(own, fingerprint) ? 0 : refuse("node", err);
 }
 
