@@ -1,4 +1,4 @@
-/* prefix: tests how a run of bytes begins. Not for secrets, because the time depends on the content. */
+/* prefix: tests how a text begins, or what it contains. Not for secrets, because the time depends on the content. */
 #ifndef ENFILADE_BASE_PREFIX_H
 #define ENFILADE_BASE_PREFIX_H
 
@@ -20,6 +20,22 @@ static inline bool bytes_take_prefix(struct bytes *text, const char *prefix)
     size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
+}
+
+static inline bool str_starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Returns the first place where the text has `part`, or NULL. An empty text has nothing. */
+static inline const uint8_t *bytes_find(struct bytes text, const char *part)
+{
+    return text.len > 0 ? memmem(text.p, text.len, part, strlen(part)) : NULL;
+}
+
+static inline bool bytes_contain(struct bytes text, const char *part)
+{
+    return bytes_find(text, part) != NULL;
 }
 
 #endif

@@ -1,5 +1,6 @@
 /* collateral_builds: relies on the order of names, in which a series' statements are adjacent and ascend by version. */
 #include "common/collateral/collateral_builds.h"
+#include "common/base/prefix.h"
 #include "common/factors/evidence.h"
 #include <inttypes.h>
 #include <string.h>
@@ -66,7 +67,7 @@ const struct note_key *collateral_builds_signer(const struct shelf *s, const cha
 
 static bool is_statement(const char *item_name)
 {
-    return strncmp(item_name, BUILD_ITEM_PREFIX, strlen(BUILD_ITEM_PREFIX)) == 0;
+    return str_starts_with(item_name, BUILD_ITEM_PREFIX);
 }
 
 /* Returns the index after the highest version up to max_version. `series` may be an item's name. */

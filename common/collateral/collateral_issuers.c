@@ -1,5 +1,6 @@
 /* collateral_issuers: searches the signers in the evidence factors of the current policies. */
 #include "common/collateral/collateral_issuers.h"
+#include "common/base/prefix.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/evidence.h"
@@ -91,7 +92,7 @@ int collateral_issuers_check_issuer(const struct shelf *s, const struct issuer_k
 
 int collateral_issuers_check(const struct shelf *s, const char *item_name, struct err *err)
 {
-    if (strncmp(item_name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0)
+    if (!str_starts_with(item_name, ISSUER_KEYS_PREFIX))
         return 0;
 
     struct search search = {.item_name = item_name};

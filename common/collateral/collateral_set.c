@@ -1,5 +1,6 @@
 /* collateral_set: keeps reference-counted items in an array that is sorted by name. */
 #include "common/collateral/collateral_set.h"
+#include "common/base/prefix.h"
 #include "common/evidence/issuer_keys.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -245,8 +246,7 @@ static bool forget_expired(struct collateral_set *s, uint64_t now_ms)
     uint64_t before_ms = now_ms;
     for (size_t i = 0; i < s->count; i++) {
         const struct collateral_label *label = &s->at[i]->label;
-        if (label->expires_ms < before_ms &&
-            strncmp(label->name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0) {
+        if (label->expires_ms < before_ms && !str_starts_with(label->name, ISSUER_KEYS_PREFIX)) {
             oldest = i;
             before_ms = label->expires_ms;
         }

@@ -57,11 +57,6 @@ static const char *const content_names[] = {
     [BUNDLE] = "a PKCS#7 bundle (.p7b)",
 };
 
-static bool contains(struct bytes text, const char *needle)
-{
-    return memmem(text.p, text.len, needle, strlen(needle)) != NULL;
-}
-
 static enum content content_of_pem(struct bytes text)
 {
     static const struct {
@@ -83,7 +78,7 @@ static enum content content_of_pem(struct bytes text)
         {"-----BEGIN PKCS7-----", BUNDLE},
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++)
-        if (contains(text, rows[i].label))
+        if (bytes_contain(text, rows[i].label))
             return rows[i].content;
     return NOTHING;
 }

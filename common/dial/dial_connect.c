@@ -7,6 +7,7 @@
  * Through a proxy, it is the proxy's address that is resolved and connected to, and a tunnel comes before the
  * handshake. */
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/dial/dial_inside.h"
 #include <linux/vm_sockets.h>
 #include <string.h>
@@ -136,7 +137,7 @@ static bool is_loopback(const struct sockaddr_storage *a)
 {
     char text[ADDRESS_TEXT_MAX];
     address_text(a, text);
-    return strncmp(text, "127.", strlen("127.")) == 0 || strncmp(text, "[::1]", strlen("[::1]")) == 0;
+    return str_starts_with(text, "127.") || str_starts_with(text, "[::1]");
 }
 
 static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t count, const struct err *err)

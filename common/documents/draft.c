@@ -422,7 +422,7 @@ int draft_convert(struct bytes text, struct draft *ret, struct err *err)
     struct writer w = {.source = text, .out = ret, .err = err};
     buf_init(&ret->text, DOCUMENT_MAX);
     buf_init(&ret->places, sizeof(struct draft_position) * DOCUMENT_MAX);
-    if (text.len == 0 || memmem(text.p, text.len, "enfilade", strlen("enfilade")) == NULL)
+    if (!bytes_contain(text, "enfilade"))
         return ERR_NOT_FOUND;
 
     TRY(check_characters(text, err));

@@ -1,5 +1,6 @@
 /* past_nodes: searches the rosters' texts for the name of a node's log key, and parses only those that have it. */
 #include "common/documents/past_nodes.h"
+#include "common/base/prefix.h"
 #include "common/documents/former_nodes.h"
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +18,7 @@ static bool may_list(const struct search *s, struct bytes note)
 {
     char key_name[sizeof(name_text) + sizeof("//log+")];
     (void)snprintf(key_name, sizeof(key_name), "/%s/log+", s->name);
-    return memmem(note.p, note.len, key_name, strlen(key_name)) != NULL;
+    return bytes_contain(note, key_name);
 }
 
 static bool is_authentic(const struct search *s, struct bytes note)

@@ -131,7 +131,7 @@ void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_
 
 bool revoked_is_hash_id(const char *id)
 {
-    return strlen(id) == NAME_MAX_LEN && strncmp(id, HASH_ID_PREFIX, strlen(HASH_ID_PREFIX)) == 0;
+    return strlen(id) == NAME_MAX_LEN && str_starts_with(id, HASH_ID_PREFIX);
 }
 
 void revoked_policy_id(struct bytes policy, name_text ret)

@@ -2,6 +2,7 @@
 #include "common/documents/secret_state.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/revoked.h"
 #include <inttypes.h>
 #include <string.h>
@@ -28,7 +29,7 @@ struct secret_version secret_version_of(const struct document *envelope)
 int secret_version_read_origin(struct bytes text, uint64_t generation, uint64_t *ret, struct err *err)
 {
     static const char head[] = "\n" ENVELOPE_ORIGIN_LINE;
-    const uint8_t *found = memmem(text.p, text.len, head, strlen(head));
+    const uint8_t *found = bytes_find(text, head);
     *ret = generation;
     if (found == NULL)
         return 0;

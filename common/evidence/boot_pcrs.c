@@ -3,6 +3,7 @@
  * Sources: TCG PC Client Platform Firmware Profile and TPM Profile. */
 #include "common/evidence/boot_pcrs.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/build_terms.h"
 #include <stdio.h>
@@ -44,7 +45,7 @@ static bool admits_unused(const struct value_list *l)
 
 bool boot_pcrs_is_rule(const struct claim_rule *rule)
 {
-    return rule->kind == RULE_REGISTERS && strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
+    return rule->kind == RULE_REGISTERS && str_starts_with(rule->claim, "pcrs.sha");
 }
 
 /* Returns whether the factor requires a value other than zero for this key, or leaves it to signers. */

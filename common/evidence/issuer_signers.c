@@ -1,5 +1,6 @@
 /* issuer_signers: keeps the signers in the claim `issuer_keys`, as {NAME: {PUBLIC KEY IN HEX: SIGNER'S NAME}}. */
 #include "common/evidence/issuer_signers.h"
+#include "common/base/prefix.h"
 #include "common/crypto/note_keys.h"
 #include "common/evidence/issuer_keys.h"
 #include <jansson.h>
@@ -40,7 +41,7 @@ bool issuer_signers_have(const struct issuer_signers *s, const uint8_t public[ED
 
 bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_name)
 {
-    if (strncmp(item_name, ISSUER_KEYS_PREFIX, strlen(ISSUER_KEYS_PREFIX)) != 0)
+    if (!str_starts_with(item_name, ISSUER_KEYS_PREFIX))
         return false;
 
     for (size_t i = 0; i < s->count; i++) {

@@ -35,7 +35,7 @@ static struct bytes text_of(const struct pe_image *image, const char *name)
 static unsigned release_of(const struct pe_image *image, const char *program)
 {
     struct bytes magic = text_of(image, ".sdmagic");
-    const uint8_t *at = magic.len > 0 ? memmem(magic.p, magic.len, program, strlen(program)) : NULL;
+    const uint8_t *at = bytes_find(magic, program);
     if (at == NULL)
         return 0;
 

@@ -20,11 +20,6 @@ struct output {
     bool is_named_later[PHASES_MAX];
 };
 
-static bool contains(struct bytes text, const char *word)
-{
-    return text.len > 0 && memmem(text.p, text.len, word, strlen(word)) != NULL;
-}
-
 static int add(struct output *o, struct bytes phase, struct bytes hex, struct err *err)
 {
     if (o->count == PHASES_MAX)
@@ -35,7 +30,7 @@ static int add(struct output *o, struct bytes phase, struct bytes hex, struct er
                        o->bank);
 
     o->is_named_later[o->count++] =
-        contains(phase, "leave-initrd") || contains(phase, "sysinit") || contains(phase, "ready");
+        bytes_contain(phase, "leave-initrd") || bytes_contain(phase, "sysinit") || bytes_contain(phase, "ready");
     return 0;
 }
 

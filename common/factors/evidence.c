@@ -1,6 +1,7 @@
 /* evidence: requires a verified piece of evidence that has the format and matches the reference values. */
 #include "common/factors/evidence.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/evidence/chip.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/match.h"
@@ -261,7 +262,7 @@ bool evidence_uses_item(const struct factor *leaf, const char *item_name)
         return false;
 
     for (size_t i = 0; f->items[i] != NULL; i++)
-        if (strncmp(item_name, f->items[i], strlen(f->items[i])) == 0)
+        if (str_starts_with(item_name, f->items[i]))
             return true;
     return false;
 }

@@ -4,6 +4,7 @@
  * secret. */
 #include "common/factors/own_secrets.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/evidence/token_rules.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -90,7 +91,7 @@ int own_secrets_find_tokens(struct reader *r, const struct factor *tree)
 struct own_secrets_caller own_secrets_caller(const struct own_secrets_terms *t, const char *secret_name)
 {
     struct own_secrets_caller caller = {""};
-    if (strncmp(secret_name, t->prefix, strlen(t->prefix)) != 0)
+    if (!str_starts_with(secret_name, t->prefix))
         return caller;
 
     const char *segment = secret_name + strlen(t->prefix);

@@ -1,5 +1,6 @@
 /* spiffe: accepts only one spelling of each id, so that ids can be compared as strings. */
 #include "common/factors/spiffe.h"
+#include "common/base/prefix.h"
 #include <string.h>
 
 #define DOMAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789._-"
@@ -7,7 +8,7 @@
 
 bool spiffe_is_pattern(const char *text)
 {
-    if (strlen(text) > SPIFFE_ID_MAX || strncmp(text, SPIFFE_PREFIX, strlen(SPIFFE_PREFIX)) != 0)
+    if (strlen(text) > SPIFFE_ID_MAX || !str_starts_with(text, SPIFFE_PREFIX))
         return false;
 
     text += strlen(SPIFFE_PREFIX);

@@ -1,5 +1,6 @@
 /* http_url: a subset of RFC 3986 §3. llhttp has no URL parser. */
 #include "common/http/http_url.h"
+#include "common/base/prefix.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 
 static bool take_literal(const char **at, const char *literal)
 {
-    if (strncmp(*at, literal, strlen(literal)) != 0)
+    if (!str_starts_with(*at, literal))
         return false;
     *at += strlen(literal);
     return true;

@@ -197,7 +197,7 @@ static int add_any(struct bundle *b, struct bytes file, struct err *err)
         return bundle_add_text(b, text, err);
     if (bytes_start_with(text, "<?xml") || bytes_start_with(text, "<private_key"))
         return add(b, BUNDLE_XML, file, err);
-    if (text.len > 0 && memmem(text.p, text.len, "-----BEGIN ", strlen("-----BEGIN ")) != NULL)
+    if (bytes_contain(text, "-----BEGIN "))
         return add_pem(b, text, err);
 
     if (is_der(file))

@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/evidence/jwt/jwt.h"
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/evidence/http_client.h"
@@ -80,7 +81,7 @@ static int send_request(struct verification *q, struct http_client_request r, co
                         struct bytes *ret_body)
 {
     /* A credential must not travel in the clear, and a line break in it could add headers to the request. */
-    if (r.bearer != NULL && strncmp(r.url, "https://", strlen("https://")) != 0)
+    if (r.bearer != NULL && !str_starts_with(r.url, "https://"))
         return err_set(q->err, ERR_CONFIG, "the issuer's address must begin with https://");
     if (r.bearer != NULL && strpbrk(r.bearer, "\r\n") != NULL)
         return err_set(q->err, ERR_CONFIG, "the credential contains a line break");

@@ -5,6 +5,7 @@
 #include "common/evidence/jwt/jwt.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/evidence/format.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
@@ -56,7 +57,7 @@ static const char *find_binding(const json_t *payload)
 static void read_binding(struct verification *q, const json_t *payload)
 {
     const char *binding = find_binding(payload);
-    if (strncmp(binding, BINDING_PREFIX, strlen(BINDING_PREFIX)) == 0)
+    if (str_starts_with(binding, BINDING_PREFIX))
         verification_set_report_data(q, jose_base64url(q, bytes_str(binding + strlen(BINDING_PREFIX))));
 }
 

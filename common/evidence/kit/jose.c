@@ -2,6 +2,7 @@
 #include "common/evidence/kit/jose.h"
 #include "common/base/base64url.h"
 #include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -20,7 +21,7 @@ json_t *jose_slice(struct verification *q, struct bytes text, const char *key, s
 {
     char quoted[64];
     (void)snprintf(quoted, sizeof(quoted), "\"%s\"", key);
-    const uint8_t *found = text.len > 0 ? memmem(text.p, text.len, quoted, strlen(quoted)) : NULL;
+    const uint8_t *found = bytes_find(text, quoted);
     if (found == NULL)
         return NULL;
 

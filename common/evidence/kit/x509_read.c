@@ -1,4 +1,5 @@
 /* x509_read: parses certificates and reads values from them. */
+#include "common/base/prefix.h"
 #include "common/evidence/kit/x509.h"
 #include <openssl/pem.h>
 #include <string.h>
@@ -30,7 +31,7 @@ static bool add_der(struct bytes der, STACK_OF(X509) * all)
 static bool take_until(struct cursor *c, const char *mark, struct bytes *ret)
 {
     struct bytes found;
-    const uint8_t *at = memmem(c->left.p, c->left.len, mark, strlen(mark));
+    const uint8_t *at = bytes_find(c->left, mark);
     return at != NULL && cursor_take(c, (size_t)(at - c->left.p), ret) == 0 &&
            cursor_take(c, strlen(mark), &found) == 0;
 }

@@ -5,6 +5,7 @@
  *
  * Source: attestation_process.md in aws-nitro-enclaves-nsm-api. Real documents differ from that description: they have
  * no tag, use null for absent fields, and have up to 1024 bytes in a field. */
+#include "common/base/prefix.h"
 #include "common/evidence/chip.h"
 #include "common/evidence/format.h"
 #include "common/evidence/kit/cose.h"
@@ -22,7 +23,7 @@ static const char *const pins[] = {"641a0321a3e244efe456463195d606317ed7cdcc3c17
  * "i-0123456789abcdef0-enc0123456789abcdef", whose second half changes at each start. A TPM's has "-tpm". */
 static struct bytes instance_of(struct bytes module_id, const char *marker)
 {
-    const uint8_t *end = memmem(module_id.p, module_id.len, marker, strlen(marker));
+    const uint8_t *end = bytes_find(module_id, marker);
     return end != NULL ? BYTES(module_id.p, (size_t)(end - module_id.p)) : module_id;
 }
 

@@ -2,6 +2,7 @@
  *
  * NVIDIA withdraws a driver or a VBIOS by revoking the certificate that signed its manifest. Nodes do not read
  * manifests, so the policy names those certificates. */
+#include "common/base/prefix.h"
 #include "common/evidence/nvidia/nvidia.h"
 #include <stdio.h>
 #include <string.h>
@@ -44,7 +45,7 @@ struct bytes nvidia_signer_pem(struct verification *q, struct bytes xml)
     struct buf pem;
     buf_init(&pem, 2 * xml.len + 1);
     while (xml.len > 0) {
-        const uint8_t *at = memmem(xml.p, xml.len, TAG, strlen(TAG));
+        const uint8_t *at = bytes_find(xml, TAG);
         if (at == NULL)
             break;
 

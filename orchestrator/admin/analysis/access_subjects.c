@@ -1,5 +1,6 @@
 /* access_subjects: reads the patterns of a policy's token factors. */
 #include "orchestrator/admin/analysis/access_subjects.h"
+#include "common/base/prefix.h"
 #include "common/evidence/token_rules.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -96,7 +97,7 @@ bool access_subjects_are_required(const struct policy *p)
 struct description access_subjects_describe(const char *subject)
 {
     struct description text = {""};
-    const bool is_account = strncmp(subject, SERVICE_ACCOUNT, strlen(SERVICE_ACCOUNT)) == 0;
+    const bool is_account = str_starts_with(subject, SERVICE_ACCOUNT);
     const char *namespace = is_account ? subject + strlen(SERVICE_ACCOUNT) : "";
     const int len = (int)strcspn(namespace, ":");
 

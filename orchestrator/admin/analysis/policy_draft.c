@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
@@ -23,15 +24,10 @@ bool policy_draft_has_extension(const char *path)
            (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0 || strcasecmp(dot, ".json") == 0);
 }
 
-static bool mentions(struct bytes text, const char *word)
-{
-    return memmem(text.p, text.len, word, strlen(word)) != NULL;
-}
-
 /* `plan` reads every draft, and most lack these keys. */
 static bool has_key(struct bytes signed_form, const char *key)
 {
-    return mentions(signed_form, key) && yaml_has(signed_form, key);
+    return bytes_contain(signed_form, key) && yaml_has(signed_form, key);
 }
 
 static int read_head(struct bytes signed_form, bool is_marked, struct policy_draft *d, struct err *err)
@@ -142,7 +138,7 @@ static int write_text(const struct policy_draft *d, const char *source, uint64_t
 
     if (!buf_ok(&out->text) || !buf_ok(&out->places))
         return err_set(err, ERR_CONFIG, "%s is too long", source);
-    if (!mentions(buf_view(&out->text), "zone"))
+    if (!bytes_contain(buf_view(&out->text), "zone"))
         return 0;
     return time_zones_limit_and_write(&out->text, source, err);
 }

@@ -1,5 +1,6 @@
 /* platform: writes and reads platform.txt. */
 #include "orchestrator/admin/base/platform.h"
+#include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include "orchestrator/admin/base/path.h"
 #include <string.h>
@@ -24,7 +25,7 @@ enum platform platform_recorded(const char *directory)
     struct buf text;
     if (file_read(path_in(directory, FILE_NAME).text, 64, &text, NULL) == 0)
         for (enum platform p = PLATFORM_AWS; p < PLATFORM_OWN; p++)
-            if (text.len > 0 && memmem(text.p, text.len, platform_names[p], strlen(platform_names[p])) != NULL)
+            if (bytes_contain(buf_view(&text), platform_names[p]))
                 platform = p;
     buf_done(&text);
     return platform;

@@ -230,7 +230,7 @@ static bool is_left_out(const struct change_draft *draft, const struct document 
 
     char line[sizeof(d->name) + 2];
     (void)snprintf(line, sizeof(line), "\n%s\n", d->name);
-    return draft->names.len == 0 || memmem(draft->names.p, draft->names.len, line, strlen(line)) == NULL;
+    return !bytes_contain(buf_view(&draft->names), line);
 }
 
 static void write_base(void *arg, struct document *d)

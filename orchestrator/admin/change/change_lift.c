@@ -2,6 +2,7 @@
  * clock. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
@@ -32,7 +33,7 @@ static bool is_lifted(const struct change_edit *lifts, size_t count, enum change
 static struct bytes policy_of(const struct change_edit *lift)
 {
     static const char prefix[] = "policy/";
-    const bool is_policy = lift->kind == CHANGE_LIFT_HALT && strncmp(lift->name, prefix, strlen(prefix)) == 0;
+    const bool is_policy = lift->kind == CHANGE_LIFT_HALT && str_starts_with(lift->name, prefix);
     return is_policy ? bytes_str(lift->name + strlen(prefix)) : BYTES_NONE;
 }
 

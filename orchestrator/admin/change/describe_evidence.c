@@ -1,4 +1,5 @@
 /* describe_evidence: compares the TPM factors that two versions of a policy have for each workload that they name. */
+#include "common/base/prefix.h"
 #include "common/documents/devices.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
@@ -19,8 +20,7 @@ const char *describe_evidence_source(const struct compared *k, struct compared_p
 {
     for (struct compared_policy *other = k->policies; other < k->policies + k->policy_count; other++) {
         const struct document *source = other->version[BEFORE];
-        if (other == p || source == NULL ||
-            memmem(source->text.p, source->text.len, workload, strlen(workload)) == NULL)
+        if (other == p || source == NULL || !bytes_contain(source->text, workload))
             continue;
 
         const json_t *theirs = json_object_get(entries_of(other, BEFORE), workload);

@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/analysis/diff_conditions.h"
@@ -143,7 +144,7 @@ static bool is_about_callers(struct bytes line)
 {
     static const char *const words[] = {"subject", "issuer", "claims", "spiffe://", "device_ca"};
     for (size_t i = 0; i < COUNT_OF(words); i++)
-        if (memmem(line.p, line.len, words[i], strlen(words[i])) != NULL)
+        if (bytes_contain(line, words[i]))
             return true;
     return false;
 }

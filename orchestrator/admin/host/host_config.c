@@ -2,6 +2,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/net/address.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/host/host_dev.h"
@@ -258,7 +259,7 @@ static bool lacks_own_address(const struct host *h, struct bytes config)
     const char *const covering[] = {h->me.node.addresses[0], "0.0.0.0:", "[::]:"};
     struct sockaddr_storage address;
     for (size_t i = 0; i < COUNT_OF(covering); i++)
-        if (config.len > 0 && memmem(config.p, config.len, covering[i], strlen(covering[i])) != NULL)
+        if (bytes_contain(config, covering[i]))
             return false;
     return address_parse(h->me.node.addresses[0], &address) == 0 && try_bind(&address) == 0;
 }

@@ -1,6 +1,7 @@
 /* token_selector: lets libp11-kit parse URIs. It is loaded on demand, so that workloads and boot images do not need
  * it. */
 #include "orchestrator/admin/key/token_selector.h"
+#include "common/base/prefix.h"
 #include <dlfcn.h>
 #include <p11-kit/uri.h>
 #include <stdio.h>
@@ -69,9 +70,9 @@ static bool copy_attribute(struct token_attribute *ret, const CK_ATTRIBUTE *from
 /* Returns the path in a pin-source, which may be written as a path or as a local file URI. */
 static const char *pin_path(const char *source)
 {
-    if (source != NULL && strncmp(source, "file:///", strlen("file:///")) == 0)
+    if (source != NULL && str_starts_with(source, "file:///"))
         return source + strlen("file://");
-    if (source != NULL && strncmp(source, "file:", strlen("file:")) == 0)
+    if (source != NULL && str_starts_with(source, "file:"))
         return source + strlen("file:");
     return source;
 }

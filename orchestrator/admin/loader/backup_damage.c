@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -222,7 +223,7 @@ static void add_set_aside(struct backup_damage *d, const char *backup)
         (void)snprintf(line, sizeof(line),
                        "%.*s is set aside, and is lost in a restore unless a holder has adopted it\n",
                        PRINTF_BYTES(version));
-        if (d->set_aside.len == 0 || memmem(d->set_aside.p, d->set_aside.len, line, strlen(line)) == NULL)
+        if (!bytes_contain(buf_view(&d->set_aside), line))
             buf_str(&d->set_aside, line);
     }
     buf_done(&text);

@@ -1,6 +1,7 @@
 /* backup_list: writes and parses one line for each file. */
 #include "orchestrator/admin/loader/backup_list.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/base/split.h"
 #include "common/base/yaml.h"
 #include "common/documents/secret_name.h"
@@ -33,7 +34,7 @@ static int copy_word(struct bytes word, char *ret, size_t size)
 /* Searching is much faster than parsing, and also works in most damaged files. */
 static int find_value(struct bytes note, const char *key, char *ret, size_t size)
 {
-    const uint8_t *found = note.len > 0 ? memmem(note.p, note.len, key, strlen(key)) : NULL;
+    const uint8_t *found = bytes_find(note, key);
     if (found == NULL)
         return ERR_NOT_FOUND;
 

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/base/yaml_scan.h"
 #include "common/documents/folder.h"
 #include "common/documents/owner_record.h"
@@ -156,7 +157,7 @@ static int add_record(struct adding *a, const char *path, struct bytes note)
 static bool is_about_teams(struct bytes note)
 {
     if (loader_has_type(note, DOCUMENT_ROOT))
-        return memmem(note.p, note.len, "\n" TEAM_LINE, strlen("\n" TEAM_LINE)) != NULL;
+        return bytes_contain(note, "\n" TEAM_LINE);
     return loader_has_type(note, DOCUMENT_REMOVAL);
 }
 

@@ -256,7 +256,7 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
 static bool is_unrelated_envelope(void *id, const char *path, struct bytes text)
 {
     (void)path;
-    return loader_has_type(text, DOCUMENT_ENVELOPE) && memmem(text.p, text.len, id, strlen(id)) == NULL;
+    return loader_has_type(text, DOCUMENT_ENVELOPE) && !bytes_contain(text, id);
 }
 
 /* The root and policies for a directory named `envelopes` are stored in its parent. */

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/documents/document.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -57,20 +58,15 @@ static int add_certificate(struct reading *r, const char *path, struct bytes pem
     return 0;
 }
 
-static const uint8_t *find(struct bytes text, const char *needle)
-{
-    return text.len > 0 ? memmem(text.p, text.len, needle, strlen(needle)) : NULL;
-}
-
 static int add_certificates(struct reading *r, const char *path, struct bytes text)
 {
     static const char begin[] = "-----BEGIN CERTIFICATE-----", end[] = "-----END CERTIFICATE-----";
-    if (find(text, "-----BEGIN ") == NULL) /* DER or UTF-16 must cause an error, unlike a PEM key */
+    if (!bytes_contain(text, "-----BEGIN ")) /* DER or UTF-16 must cause an error, unlike a PEM key */
         return add_certificate(r, path, text);
 
-    for (const uint8_t *at; (at = find(text, begin)) != NULL;) {
+    for (const uint8_t *at; (at = bytes_find(text, begin)) != NULL;) {
         text = BYTES(at, text.len - (size_t)(at - text.p));
-        const uint8_t *to = find(text, end);
+        const uint8_t *to = bytes_find(text, end);
         size_t len = to != NULL ? (size_t)(to - at) + strlen(end) : text.len;
         TRY(add_certificate(r, path, BYTES(at, len)));
         text = BYTES(at + len, text.len - len);

@@ -1,5 +1,6 @@
 /* agent_protocol: every line is checked for its length and characters before it is used as a string. */
 #include "orchestrator/cli/agent/agent_protocol.h"
+#include "common/base/prefix.h"
 #include "common/base/secret.h"
 #include "common/base/yaml.h"
 #include <string.h>
@@ -64,7 +65,7 @@ int agent_protocol_answer(struct bytes line, size_t *ret_len, struct err *err)
 struct bytes agent_protocol_reader(const char *address, const char *mark, bool has_id)
 {
     const char *at = strchr(address, '/');
-    if (at == NULL || strncmp(at, mark, strlen(mark)) != 0)
+    if (at == NULL || !str_starts_with(at, mark))
         return BYTES_NONE;
 
     const char *name = at + strlen(mark);

@@ -1,4 +1,5 @@
 /* halt: `enfilade halt`, which stops the network, a policy or a node until the root role lifts the halt. */
+#include "common/base/prefix.h"
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "orchestrator/admin/publish/revoke_names.h"
 #include <string.h>
@@ -10,7 +11,7 @@ struct arguments {
 /* Returns what follows the prefix, or NULL. */
 static const char *after(const char *text, const char *prefix)
 {
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+    return str_starts_with(text, prefix) ? text + strlen(prefix) : NULL;
 }
 
 static bool is_policy(const struct shelf *s, struct bytes name)

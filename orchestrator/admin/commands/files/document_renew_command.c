@@ -1,6 +1,7 @@
 /* document_renew_command: `enfilade document renew` signs the next version of one document, or of all in a test
  * network. */
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/documents/repair_record.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/path.h"
@@ -188,8 +189,8 @@ static int renew_file(const struct arguments *g, struct err *err)
 static bool is_in_directory(const char *file, const char *directory)
 {
     char real_file[PATH_MAX], real[PATH_MAX];
-    return realpath(file, real_file) != NULL && realpath(directory, real) != NULL &&
-           strncmp(real_file, real, strlen(real)) == 0 && real_file[strlen(real)] == '/';
+    return realpath(file, real_file) != NULL && realpath(directory, real) != NULL && str_starts_with(real_file, real) &&
+           real_file[strlen(real)] == '/';
 }
 
 /* Warnings call a document TYPE-NAME.note, as its file would be named. Any other word is the name of a policy. */

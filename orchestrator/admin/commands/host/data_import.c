@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/documents/data_export.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
@@ -352,7 +353,7 @@ static bool is_wanted(const struct importing *m, struct bytes note)
 {
     static const char destroy_key[] = "\ndestroy:";
     if (m->wants_destructions)
-        return memmem(note.p, note.len, destroy_key, strlen(destroy_key)) != NULL;
+        return bytes_contain(note, destroy_key);
     return !loader_has_type(note, DOCUMENT_STATUS) && !loader_has_type(note, DOCUMENT_INVENTORY);
 }
 

@@ -11,6 +11,7 @@
 #include "common/base/io.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/data_export.h"
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
@@ -229,7 +230,7 @@ static struct document *parse(struct bytes note)
 static void save_envelope(struct saving *s, struct backup_entry entry, struct bytes note)
 {
     static const char inline_key[] = "\npayload: ";
-    struct document *d = memmem(note.p, note.len, inline_key, strlen(inline_key)) == NULL ? parse(note) : NULL;
+    struct document *d = !bytes_contain(note, inline_key) ? parse(note) : NULL;
     if (d != NULL && payload_is_on_nodes(&d->envelope))
         save_payload(s, d, entry);
     document_unref(d);
@@ -457,7 +458,7 @@ static bool may_be_only_copy(const struct saving *s, const char *path, const cha
     if (file_read(path, NOTE_MAX, &note, NULL) == 0 && loader_has_type(buf_view(&note), DOCUMENT_ENVELOPE))
         backup_entry_describe(&entry, buf_view(&note));
     buf_done(&note);
-    return entry.id[0] == '\0' || memmem(s->unsaved.p, s->unsaved.len, entry.id, strlen(entry.id)) != NULL;
+    return entry.id[0] == '\0' || bytes_contain(buf_view(&s->unsaved), entry.id);
 }
 
 /* Only times within the validity of the status count, so that this host's clock alone cannot make a file due. */

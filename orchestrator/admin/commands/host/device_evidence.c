@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/host/device_evidence.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/base/rng.h"
 #include "common/base/word_list.h"
 #include "orchestrator/admin/base/boot_log.h"
@@ -52,7 +53,7 @@ static int read_pcrs(const char *text, struct registers *r, struct err *err)
 {
     static const char *const banks[BANK_COUNT] = {"sha256:", "sha384:", "sha512:"};
     for (size_t i = 0; i < BANK_COUNT; i++)
-        if (strncmp(text, banks[i], strlen(banks[i])) == 0 && read_pcr_list(text + strlen(banks[i]), &r->bank[i]))
+        if (str_starts_with(text, banks[i]) && read_pcr_list(text + strlen(banks[i]), &r->bank[i]))
             return 0;
     return err_set(err, ERR_USAGE, "--pcrs %s: must be sha256, sha384 or sha512 with PCRs below %d, like sha256:0-7,14",
                    text, PCR_COUNT);

@@ -3,6 +3,7 @@
  * A new workload brings its PCR values in its request. An enrolled one keeps those that another policy has for it. */
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
@@ -64,7 +65,7 @@ static json_t *list_sources(const struct planning *p)
         json_auto_t *entries = NULL;
         for (EACH_MEMBER(w, p->options->access->entering)) {
             const char *name = json_object_iter_key(w);
-            if (entries == NULL && memmem(policy->text.p, policy->text.len, name, strlen(name)) != NULL)
+            if (entries == NULL && bytes_contain(policy->text, name))
                 entries = is_signed_by_owner(&in_force, &in_force.at[i]) ? policy_entries_list(policy) : json_object();
 
             json_t *list = json_object_get(entries, name);

@@ -1,5 +1,6 @@
 /* plan_lookup: searches the root and the status of a plan. */
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include <stdio.h>
@@ -85,7 +86,7 @@ bool plan_drops_policy(const struct planning *p, const struct status_entry *e)
 const char *plan_target_policy(const char *target)
 {
     static const char word[] = "policy/";
-    if (strncmp(target, word, strlen(word)) != 0 || !name_ok(bytes_str(target + strlen(word))))
+    if (!str_starts_with(target, word) || !name_ok(bytes_str(target + strlen(word))))
         return NULL;
     return target + strlen(word);
 }

@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/restore_floor.h"
@@ -86,7 +87,7 @@ static const struct planned_policy *policy_of_cases(const struct planning *p, co
     const char *file = strrchr(path, '/') + 1;
     for (const struct planned_policy *d = p->policies; d < p->policies + p->policy_count; d++) {
         const size_t len = (size_t)(strrchr(d->path.text, '.') - d->path.text);
-        if (strncmp(path, d->path.text, len) == 0 && strncmp(path + len, suffix, strlen(suffix)) == 0)
+        if (strncmp(path, d->path.text, len) == 0 && str_starts_with(path + len, suffix))
             return d;
     }
 
@@ -137,7 +138,7 @@ static bool is_of_type(struct bytes file, const char *path, const char *type)
     struct err why = {.code = 0};
     if (normalize_text(file, &plain, NULL, &why) != 0 || plain.len == 0)
         return false;
-    if (memmem(plain.p, plain.len, type, strlen(type)) == NULL)
+    if (!bytes_contain(buf_view(&plain), type))
         return false;
 
     CLEANUP(draft_done) struct draft converted = {0};

@@ -94,7 +94,7 @@ static void write_entry(struct record *r, struct entry e, uint64_t version)
 {
     char line[2 * sizeof(e)];
     (void)snprintf(line, sizeof(line), "%s %" PRIu64 " %s\n", e.name, version, e.digest);
-    if (buf_ok(&r->next) && memmem(r->next.p, r->next.len, line, strlen(line)) == NULL)
+    if (buf_ok(&r->next) && !bytes_contain(buf_view(&r->next), line))
         buf_str(&r->next, line);
 }
 

@@ -3,6 +3,7 @@
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/documents/devices.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
@@ -56,7 +57,7 @@ static struct description place_of(const struct owned *o)
     if (file_read(o->path, DOCUMENT_MAX, &text, NULL) == 0) {
         struct cursor c = {buf_view(&text)};
         for (unsigned number = 1; cursor_line(&c, &line) == 0; number++)
-            if (memmem(line.p, line.len, KEY, strlen(KEY)) != NULL)
+            if (bytes_contain(line, KEY))
                 description_add(&lines, ", ", "%u", number);
     }
     buf_done(&text);

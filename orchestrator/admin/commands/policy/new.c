@@ -8,6 +8,7 @@
 #include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -370,7 +371,7 @@ static int strip_location(const struct err *why, struct err *err)
     const char *text = why->text, *key = strstr(text, "].evidence.");
     if (key != NULL)
         return err_set(err, ERR_USAGE, "%s", key + 2);
-    if (strncmp(text, SOURCE ": line ", strlen(SOURCE ": line ")) == 0)
+    if (str_starts_with(text, SOURCE ": line "))
         for (int i = 0; i < 3 && strstr(text, ": ") != NULL; i++)
             text = strstr(text, ": ") + 2;
     return err_set(err, ERR_USAGE, "%s", text);

@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
@@ -61,7 +62,7 @@ struct listing {
 
 static bool is_listed(const struct listing *l, const struct envelope *e, const char *name)
 {
-    if (name[0] == '\0' || strncmp(name, l->prefix, strlen(l->prefix)) != 0)
+    if (name[0] == '\0' || !str_starts_with(name, l->prefix))
         return false;
     if (l->name != NULL || l->is_of_all_owners)
         return true;

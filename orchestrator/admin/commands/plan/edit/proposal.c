@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -35,7 +36,7 @@ static void search_name(void *search, const char *group, const char *verb, const
 
 static bool mentions(const struct document *policy, const char *name)
 {
-    return policy != NULL && memmem(policy->text.p, policy->text.len, name, strlen(name)) != NULL;
+    return policy != NULL && bytes_contain(policy->text, name);
 }
 
 static bool is_policy_for(const struct change_document *d, const char *name)

@@ -1,5 +1,6 @@
 /* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/base/word_list.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/format.h"
@@ -42,11 +43,6 @@ static void write_warning(void *factor, const char *code, const char *subject, c
     buf_printf(&t->text, "  # warning: %s\n", text);
 }
 
-static bool has_text(const struct buf *b, const char *text)
-{
-    return b->len > 0 && memmem(b->p, b->len, text, strlen(text)) != NULL;
-}
-
 /* The factor usually goes to a file that nobody reads, so these warnings also go to stderr. */
 static void announce_warning(void *factor, const char *code, const char *subject, const char *text)
 {
@@ -57,7 +53,7 @@ static void announce_warning(void *factor, const char *code, const char *subject
         return;
     }
 
-    if (has_text(&t->text, text))
+    if (bytes_contain(buf_view(&t->text), text))
         return;
     write_warning(factor, code, subject, text);
     (void)fprintf(stderr, "enfilade: warning: %s\n", text);
@@ -134,7 +130,7 @@ static int write_factor(struct request *r, struct factor_text *t, json_t *values
 /* Several samples may need the same hint. */
 static void write_once(const char *line, struct buf *out)
 {
-    if (!has_text(out, line))
+    if (!bytes_contain(buf_view(out), line))
         buf_str(out, line);
 }
 

@@ -10,11 +10,6 @@
 #define LINE_SEPARATOR "\xe2\x80\xa8"
 #define PARAGRAPH_SEPARATOR "\xe2\x80\xa9"
 
-static bool contains(struct bytes text, const char *part)
-{
-    return text.len > 0 && memmem(text.p, text.len, part, strlen(part)) != NULL;
-}
-
 /* ---- values */
 
 struct written_value {
@@ -25,7 +20,7 @@ struct written_value {
 
 static bool has_reference_in_braces(const struct written_value *v)
 {
-    return contains(v->text, "${");
+    return bytes_contain(v->text, "${");
 }
 
 static bool has_bare_reference(const struct written_value *v)
@@ -60,17 +55,17 @@ static bool has_escape_in_single_quotes(const struct written_value *v)
 {
     if (v->quote != '\'' || v->text.len == 0)
         return false;
-    return contains(v->text, "\\\\") || v->text.p[v->text.len - 1] == '\\';
+    return bytes_contain(v->text, "\\\\") || v->text.p[v->text.len - 1] == '\\';
 }
 
 static bool has_windows_line_end(const struct written_value *v)
 {
-    return contains(v->text, "\r\n");
+    return bytes_contain(v->text, "\r\n");
 }
 
 static bool has_unquoted_hash(const struct written_value *v)
 {
-    return v->quote == 0 && contains(v->text, "#");
+    return v->quote == 0 && bytes_contain(v->text, "#");
 }
 
 static bool has_disputed_comment(const struct written_value *v)
@@ -194,7 +189,7 @@ static bool ends_with_lone_cr(const struct line *line)
 
 static bool has_unicode_separator(const struct line *line)
 {
-    return contains(line->text, LINE_SEPARATOR) || contains(line->text, PARAGRAPH_SEPARATOR);
+    return bytes_contain(line->text, LINE_SEPARATOR) || bytes_contain(line->text, PARAGRAPH_SEPARATOR);
 }
 
 static const struct line_rule {
