@@ -1,7 +1,7 @@
 /* shape: the tables of all messages. */
 #include "proto/shape.h"
-#include "proto/salts_get.h"
 #include "proto/enfilade.pb-c.h"
+#include "proto/salts_get.h"
 #include <stddef.h>
 
 /* Largest sizes in bytes. Who uses a field checks its exact length; these only bound what a stranger can send. */

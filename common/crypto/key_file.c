@@ -331,7 +331,7 @@ static bool is_key_of_gnupg(struct bytes file)
     const bool has_tag = file.len > 3 && (file.p[0] == 0x94 || file.p[0] == 0x95 || file.p[0] == 0xc5);
     if (has_tag && (file.p[2] == 4 || file.p[3] == 4))
         return true;
-    return contains(file, "private-key(") || contains(file, "private-key (");
+    return bytes_contain(file, "private-key(") || bytes_contain(file, "private-key (");
 }
 
 int key_file_parse_any(const struct secret *file, void **ret_pkey, enum key_type *ret_type,

@@ -54,25 +54,6 @@ int names_window_examine(struct store_txn *t, struct names_window *w, uint64_t *
     return 0;
 }
 
-static bool is_last_holder(struct bytes holders, const char *node)
-{
-    size_t at = holders.len;
-    while (at > 0 && holders.p[at - 1] != ',')
-        at--;
-    return holders.len > 0 && bytes_is(BYTES(holders.p + at, holders.len - at), node);
-}
-
-static bool settles(const struct names_delivery *d, const struct msg_entry *e, const struct entry_row *stored,
-                    bool is_original)
-{
-    if (mutant("NAMES_SECOND_HOLDER") || (is_original && e->time_ms + FRESH_MS > d->now_ms))
-        return true;
-
-    const bool is_same_sender =
-        stored->views.holders.len == 0 ? d->is_from_author : is_last_holder(stored->views.holders, d->sender);
-    return (stored->parts & ROW_DETAILS) != 0 && !is_same_sender; /* the holders are those of the details */
-}
-
 static int take_row(const struct held_log *log, struct names_window *w, struct names_delivery *d,
                     const struct msg_salt *sent, struct err *err)
 {
@@ -95,8 +76,9 @@ static int take_row(const struct held_log *log, struct names_window *w, struct n
     if (!is_original && !mutant("NAMES_HOLDERS"))
         arrived.views.holders = entry_row_add_holder(sent->holders, d->sender, holders);
 
-    const unsigned lacking = entry_row_expected(&m->entry) & ~(r.row.parts | arrived.parts);
-    r.is_settled = settles(d, &m->entry, &r.row, is_original) && (lacking == 0 || mutant("NAMES_COMPLETE"));
+    const bool is_complete = (entry_row_expected(&m->entry) & ~arrived.parts) == 0 || mutant("NAMES_COMPLETE");
+    const bool is_fresh = is_original && m->entry.time_ms + FRESH_MS > d->now_ms;
+    r.is_settled = is_complete && (is_fresh || mutant("NAMES_SECOND_HOLDER"));
     const bool has_news = entry_row_merge(&r.row, &arrived);
     note_row(w, &m->entry, &r);
     if (!has_news && !r.is_settled)
@@ -121,6 +103,22 @@ int names_window_take(struct store_txn *t, struct names_window *w, struct names_
         next = sent->index + 1;
         set_bit(w->asked, sent->index - w->from, false);
         TRY(take_row(&log, w, d, sent, err));
+    }
+    return 0;
+}
+
+int names_window_settle(struct store_txn *t, struct names_window *w, struct err *err)
+{
+    const struct held_log log = {t, w->author};
+    for (uint64_t i = w->from; i < w->to; i++) {
+        struct names_row r;
+        if (!names_window_has(w->wanted, i - w->from) || names_get(&log, i, &r) != 0 ||
+            (r.row.parts & ROW_DETAILS) == 0)
+            continue;
+
+        r.is_settled = true;
+        set_bit(w->wanted, i - w->from, false);
+        TRY(names_put(&log, &r, err));
     }
     return 0;
 }

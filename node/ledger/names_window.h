@@ -1,8 +1,8 @@
 /* names_window: decides which rows of some consecutive entries this node should fetch, and stores those that arrive.
  *
- * A row is *settled* once it is complete and either its author has sent it soon after the entry, or a second node has
- * sent it too. One holder can therefore not keep a part from this node, not even a key's input, which no entry
- * announces. Store thread only. */
+ * A row is *settled* once its author has sent all of it soon after the entry, or else once every peer has been asked
+ * for it. One holder can therefore not keep a part from this node, not even a key's input, which no entry announces.
+ * Two holders would not be enough, because one may have got its copy from the other. Store thread only. */
 #ifndef ENFILADE_NODE_LEDGER_NAMES_WINDOW_H
 #define ENFILADE_NODE_LEDGER_NAMES_WINDOW_H
 
@@ -37,5 +37,7 @@ struct names_delivery {
 /* Stores what is true and new in these rows, and clears their bits. ERR_INTEGRITY, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int names_window_take(struct store_txn *t, struct names_window *w, struct names_delivery *d,
                                  struct err *err);
+/* Call this when every peer has answered. It settles the rows that have details. ERR_STORAGE, ERR_NOMEM. */
+MUST_CHECK int names_window_settle(struct store_txn *t, struct names_window *w, struct err *err);
 
 #endif

@@ -14,8 +14,8 @@
 #include "node/replication/inside.h"
 #include <stdlib.h>
 
-#define REFETCH_PERCENT                                                                                                \
-    75u                   /* of the store; only below it are the rows of a gap fetched, so deleted ones stay deleted */
+/* Percentages of the store. The rows of a gap are fetched only below the first, so that deleted ones stay deleted. */
+#define REFETCH_PERCENT 75u
 #define EVICT_PERCENT 82u /* mirroring stops at 87.5 % */
 #define STOP_PERCENT 84u
 #define FULL_ANSWER_BYTES (NAMES_BYTES_MAX / 4)
@@ -29,7 +29,7 @@ struct names_fetch {
     struct names_delivery delivery;
     uint32_t turn;        /* 0 is the author, and every other number is that peer */
     uint32_t begun_turns; /* the last turn for which window.asked was set, plus 1 */
-    bool has_skipped_peer;
+    bool has_skipped_peer, has_got_rows;
 };
 
 static void choose_log(struct mesh *m);
@@ -132,6 +132,19 @@ static void finish_window(struct mesh *m)
     choose_log(m);
 }
 
+static void settle_run(struct mesh_job *j)
+{
+    struct store_txn *t = NULL;
+    if (store_begin(j->mesh->node->store, true, &t, &j->err) == 0)
+        j->err.code = commit_or_abort(t, names_window_settle(t, &j->mesh->names_fetch->window, &j->err), true, &j->err);
+}
+
+static void on_settled(struct mesh_job *j)
+{
+    if (!has_failed(j))
+        finish_window(j->mesh);
+}
+
 /* ---- asking the holders */
 
 static void ask_next(struct mesh *m);
@@ -165,6 +178,7 @@ static void on_taken(struct mesh_job *j)
     struct names_fetch *f = m->names_fetch;
     struct member *o = m->members[asked_peer(f)];
     note_measurement(j);
+    f->has_got_rows |= f->delivery.true_bytes > 0;
     if (f->delivery.has_false_row && !o->has_sent_false_names)
         log_warn("%s has sent names that do not match the log of %s. They were not stored", o->name, f->log->name);
     o->has_sent_false_names |= f->delivery.has_false_row;
@@ -222,7 +236,10 @@ static void ask_next(struct mesh *m)
         c = mesh_call_new(m, asked_peer(f), on_rows);
     if (c == NULL) {
         f->has_skipped_peer |= !has_room || m->stopping;
-        finish_window(m);
+        if (wants_rows && f->has_got_rows && !f->has_skipped_peer)
+            start_job(m, NULL, settle_run, on_settled);
+        else
+            finish_window(m);
         return;
     }
 

@@ -3,7 +3,7 @@
  * Node 0 is the author, nodes 1 and 2 are honest mirrors, and the liar is a fourth holder. A row has names, which the entry
  * commits to, a key's input, which no entry announces, and other fields, which nothing verifies. The liar answers each
  * request with anything: false names, any part left out, altered other fields. Nodes ask their peers in any order.
- * A copy that is not settled itself may have come from the liar alone, so it does not count as a second one.
+ * A node asks all of them, because a second copy may have come from the liar too. A reader stops after two.
  * An honest node loses its disk whenever the others have finished copying, which is what status waits for. Node 2 may
  * erase or be revoked. A new node also fetches the log of a former member, whose key the liar has.
  * Signatures and hashes cannot be forged. Left out: pruning, full stores, and the choice of three keepers.
@@ -63,15 +63,13 @@ inline collect(me)
         sent = (sent & FALSE -> 0 : sent);
 #endif
         got = (got & NAMES || !(sent & NAMES) -> got : got | (sent & DETAILS)) | (sent & INPUT);
-#ifdef MUT_UNSETTLED_COUNTS
         answers = answers + (sent & (NAMES | INPUT) -> 1 : 0);
-#else
-        answers = answers + ((sent & (NAMES | INPUT)) && (peer == LIAR || me == 4 || is_done[peer]) -> 1 : 0);
-#endif
 #ifdef MUT_ONE_HOLDER
         is_settled = answers > 0
+#elif defined(MUT_TWO_HOLDERS)
+        is_settled = (got & NAMES) && answers > 1
 #else
-        is_settled = (got & NAMES) && (answers > 1 || (peer == 0 && is_fresh))
+        is_settled = (got & NAMES) && ((me == 4 && answers > 1) || (peer == 0 && is_fresh))
 #endif
     :: else -> break
     od
