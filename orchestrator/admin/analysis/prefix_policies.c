@@ -51,7 +51,10 @@ void prefix_policies_done(struct prefix_policies *s)
 
 const struct root_owner *prefix_policies_find_prefix(const struct prefix_policies *s, const char *prefix)
 {
-    return root_find_prefix(s->root, prefix);
+    for (size_t i = 0; i < s->root->owner_count; i++)
+        if (str_equal(s->root->owners[i].prefix, prefix))
+            return &s->root->owners[i];
+    return NULL;
 }
 
 size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN])
