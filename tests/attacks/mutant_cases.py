@@ -68,7 +68,8 @@ GROUPS = {
         Row("Coordination.test_of_simultaneous_requests", "RESERVED_ONCE", '["stale"] * 5', r"\['ok', 'ok', 'ok', 'ok', 'ok', 'ok'\]"),
         Row("Coordination.test_one_process_has_the_lease", "LEASE_HELD", '("busy", "one")', r"\('ok', 'two'\)")]),
     "coverage": ("integration/audit/coverage_test.py", [
-        Row("Missing.test_a_node_that_joined_later", "MISSING_LOG", '"report", code=4', EXIT_0)]),
+        Row("Missing.test_a_node_lacks_the_removed_log", "MISSING_LOG", '"report", code=4', EXIT_0),
+        Row("Missing.test_the_period_of_a_lost_log", "LOST_LOG_NAMED", '"--since", moment(TIMES', EXIT_0)]),
     "evidence": ("integration/evidence/pitfalls_test.py", [
         Row("Snp.test_the_measurement_does_not_cover", "EVIDENCE_CAVEATS", 'self.gives(reason, policy=""', "^'ok' != 'debug'"),
         Row("Snp.test_rollback_below_the_floor_entrysign", "CLAIM_RULES", 'self.gives("tcb"', "^'ok' != 'tcb'")]),

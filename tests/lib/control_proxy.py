@@ -29,14 +29,15 @@ def editing(kind, name, edit):
 
 
 @contextlib.contextmanager
-def serving(world, node, change):
-    """change(question, answer) -> the frame to send, or None to close the connection. -> the path of the socket"""
+def serving(world, node, change, ask=lambda question: question):
+    """change(question, answer) -> the frame to send, or None to close the connection. ask(question) -> what the node gets.
+    -> the path of the socket"""
     class Handler(socketserver.BaseRequestHandler):
         def handle(self):
             question = liar.read_frame(self.request)
             with socket.socket(socket.AF_UNIX) as line:
                 line.connect(str(world.state(node) / "control"))
-                liar.send_frame(line, question)
+                liar.send_frame(line, ask(question))
                 answer = change(question, liar.read_frame(line))
             if answer is not None:
                 liar.send_frame(self.request, answer)

@@ -3,6 +3,7 @@
 """The network starts as n1 alone. Then n2, n3 and c1 join, a device is enrolled, n3 is removed, n1 restarts, and n4 joins."""
 import json
 import shutil
+import time
 import unittest
 
 from hosts import Hosts
@@ -10,9 +11,12 @@ import control_proxy
 import world
 from browser import Browser
 from enfilade_ref import proto, wire
+from renewing import moment
 
 f = Hosts()
 EARLY = {}  # the log of n3 before its grants, as n1 gave it
+TIMES = {}  # `removed`: the second after n3's removal was signed
+MARGIN_S = 600  # for which a node may have served after it was last heard of
 RELEASES = [["n1"], ["n3"], ["n3"], ["n2"], ["n2"]]
 
 
@@ -54,6 +58,21 @@ def recorded_size(node):
     return max((item["size"] for entry in entries for item in entry["items"] if item["node"] == node), default=0)
 
 
+def remove_n3():
+    """It still writes entries after its removal was signed, because the roster has not reached it."""
+    f.do(f.signer("remove", "n3"), "removed")
+    TIMES["removed"] = int(time.time()) + 1
+    world.until(lambda: time.time() > TIMES["removed"] + 1, 5, "the next second has passed")
+
+    size = len(page("n3")["entries"])
+    f.stop("n3")
+    f.w.localnet("start", "n3")
+    world.until(lambda: recorded_size("n3") >= len(page("n3")["entries"]) > size, 20, "n1 has logged how much it holds of n3")
+    f.w.localnet("stop", "n3")
+    f.spread()
+    f.settle()
+
+
 def setUpModule():
     unittest.addModuleCleanup(f.w.close)
     keep_documents("first-day")
@@ -71,16 +90,13 @@ def setUpModule():
     open_as_new_device()
     f.seal(1, "n1")
     world.until(lambda: holds_all("n1"), 20, "n1 holds every entry of n3")
-    world.until(lambda: recorded_size("n3") > len(EARLY["entries"]), 20, "n1 has logged how much it holds of n3")
-    f.stop("n3")
-    f.do(f.signer("remove", "n3"), "removed")
-    f.spread()
-    f.settle()
+    remove_n3()
     f.stop("n1")
     f.start("n1")
     join("n4", 14)
     keep_documents("today")
     world.until(lambda: holds_all("n1") and holds_all("n4"), 20, "the copies are complete")
+    world.until(lambda: len(granted(rows("n4", "today", "report", code=None))) == len(RELEASES), 20, "n4 has the log of n3")
 
 
 def audit(node, documents, *words, code=0, socket=None):
@@ -105,6 +121,14 @@ def missing(report):
     return [row.get("node") for row in report if "missing" in (row.get("outcome"), row.get("result"))]
 
 
+def lacking_n3():
+    """-> a context with the socket of a node that has the rosters, but not the log of n3"""
+    def drop(history):
+        history["logs"] = [log for log in history["logs"] if log["node"] != "n3"]
+    unlisted = control_proxy.editing(control_proxy.HISTORY, "History", drop)
+    return control_proxy.serving(f.w, "n1", unlisted, ask=lambda question: question.replace(b"\x02n3", b"\x02n9"))
+
+
 class EveryLog(unittest.TestCase):
     def test_report_has_every_release(self):
         for documents in ("first-day", "with-n3", "today"):
@@ -116,6 +140,10 @@ class EveryLog(unittest.TestCase):
         for documents in ("first-day", "today"):
             copies = {row["node"] for row in rows("n1", documents, "verify") if row.get("holder") == "n1" and row["result"] == "ok"}
             self.assertEqual(copies, {"n1", "n2", "n3", "n4"}, documents)
+
+    def test_a_node_that_joined_later_has_the_removed_log(self):
+        self.assertEqual([[e["node"] for e in row["entries"]] for row in granted(rows("n4", "with-n3", "report"))], RELEASES)
+        self.assertEqual(missing(rows("n4", "today", "verify")), [])
 
     def test_a_folder_with_only_the_root_is_enough(self):
         (f.w.dir / "empty").mkdir()
@@ -155,17 +183,25 @@ class EveryLog(unittest.TestCase):
 
 
 class Missing(unittest.TestCase):
-    def test_a_node_that_joined_later_lacks_the_removed_log(self):
-        for documents in ("today", "with-n3"):
-            report = rows("n4", documents, "report", code=4)
-            self.assertEqual((missing(report), missing(report[:1])), (["n3"], ["n3"]))
-            self.assertIn("mirrored it before it was removed", report[0]["text"])
-            self.assertEqual(missing(rows("n4", documents, "verify", code=4)), ["n3"])
-        self.assertRegex(audit("n4", "today", "verify", code=4).out, "^MISSING: The log of n3 ")
+    def test_a_node_lacks_the_removed_log(self):
+        with lacking_n3() as socket:
+            for documents in ("today", "with-n3"):
+                report = rows("n1", documents, "report", code=4, socket=socket)
+                self.assertEqual((missing(report), missing(report[:1])), (["n3"], ["n3"]))
+                self.assertIn("mirrored it before it was removed", report[0]["text"])
+                self.assertEqual(missing(rows("n1", documents, "verify", code=4, socket=socket)), ["n3"])
+            self.assertRegex(audit("n1", "today", "verify", code=4, socket=socket).out, "^MISSING: The log of n3 ")
+
+    def test_the_period_of_a_lost_log_ends_when_it_was_last_named(self):
+        with lacking_n3() as socket:
+            rows("n1", "today", "report", "--since", moment(TIMES["removed"] + MARGIN_S + 1), code=4, socket=socket)
+            later = audit("n1", "today", "report", "--json", "--since", moment(time.time() + MARGIN_S + 1), socket=socket)
+        self.assertIn("did not serve in the period", later.out + later.err)
 
     def test_without_accepts_one_missing_log(self):
-        self.assertRegex(audit("n4", "today", "verify", "--without", "n3").out, "^note: The log of n3 is not covered")
-        audit("n4", "today", "verify", "--without", "n2", code=4)
+        with lacking_n3() as socket:
+            self.assertRegex(audit("n1", "today", "verify", "--without", "n3", socket=socket).out, "^note: The log of n3 is not covered")
+            audit("n1", "today", "verify", "--without", "n2", code=4, socket=socket)
 
     def test_a_configuration_server_has_no_log(self):
         self.assertEqual(sorted(missing(rows("c1", "first-day", "report", code=4))), ["n1", "n2", "n3", "n4"])
@@ -212,11 +248,13 @@ class Page(unittest.TestCase):
     def test_the_page_says_it_at_the_top(self):
         browser = Browser(f.w.tmp / "browser", f.w.env)
         self.addCleanup(browser.close)
-        for name, node, more, code, top in (("whole", "n1", [], 0, "✓ All"), ("incomplete", "n4", [], 4, "This report is INCOMPLETE."),
-                                            ("without", "n4", ["--without", "n3"], 0, "The log of n3 is not covered"),
-                                            ("server", "c1", [], 4, "This report is INCOMPLETE.")):
+        lacking = self.enterContext(lacking_n3())
+        for name, node, socket, more, code, top in (
+                ("whole", "n1", None, [], 0, "✓ All"), ("incomplete", "n1", lacking, [], 4, "This report is INCOMPLETE."),
+                ("without", "n1", lacking, ["--without", "n3"], 0, "The log of n3 is not covered"),
+                ("server", "c1", None, [], 4, "This report is INCOMPLETE.")):
             page = f.w.tmp / f"{name}.html"
-            audit(node, "first-day", "report", "--out", page, *more, code=code)
+            audit(node, "first-day", "report", "--out", page, *more, code=code, socket=socket)
             browser.open(page.as_uri())
             browser.picture(f"coverage-{name}", height=1300)
             self.assertTrue(browser.text("h1 + p + *").startswith(top), browser.text("body"))

@@ -73,7 +73,7 @@ def audit(*words, code=0, node="n3", socket=None):
     config.write_text(f"enfilade: client/v1\nnetwork: {testnet.DOMAIN}\nroot: {w.net}/config/root.note\n{pin}\ndocuments: {w.dir}/first-day\n"
                       f"nodes: [{{node: {node}, control: {socket or w.state(node) / 'control'}}}]\n")
     done = w.enfilade("audit", *words, "--config", config, config=None)
-    assert done.code == code, done
+    assert code in (None, done.code), done
     return done
 
 
@@ -128,9 +128,13 @@ class Inputs(unittest.TestCase):
     def test_an_earlier_stage_can_tell_too(self):
         self.assertEqual(len(rows("lookup", "--digest", DIGESTS[0], node="n1")), 1)
 
+    def test_a_mirror_can_tell_too(self):
+        world.until(lambda: audit("lookup", "--digest", DIGESTS[0], node="n2", code=None).code == 0, 10, "n2 has copied the input")
+
     def test_a_host_without_the_salts_does_not_say_never(self):
-        self.assertIn("is not known here", audit("lookup", "--digest", DIGESTS[0], node="n2", code=4).err)
-        self.assertEqual([row["outcome"] for row in rows("report", "--use", "sign", node="n2", code=4)], ["missing"])
+        with control_proxy.serving(w, "n3", control_proxy.editing(control_proxy.SALTS, "Salts", lambda m: m.update(salts=[]))) as socket:
+            self.assertIn("is not known here", audit("lookup", "--digest", DIGESTS[0], socket=socket, code=4).err)
+            self.assertEqual([row["outcome"] for row in rows("report", "--use", "sign", socket=socket, code=4)], ["missing"])
 
     def test_a_node_that_withholds_inputs_does_not_get_a_never(self):
         with control_proxy.serving(w, "n3", control_proxy.editing(control_proxy.SALTS, "Salts",
