@@ -137,19 +137,18 @@ static void check_size(struct verifying *v, const struct covered_log *log, uint6
 }
 
 /* A run answers for the time since the last one, which has already reported a log that was lost before. A former log
- * that the last run still had is reported now. Its checkpoint is set aside once every node has said that it lacks it.
+ * that the last run still had is reported now. A log is lost only if every node has said that it lacks it.
  */
 static void note_lost_log(struct verifying *v, struct covered_log *log, uint64_t verified_size)
 {
-    if (!log->is_held && verified_size == 0)
-        return;
-    log->named_ms = v->coverage.now_ms;
-
     const struct history *h = v->coverage.history;
     bool is_lost = !log->is_held && !log->is_read && log->left_ms != UINT64_MAX && node_access_is_connected();
     for (size_t i = 0; i < h->shelf->config->node_count; i++)
         is_lost &= h->nodes[i].held != NULL;
-    if (is_lost)
+
+    if (!is_lost || verified_size > 0)
+        log->named_ms = v->coverage.now_ms;
+    if (is_lost && verified_size > 0)
         verify_state_set_aside(&v->verified, &log->author->log, current_root(v)->version);
 }
 
