@@ -102,6 +102,8 @@ class Years:
         self.assertTrue(rows[-1]["supplied_by"], rows[-1])  # its address is no longer the statement of the nodes that granted
         self.assertNotIn("supplied_by", rows[0])
 
+        self.assertEqual(len(self.report(f"--since {moment(self.began - 600)}")[0]), len(rows), "a period's envelopes are fetched one by one")
+
         by_owner = json.loads(self.net.do("bob", f"audit report --json --secret {NAME} --outcome granted", seconds=120).out)
         self.assertEqual(len(by_owner), self.seen["openings"])
 

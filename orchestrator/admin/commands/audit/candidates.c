@@ -218,6 +218,20 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     return is_found ? find_match(&c->secrets, salt, hash) : NULL;
 }
 
+/* Asks the node that has granted, or the first one that answers if that node has left or is down. */
+static bool ask_for_documents(const struct client_config *config, const char *node, const struct message *question,
+                              struct message **ret)
+{
+    const struct client_node *own = audit_node(config, node);
+    if (own != NULL && node_access_ask(own, question, MESSAGE_DOCUMENTS, ret, NULL) == 0)
+        return true;
+
+    for (const struct client_node *n = config->nodes; n < config->nodes + config->node_count; n++)
+        if (n != own && node_access_exists(n) && node_access_ask(n, question, MESSAGE_DOCUMENTS, ret, NULL) == 0)
+            return true;
+    return false;
+}
+
 /* Only envelopes with a new id are taken, so that none is replaced to which a walk points. */
 static void fetch_envelopes(struct candidates *c, const char *node, const uint8_t id[ENVELOPE_ID_LEN])
 {
@@ -229,7 +243,7 @@ static void fetch_envelopes(struct candidates *c, const char *node, const uint8_
     struct msg_document_want want = {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
     CLEANUP_POINTER(message_free) struct message *m = NULL;
-    if (node_access_ask(audit_node(c->shelf->config, node), &question, MESSAGE_DOCUMENTS, &m, NULL) != 0)
+    if (!ask_for_documents(c->shelf->config, node, &question, &m))
         return;
 
     for (size_t i = 0; i < m->documents.notes.count; i++) {
