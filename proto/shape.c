@@ -243,7 +243,7 @@ DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX
        U(closure, awaits_enrolment))
 DEFINE(refusal, S(refusal, policy, WORD_MAX), T(refusal, cause), S(refusal, workload, WORD_MAX), U(refusal, is_unverified))
 DEFINE(log_copy, S(log_copy, node, WORD_MAX), U(log_copy, size), U(log_copy, keeps_names), U(log_copy, from), U(log_copy, to),
-       U(log_copy, missing), U(log_copy, is_late))
+       U(log_copy, missing), U(log_copy, is_late), U(log_copy, gap))
 DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
        T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64),
        L(health, in_host, health_line, 1000), SINCE(LEVEL_VERDICT, health, no_cosign, TEXT, TEXT_MAX, NULL),

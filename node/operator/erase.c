@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <time.h>
 #include <unistd.h>
 
 /* The file shows when each workload was last granted or refused. */
@@ -43,12 +44,28 @@ static int erase_copies(struct store *store, uint64_t below, struct err *err)
     struct names_erasure e = {.own_index = min_u64(below, size), .time_ms = erases_all ? clock_system_now_ms() : 0};
     if (first_kept != NULL)
         e.time_ms = first_kept->entry.time_ms;
-    return names_apply_erasure(store, e, erases_all, err);
+    TRY(names_apply_erasure(store, e, erases_all, err));
+
+    char time[32];
+    struct tm tm;
+    if (e.time_ms > 0 && gmtime_r(&(time_t){(time_t)(e.time_ms / 1000)}, &tm) != NULL &&
+        strftime(time, sizeof(time), "%Y-%m-%dT%H:%M:%SZ", &tm) > 0)
+        (void)fprintf(stderr, "enfilade-node: erasing this node's copies of all names from before %s\n", time);
+    return 0;
 }
 
-static bool keep_last(void *last, struct bytes note)
+/* The rosters of one change have the same date. */
+static bool keep_newest(void *arg, struct bytes note)
 {
-    *(struct bytes *)last = note;
+    struct document **newest = arg, *d = NULL;
+    struct bytes text;
+    if (note_text(note, &text, NULL) != 0 || document_parse(text, "store", &d, NULL) != 0)
+        return true;
+
+    const bool is_older = *newest != NULL && d->issued_ms == (*newest)->issued_ms && d->version < (*newest)->version;
+    document_unref(is_older ? d : *newest);
+    if (!is_older)
+        *newest = d;
     return true;
 }
 
@@ -56,10 +73,8 @@ static void name_other_holders(struct store *store, const char *own_name)
 {
     CLEANUP_POINTER(document_unref) struct document *roster = NULL;
     struct store_txn *t = NULL;
-    struct bytes note = BYTES_NONE, text;
-    if (store_begin(store, false, &t, NULL) == 0 && roster_history_each(t, keep_last, &note) == 0 &&
-        note_text(note, &text, NULL) == 0)
-        (void)!document_parse(text, "store", &roster, NULL);
+    if (store_begin(store, false, &t, NULL) == 0)
+        (void)!roster_history_each(t, keep_newest, &roster);
 
     (void)fputs("enfilade-node: these names are gone only once every other HSM node has erased its copies too\n",
                 stderr);

@@ -31,7 +31,8 @@ struct former_pass {
     struct note_key key;
     struct mirrors mirrors[ROSTERS_KEPT]; /* a ring */
     size_t roster_count;
-    uint64_t left_ms; /* 0 if that is not known */
+    uint64_t left_ms;               /* 0 if that is not known */
+    uint64_t last_ms, last_version; /* of the newest roster so far; those of one change come in any order */
 };
 
 /* ---- serving */
@@ -95,14 +96,21 @@ static bool take_roster(void *arg, struct bytes note)
         return true;
 
     const struct roster_node *n = former_nodes_find_hsm(&d->roster, p->log->name);
-    if (n != NULL && former_nodes_has_log_key(&p->roster->roster, n->name, n->log.public)) {
+    const bool is_listed = n != NULL && former_nodes_has_log_key(&p->roster->roster, n->name, n->log.public);
+    if (is_listed) {
         struct mirrors *mirrors = &p->mirrors[p->roster_count++ % ROSTERS_KEPT];
         mirrors->count = roster_mirrors(d, bytes_str(n->name), mirrors->key);
         p->key = n->log;
-        p->left_ms = 0;
-    } else if (p->roster_count > 0 && p->left_ms == 0) {
-        p->left_ms = d->issued_ms;
     }
+    if (d->issued_ms == p->last_ms && d->version < p->last_version)
+        return true;
+
+    p->last_ms = d->issued_ms;
+    p->last_version = d->version;
+    if (is_listed)
+        p->left_ms = 0;
+    else if (p->roster_count > 0 && p->left_ms == 0)
+        p->left_ms = d->issued_ms;
     return true;
 }
 

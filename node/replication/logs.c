@@ -2,6 +2,7 @@
  *
  * In a small network every node keeps all names. In a large one, the author does, and so do the first NAMES_COPIES of
  * its mirrors, with different operators where possible. */
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/replication/inside.h"
 #include <errno.h>
@@ -163,7 +164,8 @@ size_t mesh_copies(const struct mesh *m, struct msg_log_copy *ret, size_t max)
                                    .keeps_names = log->keeps_names && !(i == MESH_ME && logs_are_names_local(m)),
                                    .from = log->names.from,
                                    .to = log->names.next,
-                                   .missing = log->names.missing};
+                                   .missing = log->names.missing,
+                                   .gap = min_u64(log->names.gap, log->names.next)};
         c->is_late = log->behind_ms != 0 && log->behind_ms + LATE_MS < clock_now_ms(&m->node->clock);
         if (i == MESH_ME && log->names.next >= log->size)
             c->to = UINT64_MAX / 2; /* it has the rows of all entries since it started */

@@ -216,6 +216,7 @@ class Prune(unittest.TestCase):
             done = world.execute([*erase, below], w.env)
             self.assertEqual(done.code, 0, done.err)
             self.assertRegex(done.out, rf"^erased the salts of {count} entries below {below}\n$")
+            self.assertRegex(done.err, r"copies of all names from before 20\d\d-")
         self.assertEqual(self.salts_in_store(salts), 0)
         w.localnet("start", "n2", env=self.later)
         self.assertEqual(self.holds("n2", "n2"), 256)

@@ -35,12 +35,13 @@ static bool lacks_entries(const struct log_reports *log, const struct msg_log_co
     return c->size < log->longest;
 }
 
-/* A node that misses fewer names in a range that includes this copy's must have one that it lacks. */
+/* A node that misses fewer names in a range that includes all of this copy's gaps must have one that it lacks. */
 static bool lacks_names(const struct log_reports *log, const struct msg_log_copy *c)
 {
     for (const struct report *r = log->first; r < log->end; r++) {
         const struct msg_log_copy *other = r->copy;
-        if (other->keeps_names != 0 && other->from <= c->from && other->to >= c->to && other->missing < c->missing)
+        const bool includes_gaps = other->from <= max_u64(c->from, c->gap) && other->to >= c->to;
+        if (other->keeps_names != 0 && includes_gaps && other->missing < c->missing)
             return true;
     }
     return c->is_late != 0 || lacks_entries(log, c);
