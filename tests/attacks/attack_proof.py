@@ -394,9 +394,10 @@ class Documents(Case):
         self.assert_fails(parts, GAP, ("log", "n5"), "PROOF_NAMED")
 
     def test_a_log_is_shown_without_its_roster(self):
+        """The newest roster still has the former node's key, so the result is that of the whole proof."""
         parts = self.parts("left")
         parts.documents = [signed for signed in parts.documents if b"/n5/mirror" not in signed]
-        self.assert_fails(parts, GAP)
+        self.assertEqual(self.verify(parts).gaps, {("salt", "n5")})
 
     def test_all_rosters_are_left_out(self):
         parts = self.parts()

@@ -137,6 +137,7 @@ class History:
 
         since_ms = self.next_second_ms()
         w.join("n5")
+        (w.etc("n5") / "keep-names-local").touch()
         w.change("alice", "bob")
         self.add_policy("five", "--needs", "1", regions=["r5"])
         self.put("shop/five", "five")

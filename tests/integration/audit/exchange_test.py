@@ -147,11 +147,12 @@ class Exchange(unittest.TestCase):
         shutil.rmtree(w.state(node) / "store")
         w.node(node, "start")
         copies.settle(w, self.nodes)
-        self.assertIn(wording.NAMES_IN_DOUBT, self.check(self.prove_again("March")))
+        self.assertNotIn(wording.NAMES_IN_DOUBT, self.check(self.prove_again("March")))
 
     def step_3_it_dies(self):
         dead, other = self.first_stage
         since_ms = self.now_ms() // 1000 * 1000
+        (self.w.etc(dead) / "keep-names-local").touch()
         self.w.kill(other)  # so that the dying node grants
         self.open("shop/db", 1)
         self.w.node(other, "start")

@@ -161,7 +161,7 @@ class Acts(unittest.TestCase):
         self.put("shop/asked", 1, "--policy", "approved")
         with subprocess.Popen([world.BIN / "enfilade", "secret", "get", "shop/asked"], env=w.env_of("web-1"), stderr=subprocess.DEVNULL) as workload:
             try:
-                request = until(lambda: re.search(r"request (\w+)", w.on("bob", "approve").out), 20, "bob sees the request")[1]
+                request = until(lambda: re.search(r"request ([0-9a-f]{16})", w.on("bob", "approve").out), 20, "bob sees the request")[1]
                 w.on("bob", "approve", "no", request, "--comment", "not today")
                 self.assertEqual(workload.wait(30), 3)
             finally:

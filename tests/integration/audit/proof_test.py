@@ -266,7 +266,7 @@ class Proof(unittest.TestCase):
 
         result = self.verify(self.make(since_ms))
         self.assertEqual((self.granted(result), result.summary["logs"]), ([("shop/db", "web-1")], self.nodes))
-        self.assertEqual(len(self.granted(self.verify(self.make(self.kept["since"]), [("salt", stopped)]))), 4, "the other stage names them")
+        self.assertEqual(len(self.granted(self.verify(self.make(self.kept["since"])))), 4, "the mirrors have its salts")
         w.node(stopped, "start")
 
     def step_6_a_node_joins_and_leaves_while_another_is_down(self):
