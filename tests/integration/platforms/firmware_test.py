@@ -27,7 +27,7 @@ class Firmware(VmPageTest):
         self.follow([("outsider", get + " # refused"), ("restarted", get + " # refused")])
 
         self.follow((name, command.replace("shop/app", f"shop/{platform}")) for name, command in commands(PAGE, "1."))
-        self.follow([("carol", self.factor_steps[-1][1].replace(" >", " --from vm-fresh >")), *commands(PAGE, "2.")])
+        self.follow([("carol", self.factor_steps[-1][1].replace(" >", " --from sample-2/evidence >")), *commands(PAGE, "2.")])
         added = re.findall(r"(?m)^> +(?:- \{index: )?(\w+)[:,]", self.said[-1][2].out)
         self.assertEqual(set(added), new_values, self.said[-1][2].out)
 
