@@ -338,7 +338,8 @@ int key_file_parse_any(const struct secret *file, void **ret_pkey, enum key_type
                        uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err)
 {
     static const char *const advice[COUNT_OF(content_names)] = {
-        [NOTHING] = "if it is a Java keystore, `keytool -importkeystore -deststoretype PKCS12` converts it",
+        [NOTHING] =
+            "give a private key in PEM. `keytool -importkeystore -deststoretype PKCS12` converts a Java keystore",
         [KEY] = "it must be one that `openssl pkey` reads",
         [ENCRYPTED_KEY] = "use the output of `openssl pkey -in FILE`",
         [ARCHIVE] = "use the output of `openssl pkcs12 -in FILE -nocerts -nodes`",

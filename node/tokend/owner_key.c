@@ -190,7 +190,8 @@ static int change(struct key_change *job, struct err *err)
     const bool exists = found != NULL;
 
     if (exists && job->names_type && found->type != job->key.type)
-        return err_set(err, ERR_USAGE, "--type: this key exists and has the type %s. For another key, use another --id",
+        return err_set(err, ERR_USAGE,
+                       "--type: this key exists and has the type %s. Another key needs another name or id",
                        key_type_name(found->type));
 
     job->has_changed = exists == job->removes;

@@ -36,8 +36,9 @@ static int describe_stage(struct walk *w, int code, bool is_at_deadline)
         used += n > 0 ? (size_t)n : 0;
     }
 
-    return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s%s: %s", stage_of(w)->name, got,
-                   w->plan.need, late, own, list);
+    const bool is_attester_slow = is_at_deadline && quoted_s * 2000 > w->in.deadline_ms;
+    return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s%s%s: %s", stage_of(w)->name, got,
+                   w->plan.need, late, own, is_attester_slow ? ", so raise deadline_s" : "", list);
 }
 
 int walk_errors_stage(struct walk *w, int code)

@@ -105,19 +105,37 @@ bool terminal_confirm(const char *question)
     return terminal_ask(question, line, sizeof(line)) && terminal_read_answer(line) == TERMINAL_YES;
 }
 
-bool terminal_declines(const char *question)
+static bool declines(int fd, const char *question)
 {
-    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1)
+    if (isatty(fd) != 1 || isatty(STDERR_FILENO) != 1)
         return false;
 
     char line[TERMINAL_ANSWER_MAX] = "";
-    (void)tcflush(STDIN_FILENO, TCIFLUSH);
+    (void)tcflush(fd, TCIFLUSH);
     (void)fputs(question, stderr);
-    if (read(STDIN_FILENO, line, sizeof(line) - 1) > 0 && terminal_read_answer(line) == TERMINAL_YES)
+    if (read(fd, line, sizeof(line) - 1) > 0 && terminal_read_answer(line) == TERMINAL_YES)
         return false;
 
-    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* a value that was pasted too early must not reach the shell */
+    (void)tcflush(fd, TCIFLUSH); /* a value that was pasted too early must not reach the shell */
     return true;
+}
+
+bool terminal_declines(const char *question)
+{
+    return declines(STDIN_FILENO, question);
+}
+
+bool terminal_declines_with_data(const char *question)
+{
+    const int fd = terminal_has_input() ? -1 : open("/dev/tty", O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return terminal_declines(question);
+
+    /* The program that writes the data may first ask for a passphrase on the same terminal. */
+    (void)poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, -1);
+    const bool has_declined = declines(fd, question);
+    (void)close(fd);
+    return has_declined;
 }
 
 static void on_interrupt(int number)

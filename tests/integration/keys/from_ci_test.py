@@ -147,6 +147,8 @@ class Release(unittest.TestCase):
                 done = on("n3", command)  # as a script does
                 self.assertRegex(done.err, rf"(?s)warning: .*{cause}.*has made this key")
                 self.assertIn(done.out.strip(), answering("n3", command, "y", code=0))
+        piped = "openssl genpkey -algorithm ed25519 | enfilade node key shop/piped --policy relase --import -"
+        self.assertIn("nothing was changed", answering("n3", piped, "n", code=2))
         self.assertIn("--needs 1,1", on("carol", f"enfilade secret put shop/early --token-key {done.out}", code=3).err)
 
     def step_03_the_policy_is_published(self):
@@ -257,6 +259,10 @@ class Release(unittest.TestCase):
         job = self.start(SIGN_WITH_COSIGN.replace("15m", "10s"))
         job.wait(code=1)
         until(lambda: on("job", "pgrep -x enfilade", code=None).code == 1, 10, "the job no longer waits for approvers")
+
+        on("job", """cosign sign-blob --key enfilade://shop/release --use-signing-config=false --tlog-upload=false --bundle none message >cancelled.log 2>&1 &
+            for try in $(seq 300); do grep -q approv cancelled.log && break; sleep 0.1; done; grep approv cancelled.log; kill $!""")
+        until(lambda: on("job", "pgrep -x enfilade", code=None).code == 1, 10, "the request ends with cosign")
 
     def step_11_a_standing_approval_says_that_it_is_for_signatures(self):
         on("carol", r"""mkdir current; enfilade plan --export current/network.yaml

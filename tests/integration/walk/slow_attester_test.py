@@ -77,7 +77,7 @@ class SlowAttester(unittest.TestCase):
         self.hang()
         done, visits = self.walk(deadline_s=4)
         self.assertEqual((done.code, len(visits)), (4, 1), done.err)
-        self.assertRegex(done.err, r"within 4 s, of which this workload's attester took [1-4] s")
+        self.assertRegex(done.err, r"within 4 s, of which this workload's attester took ([12] s:|[34] s, so raise deadline_s)")
 
     def test_a_mistake_in_the_attester_ends_the_walk_at_once(self):
         done, visits = self.walk(attester={"kind": "command", "command": [str(self.w.dir / "absent")]})

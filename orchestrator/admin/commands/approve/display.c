@@ -158,7 +158,7 @@ static void print_request(const struct inbox_item *m)
     (void)printf("(%zu of the stage's %zu)\n", inbox_item_reporter_count(m), m->member_count);
     if (!m->is_awaited) {
         label("gone");
-        (void)puts("its workload is no longer waiting, because it was stopped or has the secret already");
+        (void)puts("its workload is no longer waiting, because it was stopped or has finished");
     }
 }
 

@@ -134,8 +134,9 @@ static int key_run(struct host *h, struct err *err)
     if (owner == NULL)
         return err_set(err, ERR_USAGE, "the name '%s' has no owner: begin it with the prefix of one", o->host.word);
 
+    const bool reads_stdin = o->import != NULL && str_equal(o->import, "/dev/stdin");
     if (!o->remove && !o->unprotect)
-        TRY(key_policy_confirm(h, &(struct key_policy){o->policy, o->weakest, owner}, err));
+        TRY(key_policy_confirm(h, &(struct key_policy){o->policy, o->weakest, owner, reads_stdin}, err));
 
     TRY(host_keys_prepare(h, err));
     CLEANUP(buf_done) struct buf reference;
@@ -206,7 +207,7 @@ const struct command command_node_key = {
         "meanwhile. No other name, owner or policy can reach the key. An HSM that performs ECDH only together with a "
         "KDF cannot hold a decryption key.\n\n"
         "If the network lacks the policy, or the policy could not use the key at this node, the command warns first. "
-        "If its input is a terminal, it then asks whether to continue.\n\n"
+        "On a terminal, it then asks whether to continue, unless its messages are redirected.\n\n"
         "A key is at several nodes if you import it at each, or if their HSMs replicate it with its label and id. The "
         "owner then gives the lines of all those nodes as one LINE, separated by spaces.\n\n"
         "If the policy lacks the template that --weakest names, every use is refused. "

@@ -68,7 +68,7 @@ int key_policy_confirm(const struct host *h, const struct key_policy *wanted, st
 
     (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
     (void)fputs("enfilade: a key cannot move to another policy, so test it before you rely on it\n", stderr);
-    if (terminal_declines("Continue anyway? [y/N] "))
+    if ((wanted->reads_stdin ? terminal_declines_with_data : terminal_declines)("Continue anyway? [y/N] "))
         return err_set(err, ERR_USAGE, "you have not confirmed it, so nothing was changed");
     return 0;
 }

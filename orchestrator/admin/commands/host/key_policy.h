@@ -8,6 +8,7 @@ struct key_policy {
     const char *name;
     const char *weakest; /* the template of --weakest, or NULL */
     const struct root_owner *owner;
+    bool reads_stdin; /* for the key */
 };
 
 /* Warns on stderr if the policy is missing, could never use the key, or cannot be fetched. On a terminal it then asks,
