@@ -86,7 +86,8 @@ class Lost(unittest.TestCase):
 
     def step_6_status_warns_only_of_what_can_be_fetched(self):
         net, others = self.net, [self.net[node].address for node in HSM_NODES[:-1]]
-        net["n5"].run("enfilade node stop; runuser -u enfilade -- enfilade-node erase-salts --config /etc/enfilade/node.yaml --below 3")
+        net["n5"].run("enfilade node stop")
+        net["n5"].run("runuser -u enfilade-node -- enfilade-node erase-salts --config /etc/enfilade/node.yaml --below 3")
         net["n5"].run("touch /etc/enfilade/keep-names-local; enfilade node start")
         self.open_through("n5", moment(self.now() + 1))
         until(lambda: "serving" == renewing.states(net)["n5"] and not renewing.copy_warnings(net), 60, "nothing can be fetched")

@@ -260,8 +260,11 @@ class Release(unittest.TestCase):
         job.wait(code=1)
         until(lambda: on("job", "pgrep -x enfilade", code=None).code == 1, 10, "the job no longer waits for approvers")
 
-        on("job", """cosign sign-blob --key enfilade://shop/release --use-signing-config=false --tlog-upload=false --bundle none message >cancelled.log 2>&1 &
-            for try in $(seq 300); do grep -q approv cancelled.log && break; sleep 0.1; done; grep approv cancelled.log; kill $!""")
+        script = SIGN_WITH_COSIGN.replace("release 1.4", "cancelled").split("cosign sign $options")[0].rstrip()
+        job = self.start(script + " & until [ -e cancel ]; do sleep 0.1; done; kill $!")
+        until(lambda: "cancelled" in on("alice", "enfilade approve").out, 20, "the approvers see the request")
+        on("job", "touch cancel")
+        job.wait()
         until(lambda: on("job", "pgrep -x enfilade", code=None).code == 1, 10, "the request ends with cosign")
 
     def step_11_a_standing_approval_says_that_it_is_for_signatures(self):
