@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# level5_test: a network that release 0.4 set up with its defaults is upgraded as upgrading.md says, and raised to the newest level.
+# level5_test: a network that release 0.4 set up with its defaults is upgraded as earlier-releases.md says, and raised to the newest level.
 import json
 import os
 import unittest

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# level6_test: a network with a team that release 0.5 set up with its defaults is upgraded as upgrading.md says, and raised to level 6.
+# level6_test: a network with a team that release 0.5 set up with its defaults is upgraded as earlier-releases.md says, and raised to level 6.
 import json
 import os
 import shutil

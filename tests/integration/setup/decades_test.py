@@ -108,7 +108,7 @@ class Decades(unittest.TestCase):
         net["web-1"].run("cp -a /var/lib/old-state /var/lib/image-state; "
                          "sed s/old-state/image-state/ /etc/enfilade/old.yaml >/etc/enfilade/image.yaml")
 
-        renewal, rotation = setup_page.blocks_of(STEPS, "upgrading")
+        renewal, rotation = setup_page.blocks_of(STEPS, "reference/earlier-releases")
         net.follow_block(renewal.replace("CHANGE\n", "CHANGE\n# on frank\n").replace("carol", "bob, frank"))  # in 0.6's setup, Frank is the owner
         net.invitation = net.do("alice", "invite").out.strip()
         join, = (line for name, line in setup_page.steps() if name == "n2" and " node join " in line)

@@ -36,7 +36,7 @@ sed -n '/^```sh$/,/^```$/p' "$old/deploy/README.md" |
 on n1 <<<'eventually enfilade open unlock --config client.yaml'
 serves /usr/local/sbin
 
-blocks upgrading 'Upgrade from /usr/local' | on n1 | tee "$work/said"
+blocks reference/earlier-releases 'Upgrade from /usr/local' | on n1 | tee "$work/said"
 grep -q 'in /usr/local hides' "$work/said"
 on n1 <<'S'
 test -z "$(find /usr/local -name '*enfilade*')"
