@@ -1,4 +1,4 @@
-# platform_page: runs the commands of deploy/manual/guides/platforms.md and its cards against a development network and stand-ins for its VMs.
+# platform_page: runs the commands of deploy/manual/guides/platforms.md and its cards against setup.md's network and stand-ins for its VMs.
 """A page has ```sh host blocks, in which a line `# on NAME, NAME` says where the commands below it run. Every command must exit with 0, or
 with 3 if it ends with `# refused`. tests/integration/platforms/README.md lists what the runner replaces."""
 import json
@@ -13,16 +13,18 @@ import tempfile
 import threading
 import traceback
 import unittest
+from unittest import mock
 
 from fake_evidence import every, pki
+import founded
 import pace
+from three_people import NODES, ThreePeople
 import verdicts
 import world
 
 TEST_BIN = world.BIN.parent / "test-bin"
 MANUAL = world.TOP / "deploy/manual"
 VALUE = "open sesame"
-ADMINISTRATORS = {"alice": "policy", "bob": "roster"}  # their keys in the development network
 COMMAND = r"(?m)^(?:.*<<'END'.*\n(?:.*\n)*?END|(?:.*\\\n)*.+)$"
 PUBLISHES = r"enfilade (plan|change sign|secret put|network publish|document \w+|build \w+) "
 # The stand-ins run in the test's process, because loading their libraries for each piece of evidence would take most of the test's time.
@@ -79,14 +81,8 @@ class PageTest(unittest.TestCase):
         cls.top = pathlib.Path(tempfile.mkdtemp(prefix="enf-page-"))
         cls.addClassCleanup(shutil.rmtree, cls.top)
         cls.ca = pki.Ca(every.ORGANISATION)
-        cls.dev = cls.top / "dev"
-        cls.addClassCleanup(subprocess.run, [TEST_BIN / "enfilade", "dev", "stop", cls.dev], capture_output=True, check=False)
-        started = subprocess.run([TEST_BIN / "enfilade", "dev", "start", cls.dev], capture_output=True, text=True, check=False)
-        assert started.returncode == 0, started.stderr
-        cls.owner_config = (cls.dev / "client.yaml").read_text()
-        cls.network, cls.root, cls.root_hash, cls.owner = (re.search(rf'(?m)\b{key}: "?([^"\n]+)', cls.owner_config)[1]
-                                                           for key in ("network", "root", "root_hash", "owner"))
-        cls.appoint_administrators()
+        cls.w = cls.start_network()
+        cls.network, cls.keys = cls.w.domain, {row["name"]: row["key"] for row in cls.w.described["holders"]}
         cls.server = socketserver.UnixStreamServer(str(cls.top / "attester"), Attesting)
         threading.Thread(target=cls.server.serve_forever, args=(0.05,), daemon=True).start()
         cls.addClassCleanup(cls.server.server_close)
@@ -95,22 +91,16 @@ class PageTest(unittest.TestCase):
         (cls.top / "collateral").write_bytes(pki.pack(*cls.collateral()))
 
     @classmethod
-    def appoint_administrators(cls):
-        """Two keys must then sign each policy, as in the network of setup.md."""
-        def enfilade(*words):
-            done = subprocess.run([TEST_BIN / "enfilade", *words, "--config", cls.dev / "client.yaml"], cwd=cls.top, capture_output=True,
-                                  text=True, check=False)
-            assert done.returncode == 0, done.stderr
-        enfilade("plan", "--export", "network.yaml")
-        file = cls.top / "network.yaml"
-        text, count = re.subn(r"(?m)^  policy: .*", f"  policy: {{threshold: 2, holders: [{', '.join(ADMINISTRATORS.values())}]}}", file.read_text())
-        assert count == 1, text
-        file.write_text(text)
-        enfilade("plan", "network.yaml")
-        for first_policy in cls.dev.glob("net/**/policy-default.note"):  # it has one signature, and the nodes would report that they skip it
-            first_policy.unlink()
-        for key in ("root-a", "root-b", *ADMINISTRATORS.values()):
-            enfilade("change", "sign", "--yes", "--key", cls.dev / f"net/keys/{key}.pem")
+    def start_network(cls):
+        """It runs the programs that accept the stand-ins' roots, and has the backups without which the status would warn."""
+        cls.enterClassContext(mock.patch.object(founded, "BIN", TEST_BIN))
+        w = cls.enterClassContext(ThreePeople("page"))
+        for node in NODES:
+            w.node(node, "backup", w.home(node) / "keys")
+        for node in ("c1", "n2"):
+            world.until(lambda node=node: w.node(node, "backup", "--data-only", w.home(node) / "data", code=None).code == 0, 10, "the data is saved")
+        verdicts.await_ok(lambda: w.on("carol", "network", "status", "--json", code=None).out)
+        return w
 
     @classmethod
     def collateral(cls):
@@ -120,15 +110,13 @@ class PageTest(unittest.TestCase):
     def setUp(self):
         self.machines = pathlib.Path(tempfile.mkdtemp(dir=self.top))
         self.environments, self.server.stand_ins = {}, {}
-        self.words = {"example.net": self.network, "OWNER": self.owner}  # a test may add placeholders of its page
+        self.words = {"OWNER": self.keys["carol"], "BOB": self.keys["bob"]}  # a test may add placeholders of its page
         self.opened, self.said = [], []  # the machines that got the secret; (machine, command, Result)
         for name, text in PROGRAMS.items():
             self.program(name, text)
-        self.person("carol", self.dev / "net/keys/owner-owner.pem")
+        for name in founded.ADMINS:
+            self.person(name, self.key_of(name))
         self.on("carol", "enfilade plan --export network.yaml")
-        for name, key in ADMINISTRATORS.items():
-            self.person(name, self.dev / f"net/keys/{key}.pem")
-            self.words[name.upper()] = re.search(rf"name: {key}, key: ([^}}]+)", (self.machines / "carol/network.yaml").read_text())[1]
         self.words["INVITATION"] = self.on("carol", "enfilade invite").out.strip()
         self.image = self.machine("ci") / "tree/etc/enfilade"
         self.image.parent.mkdir(parents=True)
@@ -145,19 +133,32 @@ class PageTest(unittest.TestCase):
     def machine(self, name, config="", environment=None):
         """Adds a machine whose home directory is returned. Its /etc/enfilade is `etc` in there."""
         home = self.machines / name
-        every.write(home / "etc", {"client.yaml": config.encode(), "root.note": (self.dev / self.root).read_bytes()})
+        every.write(home / "etc", {"client.yaml": config.encode(), "root.note": self.root().read_bytes()})
         kept = {key: value for key, value in os.environ.items() if not key.startswith(("ENFILADE_", "XDG_"))}
         self.environments[name] = {**kept, "HOME": str(home), "MACHINES": str(self.machines), "ENFILADE_CONFIG": str(home / "etc/client.yaml"),
                                    "ENFILADE_SYSFS": str(home / "sys"), "PATH": f"{self.machines}/.bin:{TEST_BIN}:{os.environ['PATH']}",
                                    **(environment or {})}
         return home
 
+    def key_of(self, name):
+        """Returns the file with a person's key, or with a host's status key."""
+        return self.w.etc(name) / "keys/status.pem" if name in NODES else self.w.home(name) / ".config/enfilade/key.pem"
+
+    def root(self):
+        directory = self.key_of("carol").parent
+        return directory / re.search(r"(?m)^root: (.*)", (directory / "client.yaml").read_text())[1]
+
     def person(self, name, key):
-        home = self.machine(name, f'enfilade: client/v1\nnetwork: {self.network}\nroot: root.note\nroot_hash: "{self.root_hash}"\n'
-                                  "connected: yes\ndocuments: cache\nkey: key.pem\n")
+        """Adds a machine that is connected like Carol's, with this key."""
+        home = self.machine(name)
+        shutil.copytree(self.key_of("carol").parent, home / "etc", dirs_exist_ok=True)
         shutil.copy(key, home / "etc/key.pem")
-        shutil.copytree(self.dev / "cache", home / "etc/cache")
         return home
+
+    def on_all_nodes(self, verb):
+        """Runs `node stop` or `node start`."""
+        for node in NODES:
+            self.w.node(node, verb)
 
     def vm(self, name, attester, sysfs=None, config="", environment=None):
         """Adds a guest with the configuration that platforms.md puts into the image, followed by `config`. `sysfs` is {path below /sys: bytes}.
@@ -207,8 +208,8 @@ class PageTest(unittest.TestCase):
         world.until(agree, 20, "all nodes have the same status and policies")
 
     def sign_change(self):
-        """The administrators sign the change that Carol has planned."""
-        self.follow((name, "enfilade change sign CHANGE") for name in ADMINISTRATORS)
+        """Alice completes the change that Carol has planned and signed."""
+        self.follow([("alice", "enfilade change sign CHANGE")])
 
     def follow(self, steps):
         """Runs each (machine, command)."""

@@ -1,5 +1,5 @@
 # callers_test: a grant's details say from where a guest has called, and which pod, CI run or image its evidence names.
-"""The cases share one development network, and run in the order of their numbers, because the last one erases the salts."""
+"""The cases share one network, and run in the order of their numbers, because the last one erases the salts."""
 import base64
 import json
 import types
@@ -33,7 +33,7 @@ def pod(name, node="worker-2"):
 
 
 class Line(logins.Line):
-    """A connection to a node of a development network, whose nodes differ in their ports."""
+    """A connection to the node at this address, which offers one level."""
 
     def __init__(self, network, address, level):
         self.w = types.SimpleNamespace(domain=network, ahead_s=0)
@@ -70,7 +70,7 @@ class Callers(PageTest):
 
     def rows(self, level=6):
         """Returns the details of all HSM nodes' entries, as a program of this level asks for them."""
-        key, rows = load_pem_private_key((self.dev / "net/keys/root-a.pem").read_bytes(), None), []
+        key, rows = load_pem_private_key(self.key_of("alice").read_bytes(), None), []
         for node in self.nodes():
             if node["node"] != "c1":
                 with Line(self.network, node["address"], level) as line:
@@ -162,11 +162,11 @@ class Callers(PageTest):
     def step_9_erasing_the_salts_erases_the_callers(self):
         needles = {"pod": b"pod=web-5d9c7", "address": b"127.0.7.3"}
         nodes = [node["node"] for node in self.nodes() if node["node"] != "c1"]
-        stores = [self.dev / f"net/nodes/{node}/state" for node in nodes]
+        stores = [self.w.state(node) for node in nodes]
         self.assertTrue(any(world.files_find(store, needles) for store in stores))
-        self.on("carol", f"enfilade dev stop {self.dev}")
+        self.on_all_nodes("stop")
         for node in nodes:
-            self.on("carol", f"cd {self.dev}/net; enfilade-node erase-salts --config nodes/{node}/node.yaml --below 1000000")
+            self.on("carol", f"enfilade-node erase-salts --config {self.w.etc(node)}/node.yaml --below 1000000")
         self.assertEqual([world.files_find(store, needles) for store in stores], [[]] * len(nodes))
 
 

@@ -75,7 +75,7 @@ class Grub(unittest.TestCase):
             w.first_change()
             enrolled.result()
 
-        for stage in yaml.load((w.home("frank") / "policies/frank.yaml").read_text(), yaml.BaseLoader)["stages"]:
+        for stage in yaml.load((w.home("carol") / "policies/carol.yaml").read_text(), yaml.BaseLoader)["stages"]:
             self.assertEqual(stage["factors"]["all"][-1]["evidence"]["pcrs"], [{"index": "7", "values": [self.last_boot[7]]}])
         sh("tar", "-xC", self.system.root, stdin=base64.b64decode(server.run("tar -cC / etc/enfilade | base64")))
         server.run("mount -o remount,ro /")
@@ -84,7 +84,7 @@ class Grub(unittest.TestCase):
     def step_2_the_root_opens_with_the_first_kernel(self):
         key = self.w.dir / "disk.key"
         key.write_bytes(os.urandom(32))
-        self.w.on("frank", "secret", "put", "shop/disk", stdin=key.read_bytes())
+        self.w.on("carol", "secret", "put", "shop/disk", stdin=key.read_bytes())
         small_image.encrypt(self.root, key)
         self.system.write("/etc/crypttab", small_image.CRYPTTAB)
         self.system.run("update-initramfs -u")
@@ -111,7 +111,7 @@ class Grub(unittest.TestCase):
         self.server.run(f"/usr/bin/chattr -i {DBX} && dd if=/update of={DBX} bs=64k conv=notrunc")
 
         self.power_on()
-        world.until(lambda: len(set(world.denial_ids(self.server.said()))) > 2, BOOT_S, "one of the gate's two nodes refuses again")
+        world.until(lambda: len(set(world.denial_ids(self.server.said()))) > 2, BOOT_S, "a node refuses again")
 
     def step_5_one_change_lets_the_waiting_host_open(self):
         explained, planned, *_ = [self.w.shell(*step) for step in commands("updates.md", "# Admit")]

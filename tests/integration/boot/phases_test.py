@@ -34,7 +34,7 @@ class Phases(unittest.TestCase):
 
         listed = w.on("ci", "agent", "files", "--config", "tree/etc/enfilade/client.yaml").out
         small_image.make_root(system.root, w.home("ci") / "tree", listed, w.dir / "root")
-        small_image.encrypt(w.dir / "root", w.home("frank") / "disk.key")
+        small_image.encrypt(w.dir / "root", w.home("carol") / "disk.key")
         server = Server(w, "web-1", memory_mb=512)
         small_image.make_disk(server.disk, w.home("ci") / "web_1/web_1.efi", w.etc("web-1"))
         self.assertTrue(server.boot(*second_disk(w.dir / "root")), server.said()[-6000:])

@@ -13,8 +13,8 @@ import yaml
 
 import wording
 from fake_evidence import boot
-from founded import OWNER, Administered
 from platform_page import COMMAND, MANUAL
+from three_people import ThreePeople
 from system import sh
 from world import until
 
@@ -30,15 +30,14 @@ FASTER = "norandmaps nokaslr mitigations=off cryptomgr.notests no_timer_check ts
 
 
 def commands(page, heading):
-    """Returns (machine, command) for the section of a page in deploy/manual/platforms whose heading starts with these words.
-    The fixture's owner takes the place of the page's Carol."""
+    """Returns (machine, command) for the section of a page in deploy/manual/platforms whose heading starts with these words."""
     (section,) = [text for text in (MANUAL / "platforms" / page).read_text().split("\n## ") if text.startswith(heading)]
     found = []
     for command in re.findall(COMMAND, "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", section))):
         if command.startswith("# on "):
             machines = command.removeprefix("# on ").split(", ")
         else:
-            found += [(machine.replace("carol", OWNER), command.replace("carol:", f"{OWNER}:")) for machine in machines]
+            found += [(machine, command) for machine in machines]
     assert found, f"{page}: {heading}"
     return found
 
@@ -60,15 +59,12 @@ def copy_test_key(directory):
     sh("openssl", "pkey", "-in", f"{TEST_KEY}.key", "-passin", "pass:snakeoil", "-out", directory / "boot.key")
 
 
-class Fleet(Administered):
-    """The network of setup.md with the workloads web-1 and web-2. Frank has a copy of the network file.
+class Fleet(ThreePeople):
+    """The network of setup.md with the workloads web-1 and web-2. Carol has a copy of the network file.
     With enrolled=False, the test enrols a host from its emulated machine, and then calls `first_change`."""
 
     def __init__(self, name, enrolled=True):
         super().__init__(name, complete=False)
-        for number in range(1, 5):
-            self.join(f"n{number}")
-        self.connect_holders()
         for host in ("web-1", "web-2"):
             self.tpm_state(host).mkdir(parents=True)
             sh("swtpm_setup", "--tpm2", "--tpmstate", self.tpm_state(host), "--pcr-banks", "sha256")  # the firmware hashes once for each bank
@@ -78,14 +74,9 @@ class Fleet(Administered):
         if enrolled:
             self.first_change()
 
-    def connect_holders(self):
-        super().connect_holders()
-        self.connect("heidi")
-        self.described["owners"] = [{"prefix": "shop/", "holders": ["frank", "heidi"]}]
-
     def first_change(self):
         super().first_change()
-        self.on("frank", "plan", "--export", "network.yaml")
+        self.on("carol", "plan", "--export", "network.yaml")
         self.words = {"INVITATION": self.invitation}
 
     def prepare(self, name):
@@ -113,7 +104,7 @@ class Fleet(Administered):
             self.words["CI_KEY"] = done.stdout.strip()
         if command.startswith("enfilade plan"):
             self.words["CHANGE"] = re.search(r"(?m)^Change ([0-9a-f]{8,})", done.stdout)[1]
-        if command.startswith("enfilade change sign") and machine == "bob":  # the second of two signatures
+        if command.startswith("enfilade change sign") and " is applied." in done.stdout:
             self.settle()
         return done.stdout
 

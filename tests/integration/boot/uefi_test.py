@@ -37,7 +37,7 @@ class SmallImage(unittest.TestCase):
         shutil.copy(small_image.LOADER, cls.ci / "loader.efi")
         small_image.make_image(PACKAGES, cls.ci / "web_1/web_1.efi", cls.initramfs)
         w.follow("2. Admit")
-        cls.key = hashlib.sha256((w.home("frank") / "disk.key").read_bytes()).hexdigest()
+        cls.key = hashlib.sha256((w.home("carol") / "disk.key").read_bytes()).hexdigest()
 
     def boot(self, host, image, options=""):
         server = Server(self.w, host)
@@ -63,15 +63,15 @@ class SmallImage(unittest.TestCase):
 
     def step_0b_the_check_compares_the_policys_own_values(self):
         def change():
-            self.w.shell("frank", "enfilade plan network.yaml")
-            for who in ("frank", "alice", "bob"):
+            self.w.shell("carol", "enfilade plan network.yaml")
+            for who in ("alice", "carol"):
                 self.w.shell(who, "enfilade change sign CHANGE")
 
         def pin(pcrs):
-            (frank / "pinned.yaml").write_text((frank / "factor.yaml").read_text() + pcrs)
-            self.w.shell("frank", "enfilade policy new --defaults --workloads 'web-*' --evidence pinned.yaml --name web >policies/web.yaml")
+            (carol / "pinned.yaml").write_text((carol / "factor.yaml").read_text() + pcrs)
+            self.w.shell("carol", "enfilade policy new --defaults --workloads 'web-*' --evidence pinned.yaml --name web >policies/web.yaml")
             change()
-        frank, firmware = self.w.home("frank"), [fake.CALLING, fake.SEPARATOR]
+        carol, firmware = self.w.home("carol"), [fake.CALLING, fake.SEPARATOR]
         driver, keys, stub = ((index, 13, b"x", b"") for index in (2, 7, 11))
         value = fake.replay([driver], 32, 3)[2].hex()
         pin(f'  pcrs: [{{index: 2, values: ["{value}"]}}, {{index: 7, values: ["{value}"]}}]')
@@ -86,11 +86,11 @@ class SmallImage(unittest.TestCase):
         self.assertIn("PCR 2. Add " + separated, self.build("check", image="261.efi", events=[driver, *firmware], code=3).err)
 
         # An alternative for web-1 alone, as `plan --admit` writes it, has no driver.
-        policy = yaml.load((frank / "policies/web.yaml").read_text(), yaml.BaseLoader)
+        policy = yaml.load((carol / "policies/web.yaml").read_text(), yaml.BaseLoader)
         for stage in policy["stages"]:
             own = json.loads(json.dumps(stage["factors"]).replace(value, "00" * 32).replace("web-*", "web-1"))
             stage["factors"] = {"any": [stage["factors"], own]}
-        (frank / "policies/web.yaml").write_text(json.dumps(policy))
+        (carol / "policies/web.yaml").write_text(json.dumps(policy))
         change()
         self.build("check", events=[driver, *firmware])
         self.build("check", "--workload", "web-1", events=firmware)

@@ -1,8 +1,6 @@
 # issuer_keys_test: tests `enfilade issuer publish`, and how nodes use and refuse issuer keys.
 import base64
 import json
-import os
-import signal
 import time
 import unittest
 
@@ -135,16 +133,14 @@ class IssuerKeys(TokenPageTest):
         def issued(node):
             listed = json.loads(self.on("carol", "enfilade collateral list --json").out)
             return next(str(one["items"]) for one in listed if one["node"] == node)
-        pid = int((self.dev / "run/n1.pid").read_text())
-        os.kill(pid, signal.SIGTERM)
-        world.until(lambda: not world.is_alive(pid), 30, "n1 has stopped")
+        self.w.node("n1", "stop")
         self.assertIn("some nodes lack the issuer keys", self.publish("henry", NEW, options="--valid 3h", code=4).err)
-        self.on("carol", f"enfilade dev start {self.dev}")
+        self.w.node("n1", "start")
         world.until(lambda: issued("n1") == issued("c1"), 150, "n1 has the newest sets")
 
     def a_revoked_signer_does_not_count(self):
         self.opens("new")
-        self.person("status", self.dev / "net/keys/status.pem")
+        self.person("status", self.key_of("c1"))
         self.on("status", "enfilade document status --revoke-issuer-signer henry")
         self.settle()
         self.assertRegex(self.refusal("new", "shop/ci"), r"(?s)henry \(revoked\).*by only carol")

@@ -4,6 +4,7 @@ import json
 import re
 import unittest
 
+import adding
 from fake_evidence import jwt
 from token_page import TokenPageTest
 import world
@@ -76,10 +77,16 @@ class OwnSecrets(TokenPageTest):
             self.assertEqual(json.loads(self.on("carol", "enfilade secret show shop/api/db --json").out)["subjects"], [ACCOUNT + "api"])
             self.assertIn("shop/CALLER/db", self.on("carol", "enfilade secret put shop/web --policy pods", code=3).err)
 
+    def enrol(self, name):
+        self.w.enroll(name)
+        adding.agree(self.w, ("alice", "carol"), f"add --workloads {name} --for shop/", name)
+
     def test_enrolled_workloads(self):
         self.add_policy("hosts", {"own_secrets": {"prefix": "shop/"}})
         self.put("hosts", "shop/device-1/db", "shop/device-10/db")
-        config = f"--config {self.dev}/client.yaml"
+        self.enrol("device-1")
+        etc = self.w.etc("device-1")
+        config = f"--config {etc}/client.yaml"
         self.assertEqual(self.on("carol", f"enfilade secret get shop/device-1/db {config}").out, "shop/device-1/db")
         self.assertEqual(self.on("carol", f"enfilade secret get shop/device-10/db {config}", code=3).out, "")
         for name, workloads in (("shop/device-1/db", ["device-1"]), ("shop/device-10/db", [])):
@@ -87,21 +94,17 @@ class OwnSecrets(TokenPageTest):
         self.assertEqual(self.closed(), {})
 
         with self.subTest("an envelope without a name is refused, whatever the workload calls it"):
-            sealed = self.on("carol", "printf x | enfilade seal --operation open --policy hosts --stage gate:1:n1,n3 --stage vault:1:n2,n4 "
-                                      "--new --in -")
-            entry = {"name": "device-1", "operation": "open", "envelope": re.search(r"[0-9a-f]{32}", sealed.err)[0], "owner": self.owner}
-            (self.dev / "unnamed.yaml").write_text(f"{self.owner_config}operations: [{json.dumps(entry)}]\n")
+            sealed = self.on("carol", "printf x | enfilade seal --operation open --policy hosts --stage vault:2:n1,n2,n3 --new --in -")
+            entry = {"name": "device-1", "operation": "open", "envelope": re.search(r"[0-9a-f]{32}", sealed.err)[0], "owner": self.keys["carol"]}
+            (etc / "unnamed.yaml").write_text(f"{(etc / 'client.yaml').read_text()}operations: [{json.dumps(entry)}]\n")
             self.await_closed(1)
-            self.assertEqual(self.on("carol", f"enfilade secret get device-1 --config {self.dev}/unnamed.yaml", code=3).out, "")
+            self.assertEqual(self.on("carol", f"enfilade secret get device-1 --config {etc}/unnamed.yaml", code=3).out, "")
             self.assertIn("a secret without a name", self.on("carol", "enfilade audit explain DENIAL").out)
             self.assertIn("below no caller's name", self.closed()[""])
 
         with self.subTest("a secret closes with its caller, although the policy admits another workload"):
-            for role in ("inventory", "status"):
-                self.person(role, self.dev / f"net/keys/{role}.pem")
-            self.on("inventory", f"echo device-10 {'ab' * 32} >table; enfilade device enroll many table")
-            world.until(lambda: "device-10" in self.on("status", "enfilade device list").out, 20, "the inventory is in force")
-            self.on("status", "enfilade revoke device-10")
+            self.enrol("device-10")
+            self.w.on("c1", "revoke", "device-10")
             self.await_closed(2)
             closed = self.closed()
             self.assertEqual(set(closed), {"", "shop/device-10/db"})

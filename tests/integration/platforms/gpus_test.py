@@ -101,9 +101,9 @@ class Gpus(PageTest):
         self.assertEqual(self.on("vm-new", "enfilade secret get shop/weights").out, VALUE)
 
     def check_a_host_without_a_key_reads_all_nodes(self, name):
-        config = self.person("host", self.dev / "net/keys/policy.pem") / "etc/client.yaml"
-        control = next(path for path in self.dev.rglob("control") if "c1" in path.parts)
-        config.write_text(config.read_text().replace("key: key.pem", f"nodes: [{{node: c1, control: {control}}}]"))
+        config = self.person("host", self.key_of("alice")) / "etc/client.yaml"
+        control = self.w.state("c1") / "control"
+        config.write_text(config.read_text().replace('key: "key.pem"', f"nodes: [{{node: c1, control: {control}}}]"))
         self.assertIn(name, self.missing("host"))
 
 

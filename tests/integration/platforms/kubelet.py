@@ -12,12 +12,12 @@ PROGRAMS = {name: installed.require(name) for name in ("containerd", "ctr", "run
 PLUGINS = pathlib.Path("/usr/lib/cni")
 HOST = "10.96.0.1"  # also the address of the Service `kubernetes`, so no kube-proxy is needed
 PAUSE = "registry.test/pause:1"
-# The addresses of `enfilade dev` lead from a pod to its host.
+# The loopback addresses of the test's nodes lead from a pod to its host.
 ROUTED_BRIDGE = f"""#!/bin/sh -e
 {PLUGINS}/bridge
 [ "$CNI_COMMAND" != ADD ] || nsenter --net="$CNI_NETNS" sh -ec '
     echo 1 >/proc/sys/net/ipv4/conf/eth0/route_localnet
-    ip route add 127.128.0.0/9 via {HOST} table local'
+    ip route add 127.40.0.0/16 via {HOST} table local'
 """
 
 

@@ -80,7 +80,7 @@ class Pods(PodsPageTest):
         self.assertIn("enfilade-tokens", self.kubectl("create token web", code=1).err)
 
     def check_killed_sidecar_in_an_outage(self):
-        self.on("carol", f"enfilade dev stop {self.dev}")
+        self.on_all_nodes("stop")
         before = self.sidecar("web")
         self.cluster.ctr("tasks", "kill", "--all", "--signal", "SIGKILL", before["containerID"].removeprefix("containerd://"))
         self.assertEqual(self.inside("web", "web", f"cat {FILE}"), "second")
@@ -88,7 +88,7 @@ class Pods(PodsPageTest):
         self.wait("it warns, and the pod is ready", lambda: "warning" in self.log("web", "enfilade") and self.is_ready("web"))
         self.assertEqual([self.inside(name, name, f"cat {FILE}") for name in ("web", "mail")], ["second", VALUE])
 
-        self.on("carol", f"enfilade dev start {self.dev}")
+        self.on_all_nodes("start")
         self.check_new_version("third")
         self.assertEqual(self.sidecar("web")["restartCount"], before["restartCount"] + 1)
 

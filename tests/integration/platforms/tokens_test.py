@@ -4,6 +4,7 @@ import os
 import re
 import unittest
 
+import adding
 from fake_evidence import jwt, pki
 from platform_page import MANUAL, blocks
 from token_page import PublishersPageTest
@@ -37,8 +38,11 @@ class Tokens(PublishersPageTest):
         self.assertRegex(history, r"refused +1 +subject \S+:ref:refs/heads/mine ")
 
         self.assertEqual(self.signers_with_a_role("deploy"), set())
-        self.on("carol", "sed 's|PUBLISHER_1|BOB|; s|PUBLISHER_2|OWNER|' policies/deploy.yaml >people.yaml")
-        self.assertEqual(self.signers_with_a_role("people.yaml"), {"roster", "owner"})
+        self.w.connect("ivan")
+        adding.agree(self.w, ("alice", "carol"), "add --team shop/=ivan", "ivan")
+        self.words["IVAN"] = self.w.described["holders"][-1]["key"]
+        self.on("carol", "sed 's|PUBLISHER_1|BOB|; s|PUBLISHER_2|IVAN|' policies/deploy.yaml >people.yaml")
+        self.assertEqual(self.signers_with_a_role("people.yaml"), {"root", "owner"})
 
     def test_confidential_space(self):
         first, second = "sha256:" + "1" * 64, "sha256:" + "2" * 64

@@ -40,7 +40,7 @@ class Builds(PageTest):
         return self.on("ci", f"enfilade build sign {words} --key {key} --invitation INVITATION", code)
 
     def test_the_page(self):
-        self.person("c1", self.dev / "net/keys/status.pem")
+        self.person("c1", self.key_of("c1"))
         for version, image in IMAGES.items():
             self.words[f"MEASUREMENT_{version}"] = image.hex()
             self.vm(f"vm-{version}", {"snp": lambda bind, image=image: every.evidence(self.ca, "snp", bind, image)})
