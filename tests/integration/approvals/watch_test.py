@@ -14,15 +14,17 @@ import urllib.request
 
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
+import adding
 from enfilade_ref import note
-import founded
 import logins
 from platform_page import MANUAL, blocks
 from story import story
 from terminal import Terminal
+from three_people import ThreePeople
 from world import BIN, LONG_S, until
 
 NODES = ("n1", "n2", "n3", "n4")
+SIGNERS = ("alice", "carol")
 METRICS_PORT = 7800
 MUTANT = os.environ.get("ENFILADE_MUTANT", "NONE")
 GONE = "workload is no longer waiting"
@@ -47,7 +49,7 @@ class Webhook(http.server.BaseHTTPRequestHandler):
 class Watch(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = cls.enterClassContext(founded.Administered("watch", tpm=False))
+        cls.w = w = cls.enterClassContext(ThreePeople("watch"))
         w.env["ENFILADE_MUTANT"] = MUTANT
         for node in NODES:
             with open(w.etc(node) / "node.yaml", "a", encoding="utf-8") as config:
@@ -56,12 +58,15 @@ class Watch(unittest.TestCase):
             w.node(node, "start")
 
         w.connect("pager", "--no-passphrase")
-        w.described["auditors"] = ["pager"]
-        keys = {row["name"]: row["key"] for row in w.described["holders"]}
-        w.on("c1", "policy", "new", "--defaults", "--name", "backups", "--workloads", "web-1", "--owners", keys["frank"], "--network", w.domain,
-             "--approvers", f"{keys['bob']},{keys['carol']}", "--approvals", 2, "--out", "policies/backups.yaml")
-        w.change("alice", "bob", "frank")
-        w.on("frank", "secret", "put", "shop/backup", "--policy", "backups", stdin=b"backup key")
+        w.connect("ivan")
+        adding.agree(w, SIGNERS, "add --auditors pager --team shop/=ivan", "pager ivan")
+
+        w.on("carol", "plan", "--export", "network.yaml")
+        w.on("carol", "policy", "new", "--defaults", "--name", "backups", "--approvers", "bob,carol", "--approvals", 2,
+             "--out", "policies/backups.yaml")
+        w.sign(*SIGNERS, change=json.loads(w.on("carol", "plan", "network.yaml", "--json").out)["id"])
+        w.settle()
+        w.on("carol", "secret", "put", "shop/backup", "--policy", "backups", stdin=b"backup key")
 
     def start(self, who, *arguments):
         env = self.w.env_of(who) | {"PATH": f"{BIN}:{os.environ['PATH']}", "no_proxy": "127.0.0.1"}
@@ -107,7 +112,7 @@ class Watch(unittest.TestCase):
         workload, request = self.ask("first")
         node = request["members"][0]["node"]
         self.assertEqual(self.listed("pager"), {request["id"]: request | {"waits_for_you": False}})
-        for who in ("alice", "frank"):  # an administrator and the owner
+        for who in ("alice", "ivan"):  # an administrator and an owner
             self.w.on(who, "approve", code=3)
 
         for answer in ("yes", "no"):
@@ -162,10 +167,7 @@ class Watch(unittest.TestCase):
         self.ask("fifth")
         self.assertEqual(json.loads(watcher.stdout.readline())["reason"], "fifth")
 
-        del self.w.described["auditors"]
-        self.w.describe("holders", "pager")
-        self.w.plan("c1", "--allow-removals")
-        self.w.sign("alice", "bob")
+        adding.agree(self.w, SIGNERS, "remove pager")
         self.assertEqual(watcher.wait(timeout=LONG_S), 3)
 
 

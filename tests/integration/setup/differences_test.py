@@ -12,6 +12,7 @@ import founded
 import machines
 import setup_page
 import testnet
+from three_people import ThreePeople
 import world
 from enfilade_ref import wire
 
@@ -79,10 +80,10 @@ def of_dev():
             world.execute([world.BIN / "enfilade", "dev", "stop", dev], environment)
 
 
-def of_founded():
-    with founded.Administered("differences") as w:
+def of_founded(w, owner):
+    with w:
         return settings_of(w.etc("n1"), w.state("n1") / "control", w.etc("web-1") / "client.yaml",
-                           w.home(founded.OWNER) / ".config/enfilade/client.yaml", w.env)
+                           w.home(owner) / ".config/enfilade/client.yaml", w.env)
 
 
 def of_test_network(w):
@@ -112,7 +113,9 @@ class Differences(unittest.TestCase):
 
     def test_exactly_these_settings_differ(self):
         production = of_setup_page(NET)
-        others = {"dev": of_dev(), "Administered": of_founded(), "Network": of_test_network(testnet.Network("differences")),
+        others = {"dev": of_dev(), "ThreePeople": of_founded(ThreePeople("differences"), "carol"),
+                  "Administered": of_founded(founded.Administered("differences"), founded.OWNER),
+                  "Network": of_test_network(testnet.Network("differences")),
                   "World": of_test_network(world.World("differences", start=False))}
         found = {(setting, network): f"{theirs.get(setting)} in place of {production.get(setting)}" for network, theirs in others.items()
                  for setting in production.keys() | theirs.keys() if production.get(setting) != theirs.get(setting)}

@@ -1,4 +1,4 @@
-# intended_test: on the network of setup.md, status lists what a policy or an owner chose on purpose, and warns only of the rest.
+# intended_test: with setup.md's five people, status lists what a policy or an owner chose on purpose, and warns only of the rest.
 import json
 import pathlib
 import re

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# break_in_test: on the network of setup.md, the steps of emergencies/break-in.md list a release that no log has.
+# break_in_test: on a network with two stages, the steps of emergencies/break-in.md list a release that no log has.
 import datetime
 import json
 import os
