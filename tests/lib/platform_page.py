@@ -69,6 +69,8 @@ class Attesting(socketserver.StreamRequestHandler):
             for number, parts in enumerate(made if isinstance(made, list) else [made]):
                 every.write(pathlib.Path(folder) / str(number), parts)
             self.wfile.write(b"ok")
+        except BrokenPipeError:  # the workload has ended its attester before the answer
+            pass
         except Exception:  # the attester then fails, and so does the command
             traceback.print_exc()
 
