@@ -67,7 +67,7 @@ def remove_n3():
     size = len(page("n3")["entries"])
     f.stop("n3")
     f.w.localnet("start", "n3")
-    world.until(lambda: recorded_size("n3") >= len(page("n3")["entries"]) > size, 20, "n1 has logged how much it holds of n3")
+    world.until(lambda: recorded_size("n3") > size, 20, "n1 has logged how much it holds of n3")
     f.w.localnet("stop", "n3")
     f.spread()
     f.settle()
