@@ -79,6 +79,7 @@ class MainPath(unittest.TestCase):
         self.assertEqual(self.net.opens().code, 3)
         self.assertIn("new alternative 2: PCR 4 = ", self.change(*self.blocks("Update a kernel", "changes")))
         self.assertEqual(self.net.opens().out, VALUE)
+        until(lambda: "policy carol before" not in self.net.do("alice", "network status --json", code=None).out, 5, "the nodes know of the grant")
 
         for name, lacks_names in (("alice", False), ("c1", True)):  # the nodes show no names to a status key
             self.assertEqual("refused or unfinished" in self.net.do(name, "audit report --json --workload web-1").err, lacks_names)
