@@ -4,9 +4,9 @@
 
 #include "node/base/config.h"
 
-/* Those of its entries below `below`, and its copies of the same period; the node is stopped. Entries and tree stay as
- * they are; the store's file is written anew, which needs as much free disk. Prints how many there were. ERR_NOT_FOUND:
- * the node has no store yet; ERR_STORAGE, ERR_NOMEM. */
+/* Erases the salts of the stopped node's entries below `below`, and its copies of the same period, and prints how many
+ * own salts there were. The entries and the tree do not change. It rewrites the store's file, which needs as much free
+ * space again. Errors: ERR_NOT_FOUND if the node has no store yet, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int erase_run(const struct node_config *config, uint64_t below, struct err *err);
 
 #endif
