@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.7
+          image: registry.example/enfilade:0.8
           restartPolicy: Always
           args:
             - run
