@@ -92,7 +92,8 @@ class Refused(unittest.TestCase):
         w.settle()
         self.assertEqual(kinds.read_secret(w), VALUE)
         self.assertFalse(self.warns(ABOUT_SIGNER))
-        self.assertEqual(kinds.status(w)["signers"], [{"name": f"{DOMAIN}/c1", "release": "0.7", "is_active": True, "fault": ""}])
+        release = w.on("c1", "--version").out.split()[1].rpartition(".")[0]
+        self.assertEqual(kinds.status(w)["signers"], [{"name": f"{DOMAIN}/c1", "release": release, "is_active": True, "fault": ""}])
         with self.line(self.status_key) as line:
             until(lambda: len(line.get("ItemsGet", {"prefix": f"change/{w.planned}/progress"}, "Items")["items"]) == 1, 10, "one claim is left")
 

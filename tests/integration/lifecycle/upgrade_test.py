@@ -284,7 +284,7 @@ class FromRelease06(Scripted):
     def step_2_workloads_open_during_the_upgrade_and_the_status_then_asks_for_no_level(self):
         self.restart_all(self.new)
         status = self.w.on("alice", "network", "status").out
-        self.assertIn("(release 0.7)", status)
+        self.assertIn(f"(release {self.w.on('alice', '--version').out.split()[1].rpartition('.')[0]})", status)
         self.assertNotRegex(status, r"[ -]level \d|the level")
         self.assertEqual(self.old_keys - self.run_script(self.new, "shop/new"), set())
         self.w.on("frank", "secret", "rm", "shop/new", "--yes")
