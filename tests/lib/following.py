@@ -9,16 +9,31 @@ import re
 import subprocess
 import time
 
+import adding
 import founded
 import world
 from enfilade_ref import strict
+from three_people import ThreePeople
 
 AUDITOR = "siem"
 FILLED_POLICY = "11" * 32
+GUIDE = (world.TOP / "deploy/manual/guides/audit.md").read_text()
 UNIT = world.TOP / "deploy/systemd/enfilade-audit.service"
 
 
-class Audited(founded.Administered):
+class Audited(ThreePeople):
+    """The network of setup.md, to which two administrators have added the feed's key as audit.md says."""
+
+    def first_change(self):
+        super().first_change()
+        self.connect(AUDITOR, "--no-passphrase")
+        command = re.search(r"`enfilade (add --auditors) audit-feed`", GUIDE)[1]
+        adding.agree(self, ("alice", "bob"), f"{command} {AUDITOR}", AUDITOR)
+
+
+class AuditedTwoStages(founded.Administered):
+    """The page's five people have four operators, so each walk has two stages."""
+
     def connect_holders(self):
         super().connect_holders()
         self.connect(AUDITOR)
@@ -43,7 +58,7 @@ def select(events, **wanted):
 
 def alerts(events):
     """Returns the names of audit.md's alerts that these events trigger. It needs jq."""
-    filters = re.findall(r"(?m)^# (\w+): .*\n(select.*)", (world.TOP / "deploy/manual/guides/audit.md").read_text())
+    filters = re.findall(r"(?m)^# (\w+): .*\n(select.*)", GUIDE)
     assert len(filters) == 7, filters
     lines = "\n".join(["enfilade: a warning in the journal", *map(json.dumps, events)])
     return {name for name, text in filters if subprocess.check_output(["jq", "-cR", f"fromjson? | {text}"], input=lines, text=True)}

@@ -11,13 +11,14 @@ import shutil
 import time
 import unittest
 
+import adding
 import copies
-import founded
 import proofs
 import wording
 import world
 from enfilade_ref import proof, strict
 from story import story
+from three_people import OWNER, ThreePeople
 
 GUIDE = pathlib.Path(__file__).resolve().parents[3] / "deploy/manual/guides/audit.md"
 MONTH_S = 30 * 86400
@@ -33,9 +34,9 @@ def from_guide(pattern):
 class Exchange(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = cls.enterClassContext(founded.Administered("exchange", tpm=False, fake_clock=True))
+        cls.w = cls.enterClassContext(ThreePeople("exchange", tpm=False, fake_clock=True))
         cls.nodes = ["n1", "n2", "n3", "n4"]  # those that run
-        cls.opened, cls.saved, cls.first_stage = [], {}, []
+        cls.opened, cls.saved, cls.replaced = [], {}, []
 
     def now_ms(self):
         return int((time.time() - self.w.behind_s) * 1000)
@@ -45,12 +46,12 @@ class Exchange(unittest.TestCase):
         return world.execute(["/bin/sh", "-c", command], env, 60, b"", self.w.home(who))
 
     def ask(self, who, command, since_ms, until_ms, hashes=""):
-        return self.shell(who, command, policy="frank", since=strict.time_text(since_ms), until=strict.time_text(until_ms), hashes=hashes)
+        return self.shell(who, command, policy=OWNER, since=strict.time_text(since_ms), until=strict.time_text(until_ms), hashes=hashes)
 
     # ---- the company
 
     def put(self, name):
-        world.until(lambda: self.w.on("frank", "secret", "put", name, stdin=b"x", code=None).code == 0, 30, f"{name} is stored")
+        world.until(lambda: self.w.on(OWNER, "secret", "put", name, stdin=b"x", code=None).code == 0, 30, f"{name} is stored")
 
     def pass_months(self, count):
         w, hosts = self.w, ("c1", *self.nodes)
@@ -71,25 +72,20 @@ class Exchange(unittest.TestCase):
             self.opened.append((self.now_ms(), name))
 
     def replace(self, old, new):
-        w = self.w
-        w.join(new)
-        w.kill(old)
-        w.describe("nodes", old)
-        w.described["removed"] = [f"node/{old}"]
-        w.plan("c1", "--allow-outage")
-        w.sign("alice", "bob")
-        w.settle()
+        self.w.kill(old)
+        self.w.replace_dead(old, new)
+        self.w.repair()
         self.nodes[:] = [node for node in self.nodes if node != old] + [new]
 
     def prove(self, since_ms, until_ms):
         """The company makes a proof, and each operator sends their hashes."""
         self.put("shop/unused")
-        proofs.make(self.w, "frank", since_ms, covering_ms=self.now_ms() - 60_000)
+        proofs.make(self.w, OWNER, since_ms, covering_ms=self.now_ms() - 60_000)
         made = self.ask("alice", from_guide(r"enfilade audit report .*week\.proof"), since_ms, until_ms)
         self.assertEqual(made.code, 0, made.err)
 
         hashes, = {self.shell(node, from_guide(r"hashes=.*\n.*")).out.strip() for node in self.nodes}
-        self.assertIn(f"--policy frank --since {strict.time_text(since_ms)} --until {strict.time_text(until_ms)} {hashes}\n", made.out)
+        self.assertIn(f"--policy {OWNER} --since {strict.time_text(since_ms)} --until {strict.time_text(until_ms)} {hashes}\n", made.out)
         return Saved((self.w.home("alice") / "week.proof").read_bytes(), since_ms, until_ms, hashes)
 
     def month(self, name, secret, times):
@@ -128,21 +124,21 @@ class Exchange(unittest.TestCase):
         self.pass_months(2)
         self.month("March", "shop/db", 3)
         text = self.check(self.saved["March"])
-        self.assertIn("".join(f"  operator {founded.OPERATORS[node]}: {node}\n" for node in self.nodes), text)
+        self.assertIn("  operator alice: n1\n  operator bob: n2\n  operator carol: n3 n4\n", text)
         self.assertNotIn(wording.NAMES_IN_DOUBT, text)
 
-        # The two nodes that will be replaced are those of one stage, and the first of them has granted.
+        # Two members of the stage will be replaced, and the first of them has granted.
         walks = proofs.result_of(self.verify(self.saved["March"], " --json")).walks
-        stage = json.loads(self.w.on("frank", "secret", "put", "shop/db", "--json", stdin=b"x").out)["stages"][0]["members"]
-        self.first_stage += sorted(stage, key=lambda node: node not in walks[0]["nodes"])
-        granting = self.first_stage[0]
+        stage = json.loads(self.w.on(OWNER, "secret", "put", "shop/db", "--json", stdin=b"x").out)["stages"][0]["members"]
+        self.replaced += sorted(stage, key=lambda node: node not in walks[0]["nodes"])[:2]
+        granting = self.replaced[0]
 
         parts = proofs.Parts(self.saved["March"].data)
         parts.logs[granting].frames = [frame for frame in parts.logs[granting].frames if frame[0] != "Salts"]
         self.assertEqual(proofs.verify(self.w, bytes(parts)).gaps, {("salt", granting)}, "a restart alone excuses no salt")
 
     def step_2_a_node_loses_its_store(self):
-        w, node = self.w, self.first_stage[0]
+        w, node = self.w, self.replaced[0]
         w.kill(node)
         shutil.rmtree(w.state(node) / "store")
         w.node(node, "start")
@@ -150,7 +146,7 @@ class Exchange(unittest.TestCase):
         self.assertNotIn(wording.NAMES_IN_DOUBT, self.check(self.prove_again("March")))
 
     def step_3_it_dies(self):
-        dead, other = self.first_stage
+        dead, other = self.replaced
         since_ms = self.now_ms() // 1000 * 1000
         (self.w.etc(dead) / "keep-names-local").touch()
         self.w.kill(other)  # so that the dying node grants
@@ -166,20 +162,18 @@ class Exchange(unittest.TestCase):
 
     def step_4_two_nodes_and_an_administrator_are_replaced(self):
         w = self.w
-        self.replace(self.first_stage[0], "n5")
+        self.replace(self.replaced[0], "n5")
         self.month("May", "shop/mail", 2)
-        self.replace(self.first_stage[1], "n6")
+        self.replace(self.replaced[1], "n6")
 
-        w.described["removed"] = [f"key/{row['key']}" for row in w.described["holders"] if row["name"] == "bob"]
-        w.describe("holders", "bob")
         w.connect("dave")
-        w.described["administrators"] = ["alice", "carol", "dave"]
-        w.change("alice", "carol", "dave")
+        adding.agree(w, ("alice", "carol"), "add --replace bob=dave", "dave")
 
     def step_5_december(self):
         self.pass_months(6)
         late = self.prove_again("March")
-        self.assertRegex(self.check(late), rf"(?s)op5: n5\*\n.*earlier rosters also list {min(self.first_stage)} [^\n]*, {max(self.first_stage)} ")
+        first, second = sorted(self.replaced)
+        self.assertRegex(self.check(late), rf"(?s)operator {self.w.operator('n5')}: [^\n]*n5\*.*earlier rosters also list {first} [^\n]*, {second} ")
 
         for name, saved in self.saved.items():
             with self.subTest(name):

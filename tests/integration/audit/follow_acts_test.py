@@ -15,15 +15,15 @@ import proofs
 import world
 from enfilade_ref import strict
 from fake_evidence import jwt, pki
-from following import AUDITOR, alerts, select
+from following import AUDITOR, GUIDE, alerts, select
 from testnet import signer
+from three_people import OWNER
 from world import until
 
 installed.require("jq")
 
 OLD, NEW, THIEF = jwt.KEY, "p256 Next", "ed25519 Thief"
 COLLATERAL = b"\x13"
-GUIDE = (world.TOP / "deploy/manual/guides/audit.md").read_text()
 
 
 class Acts(unittest.TestCase):
@@ -34,14 +34,15 @@ class Acts(unittest.TestCase):
         cls.w = w = cls.enterClassContext(following.Audited("follow-acts", tpm=False))
         cls.publisher = re.search(r"key: \"?([^\s\"}]+)", w.on("publisher", "connect", w.invitation, "--name", "publisher").out)[1]
         keys = json.dumps({"name": "ci", "threshold": 1, "signers": [cls.publisher]})
-        (w.home("frank") / "factor.yaml").write_text(
+        (w.home(OWNER) / "factor.yaml").write_text(
             f'evidence:\n  format: jwt\n  issuer: ["{jwt.ISSUER}"]\n  subject: ["{jwt.SUBJECT}"]\n  issuer_keys: {keys}\n')
 
-        w.on("frank", "plan", "--export", "network.yaml")
+        w.on(OWNER, "plan", "--export", "network.yaml")
         bob = next(row["key"] for row in w.described["holders"] if row["name"] == "bob")
-        for name, *options in (("approved", "--approvers", bob), ("ci", "--guests", "--evidence", "factor.yaml"), ("unused", "--workloads", "db-*")):
-            w.on("frank", "policy", "new", "--defaults", "--name", name, *options, "--out", f"policies/{name}.yaml")
-        w.sign("alice", "bob", "frank", change=json.loads(w.on("frank", "plan", "network.yaml", "--json").out)["id"])
+        for name, *options in (("approved", "--approvers", bob), ("staged", "--approvers", bob, "--needs", "1,1"), ("release", "--needs", "1,1"),
+                               ("ci", "--guests", "--evidence", "factor.yaml"), ("unused", "--workloads", "db-*")):
+            w.on(OWNER, "policy", "new", "--defaults", "--name", name, *options, "--out", f"policies/{name}.yaml")
+        w.sign("alice", OWNER, change=json.loads(w.on(OWNER, "plan", "network.yaml", "--json").out)["id"])
         w.settle()
         cls.publish(OLD)
         cls.feed = cls.enterClassContext(following.Feed(w))
@@ -60,18 +61,18 @@ class Acts(unittest.TestCase):
         return until(lambda: [one for one in self.events(event="change", type=type_) if words in " ".join(one["changes"])], 20, words)[0]
 
     def put(self, name, version, *options):
-        self.w.on("frank", "secret", "put", name, *options, stdin=b"value")
+        self.w.on(OWNER, "secret", "put", name, *options, stdin=b"value")
         return self.wait(action="put", secret=name, version=version)
 
     def test_a_put_names_its_policy_and_a_move_raises_an_alert(self):
-        puts = [self.put("shop/moved", version, "--policy", policy) for version, policy in enumerate(("approved", "approved", "frank"), 1)]
+        puts = [self.put("shop/moved", version, "--policy", policy) for version, policy in enumerate(("approved", "approved", OWNER), 1)]
         self.assertEqual([(one.get("policy"), one.get("previous_policy")) for one in puts],
-                         [("approved", None), ("approved", "approved"), ("frank", "approved")])
+                         [("approved", None), ("approved", "approved"), (OWNER, "approved")])
         self.assertEqual([alerts([one]) for one in puts], [set(), set(), {"moved"}])
 
     def put_key(self, name, version, node):
         """Returns the event, and the SHA-256 of the key that workloads get."""
-        line = self.w.node(node, "key", name, "--policy", "frank").out.strip()
+        line = self.w.node(node, "key", name, "--policy", "release").out.strip()
         event = self.put(name, version, "--token-key", line)
         pem = self.w.on("web-1", "sign", name, "--public").out
         return event, hashlib.sha256(base64.b64decode("".join(pem.splitlines()[1:-1]))).hexdigest()
@@ -86,9 +87,9 @@ class Acts(unittest.TestCase):
         (self.w.home("web-1") / "message").write_bytes(b"release 1.4")
         subprocess.run([world.BIN / "enfilade", "sign", "shop/release", "--in", self.w.home("web-1") / "message"], env=self.w.env_of("web-1"),
                        stdout=subprocess.DEVNULL, timeout=60, check=True)
-        for stage in (1, 2):
-            grant = self.wait(event="grant", secret="shop/release", stage=stage)
-            self.assertEqual((grant.get("use"), grant.get("input")), ("sign", hashlib.sha256(b"release 1.4").hexdigest()))
+        self.wait(event="grant", secret="shop/release", node="n3")
+        self.assertEqual({(grant.get("use"), grant.get("input")) for grant in self.events(event="grant", secret="shop/release")},
+                         {("sign", hashlib.sha256(b"release 1.4").hexdigest())})
 
     @classmethod
     def publish(cls, *keys):
@@ -135,14 +136,14 @@ class Acts(unittest.TestCase):
 
     def test_the_removal_of_a_member_misses_no_version(self):
         w = self.w
-        for who in ("frank", "carol", "alice"):
-            w.on(who, "add", "--team", "shop/=frank,carol")
-        self.change("root", "now lists carol")
+        for who in (OWNER, "alice"):
+            w.on(who, "add", "--team", "shop/=alice")
+        self.change("root", "now lists alice")
         w.settle()
         self.known = len(self.feed.events())
-        for who in ("frank", "alice", "bob"):
-            w.on(who, "remove", "member/shop/carol")
-        self.assertFalse(self.change("root", "lists carol")["combined"])
+        for who in (OWNER, "bob"):
+            w.on(who, "remove", "member/shop/alice")
+        self.assertFalse(self.change("root", "lists alice")["combined"])
         w.settle()
 
     def test_the_removal_of_a_policy_is_no_halt(self):
@@ -154,25 +155,38 @@ class Acts(unittest.TestCase):
         self.w.sign("bob", change=json.loads(self.w.on("alice", "plan", "--lift-halt", "node/n4", "--sign", "--yes", "--json").out)["id"])
         self.w.settle()
 
-    def test_a_proof_calls_a_refused_request_refused(self):
+    def refuse(self, name, policy):
+        def requests():
+            return set(re.findall(r"request ([0-9a-f]{16})", w.on("bob", "approve").out))
+
         w = self.w
-        proofs.hurry(w, "n1", "n2", "n3", "n4")
-        since_ms = following.now_ms(w) - 3600_000
-        self.put("shop/asked", 1, "--policy", "approved")
-        with subprocess.Popen([world.BIN / "enfilade", "secret", "get", "shop/asked"], env=w.env_of("web-1"), stderr=subprocess.DEVNULL) as workload:
+        self.put(name, 1, "--policy", policy)
+        earlier = requests()
+        with subprocess.Popen([world.BIN / "enfilade", "secret", "get", name], env=w.env_of("web-1"), stderr=subprocess.DEVNULL) as workload:
             try:
-                request = until(lambda: re.search(r"request ([0-9a-f]{16})", w.on("bob", "approve").out), 20, "bob sees the request")[1]
+                request, = until(lambda: requests() - earlier, 20, "bob sees the request")
                 w.on("bob", "approve", "no", request, "--comment", "not today")
                 self.assertEqual(workload.wait(30), 3)
             finally:
                 workload.kill()
 
+    def test_a_proof_calls_a_refused_request_refused_unless_no_node_has_granted(self):
+        w = self.w
+        proofs.hurry(w, "n1", "n2", "n3", "n4")
+        since_ms = following.now_ms(w) - 3600_000
+        self.refuse("shop/asked", "staged")
+        self.refuse("shop/at-once", "approved")
+
         now_ms = following.now_ms(w)
-        self.put("shop/asked", 2, "--policy", "approved")
-        proof = proofs.make(w, "approved", since_ms, covering_ms=now_ms)
+        self.put("shop/asked", 2, "--policy", "staged")
+        proof = proofs.make(w, "staged", since_ms, covering_ms=now_ms)
         self.assertRegex(proofs.run(w, proof).out, r"asked for shop/asked: 1 refused\nA refused walk opened nothing")
         total, = proofs.verify(w, proof).summary["totals"]
         self.assertEqual([total[key] for key in ("granted", "denied", "possible", "partial")], [0, 1, 0, 0])
+
+        self.assertEqual(proofs.verify(w, proofs.make(w, "approved", since_ms, covering_ms=now_ms)).walks, [])
+        self.wait(event="deny", code="refused", secret="shop/at-once")
+        self.assertRegex(w.on(AUDITOR, "audit", "report", "--secret", "shop/at-once").out, r"\brefused\b")
 
     def test_show_has_column_heads(self):
         heads, *rows = self.w.on(AUDITOR, "audit", "show", "n1", "--count", 3).out.splitlines()

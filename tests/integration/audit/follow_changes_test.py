@@ -27,7 +27,7 @@ def on_all(action):
 class Changes(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = cls.enterClassContext(following.Audited("follow-changes", tpm=False, fake_clock=True))
+        cls.w = cls.enterClassContext(following.AuditedTwoStages("follow-changes", tpm=False, fake_clock=True))
         cls.feed = cls.enterClassContext(following.Feed(cls.w))
 
     def put_and_open(self, name):

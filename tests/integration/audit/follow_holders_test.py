@@ -38,7 +38,7 @@ def omit_all(answer):
 class Holders(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = cls.enterClassContext(following.Audited("follow-holders", tpm=False))
+        cls.w = w = cls.enterClassContext(following.AuditedTwoStages("follow-holders", tpm=False))
         w.on("frank", "secret", "put", "shop/key", "--token-key", w.node("n3", "key", "shop/key", "--policy", "frank").out.strip())
         subprocess.run([world.BIN / "enfilade", "sign", "shop/key", "--digest", DIGEST], env=w.env_of("web-1"), stdout=subprocess.DEVNULL, check=True)
         cls.grant, = select(once(w, *SINCE), event="grant", stage=1)

@@ -13,6 +13,7 @@ from founded import DOMAIN
 from root_chain import hash_of
 from status_keys import StatusKeys, text_of, version_of, with_value
 from story import story
+from three_people import OWNER
 from world import until
 
 installed.require("jq")
@@ -60,8 +61,8 @@ class Rules(unittest.TestCase):
 
     def step_2_what_it_has_missed_is_never_routine(self):
         self.feed.kill()
-        self.w.on("c1", "halt", "policy/frank")
-        self.plan_and_sign("--lift-halt", "policy/frank")
+        self.w.on("c1", "halt", f"policy/{OWNER}")
+        self.plan_and_sign("--lift-halt", f"policy/{OWNER}")
         self.w.on(AUDITOR, "audit", "report", "--json")  # updates the cache
         self.feed.start()
         until(lambda: self.events(event="heartbeat"), 20, "a round has ended")
@@ -70,13 +71,13 @@ class Rules(unittest.TestCase):
 
     def step_3_routine_work_and_a_restart_trigger_no_alert(self):
         w = self.w
-        w.on("frank", "secret", "put", "shop/db", stdin=b"value")
+        w.on(OWNER, "secret", "put", "shop/db", stdin=b"value")
         w.node("n1", "stop")
         self.wait(event="gap", cause="unreachable", node="n1")
         w.on("web-1", "secret", "get", "shop/db")
         w.node("n1", "start")
         self.wait(event="start", node="n1")
-        self.assertEqual((self.wait(event="grant").get("policy"), [self.wait(action="put").get("signer")]), ("frank", names("frank")))
+        self.assertEqual((self.wait(event="grant").get("policy"), [self.wait(action="put").get("signer")]), (OWNER, names(OWNER)))
 
         keys = StatusKeys(w)
         keys.offer_all(keys.status("c1", "stranger").replace("/stranger ", "/alice "))
@@ -88,42 +89,46 @@ class Rules(unittest.TestCase):
 
     def step_4_a_change_names_its_people_workloads_and_conditions(self):
         w = self.w
+        w.describe_all()
         w.connect("dave")
-        w.described["administrators"].append("dave")
-        w.described["owners"] = [{"prefix": "shop/", "holders": ["frank"], "writers": ["carol"]}]
+        for role in ("root", "roster", "inventory", "policy"):
+            w.described["roles"][role]["holders"].append("dave")
+        w.described["owners"] = [{"prefix": "shop/", "holders": [OWNER, "bob"], "writers": ["alice"]}]
         w.described["retention_days"] = 100
         w.enroll("web-2", tpm=False)
         w.enroll("web-3", tpm=False)
         w.plan("alice")
-        w.sign("frank", "dave", "alice", "bob")
+        w.sign(OWNER, "dave", "alice")
         w.settle()
-        self.assertLessEqual(set(names("alice", "bob")), set(self.change("root", "root role gains dave")["signers"]))
-        self.change("root", r"now lists carol \S+ as writer, with the signature of \S+/frank")
+        self.assertLessEqual(set(names("alice", OWNER)), set(self.change("root", "root role gains dave")["signers"]))
+        self.change("root", rf"now lists alice \S+ as writer, with the signature of \S+/{OWNER}")
         self.change("inventory", "workload web-2")
         self.change("roster", "100 days")
 
-        w.on("frank", "plan", "--export", "network.yaml")
-        (w.home("frank") / "policies/frank.yaml").unlink()
-        w.on("frank", "policy", "new", "--defaults", "--name", "frank", "--workloads", "web-1,db-*", "--out", "policies/frank.yaml")
-        w.sign("frank", "alice", "bob", change=json.loads(w.on("frank", "plan", "network.yaml", "--json").out)["id"])
+        w.on(OWNER, "plan", "--export", "network.yaml")
+        (w.home(OWNER) / f"policies/{OWNER}.yaml").unlink()
+        w.on(OWNER, "policy", "new", "--defaults", "--name", OWNER, "--workloads", "web-1,db-*", "--out", f"policies/{OWNER}.yaml")
+        w.sign(OWNER, "alice", change=json.loads(w.on(OWNER, "plan", "network.yaml", "--json").out)["id"])
         w.settle()
-        self.assertCountEqual(self.change("policy", r"db-\*")["signers"], names("alice", "bob", "frank"))
+        self.assertCountEqual(self.change("policy", r"db-\*")["signers"], names("alice", OWNER))
 
         past = once(w, "--since", "1h")
-        self.assertEqual({one["policy"] for one in select(past, event="grant")}, {"frank"})
+        self.assertEqual({one["policy"] for one in select(past, event="grant")}, {OWNER})
         self.assertEqual([(one["type"], one["routine"]) for one in select(past, event="change")], [("status", False)])
 
     def step_5_it_is_not_routine_if_a_policy_loses_or_gains_its_owners_signature(self):
         keys = StatusKeys(self.w)
         held = keys.held("n1", "policy")
         text = with_value(text_of(held), "version", version_of(held) + 1)
-        keys.offer_all(keys.sign(text, "alice", "bob"))
+        keys.offer_all(keys.sign(text, "alice", "dave"))
         status = keys.status("c1")
         entry = rf"version: \d+(\s+hash: ){hash_of(held)}"
         keys.offer_all(keys.sign(re.sub(entry, rf"version: {version_of(text)}\g<1>{hash_of(keys.sign(text, 'alice'))}", status), "c1"))
-        self.wait(event="change", type="policy", routine=False, signers=names("alice", "bob"))
-        keys.offer_all(keys.sign(text, "alice", "bob", "frank"))
-        self.wait(event="change", type="policy", routine=False, combined=False, signers=names("alice", "bob", "frank"))
+        self.wait(event="change", type="policy", routine=False, signers=names("alice", "dave"))
+        keys.offer_all(keys.sign(text, "alice", OWNER, "dave"))
+        until(lambda: len(self.events(event="change", type="policy", routine=False)) == 2, 10, "the added signature is a change")
+        gained = self.events(event="change", type="policy")[-1]
+        self.assertEqual((gained["combined"], sorted(gained["signers"])), (False, names("alice", OWNER, "dave")))
 
     def step_6_revocations_have_names_however_many_there_are(self):
         w, keys = self.w, StatusKeys(self.w)
@@ -132,8 +137,8 @@ class Rules(unittest.TestCase):
         until(lambda: set(re.findall(r"now revokes workload (host-\d+)", self.feed.out.read_text())) == set(ids), 30, "all are named")
         self.assertLess(max(map(len, self.feed.out.read_text().splitlines())), 48 * 1024)
 
-        w.on("c1", "revoke", "--member", "carol")
-        self.change("status", r"now revokes member \S*carol")
+        w.on("c1", "revoke", "--member", "alice")
+        self.change("status", r"now revokes member \S*alice")
         until(lambda: "more-in-parts" in (self.feed.directory / "cursor.seen/status.note").read_text(), 10, "the status is saved")
 
         self.feed.kill()
@@ -162,21 +167,21 @@ class Rules(unittest.TestCase):
         w.describe("workloads", "web-3")
         self.assertCountEqual(self.change("status", "now revokes workload web-3")["signers"], names("dave", "bob", "c1"))
 
-        w.on("frank", "secret", "put", "shop/old", stdin=b"value")
-        w.on("frank", "secret", "rm", "shop/old", "--yes")
-        asked = w.on("frank", "secret", "destroy", "shop/old", "--yes", code=3)
-        w.sign("alice", "bob", change=re.search(r"change sign (\w+)", asked.out + asked.err)[1])
-        self.assertCountEqual(self.wait(action="destroy")["signers"], names("alice", "bob"))
+        w.on(OWNER, "secret", "put", "shop/old", stdin=b"value")
+        w.on(OWNER, "secret", "rm", "shop/old", "--yes")
+        asked = w.on(OWNER, "secret", "destroy", "shop/old", "--yes", code=3)
+        w.sign("alice", change=re.search(r"change sign (\w+)", asked.out + asked.err)[1])
+        self.assertCountEqual(self.wait(action="destroy")["signers"], names("alice", OWNER))
 
-        w.on("frank", "recover", "export", "copies")
-        w.on("c1", "document", "status", "--withdraw", next(note for note in w.home("frank").glob("copies/*.note") if "shop/db" in note.read_text()))
+        w.on(OWNER, "recover", "export", "copies")
+        w.on("c1", "document", "status", "--withdraw", next(note for note in w.home(OWNER).glob("copies/*.note") if "shop/db" in note.read_text()))
         self.change("status", "below 2 of shop/db ")
-        w.on("frank", "secret", "put", "shop/db", stdin=b"value")
+        w.on(OWNER, "secret", "put", "shop/db", stdin=b"value")
 
     def step_8_a_removal_and_a_long_absence_trigger_alerts_but_the_signers_renewal_does_not(self):
         w = self.w
-        w.on("frank", "secret", "rm", "shop/db", "--yes")
-        self.assertEqual(following.alerts([self.wait(action="remove", signer=names("frank")[0])]), {"removal"})
+        w.on(OWNER, "secret", "rm", "shop/db", "--yes")
+        self.assertEqual(following.alerts([self.wait(action="remove", signer=names(OWNER)[0])]), {"removal"})
 
         w.kill("n1")
         self.wait(event="gap", node="n1")

@@ -32,7 +32,7 @@ FILLED = 2500
 class Follow(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = cls.enterClassContext(following.Audited("follow", tpm=False))
+        cls.w = w = cls.enterClassContext(following.AuditedTwoStages("follow", tpm=False))
         w.on("frank", "plan", "--export", "network.yaml")
         keys = ",".join(row["key"] for row in w.described["holders"] if row["name"] in ("bob", "carol"))
         w.on("frank", "policy", "new", "--defaults", "--name", "backups", "--approvers", keys, "--approvals", 1, "--out", "policies/backups.yaml")

@@ -146,7 +146,7 @@ class Run:
 
     def __init__(self, cleanups, has_feed=True):
         self.random = random.Random(SEED)
-        self.w = w = cleanups.enter_context(following.Audited("audit-history", tpm=False, fake_clock=True))
+        self.w = w = cleanups.enter_context(following.AuditedTwoStages("audit-history", tpm=False, fake_clock=True))
         bob = next(row["key"] for row in w.described["holders"] if row["name"] == "bob")
         w.on("frank", "plan", "--export", "network.yaml")
         w.on("frank", "policy", "new", "--defaults", "--name", "backups", "--approvers", bob, "--out", "policies/backups.yaml")

@@ -1,4 +1,4 @@
-# intended_test: with setup.md's five people, status lists what a policy or an owner chose on purpose, and warns only of the rest.
+# intended_test: with setup.md's three people, status lists what a policy or an owner chose on purpose, and warns only of the rest.
 import json
 import pathlib
 import re
@@ -6,10 +6,10 @@ import sys
 import unittest
 
 from fake_evidence import jwt, pki
-from founded import Administered, OWNER
 from platform_page import commands
 from story import story
 import testnet
+from three_people import OWNER, ThreePeople
 import verdicts
 from world import until
 
@@ -23,8 +23,9 @@ NODES = ("c1", "n1", "n2", "n3", "n4")
 class Intended(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = cls.enterClassContext(Administered("intended"))
+        cls.w = cls.enterClassContext(ThreePeople("intended"))
         cls.w.on(OWNER, "secret", "put", "shop/db", stdin=b"open sesame")
+        cls.w.on(OWNER, "plan", "--export", "network.yaml")
 
     def status(self, *options, code=None):
         return self.w.on("carol", "network", "status", *options, code=code).out
@@ -35,20 +36,20 @@ class Intended(unittest.TestCase):
     def back_up_keys(self, node):
         self.w.node(node, "backup", self.w.home(node) / f"keys-{len(list(self.w.home(node).iterdir()))}")
 
-    def key_of(self, holder):
-        return next(row["key"] for row in self.w.described["holders"] if row["name"] == holder)
+    def sign_policies(self):
+        self.w.sign("alice", OWNER, change=json.loads(self.w.on(OWNER, "plan", "network.yaml", "--json").out)["id"])
+        self.w.settle()
 
     def add_policy(self, name, *options, stdin=b""):
-        self.w.on("c1", "policy", "new", "--defaults", "--name", name, "--owners", self.key_of(OWNER), *options, "--out", f"policies/{name}.yaml",
-                  stdin=stdin)
-        self.w.change("alice", "bob", OWNER)
+        self.w.on(OWNER, "policy", "new", "--defaults", "--name", name, *options, "--out", f"policies/{name}.yaml", stdin=stdin)
+        self.sign_policies()
 
     def add_policy_with_templates(self):
         rules = testnet.templates(routine=[testnet.stage("gate")],
                                   guarded=[testnet.stage("gate", testnet.all_of(testnet.ENROLLED, "{network: {cidrs: [10.0.0.0/8]}}"))])
-        head = (self.w.home("c1") / "policies/backups.yaml").read_text().partition("\napprovers:")[0]
-        (self.w.home("c1") / "policies/tiers.yaml").write_text(head.replace("name: backups", "name: tiers") + "\n" + rules)
-        self.w.change("alice", "bob", OWNER)
+        head = (self.w.home(OWNER) / "policies/backups.yaml").read_text().partition("\napprovers:")[0]
+        (self.w.home(OWNER) / "policies/tiers.yaml").write_text(head.replace("name: backups", "name: tiers") + "\n" + rules)
+        self.sign_policies()
         self.w.on(OWNER, "secret", "put", "shop/tiers", "--policy", "tiers", stdin=b"two ways")
 
     def step_1_setup_with_its_backups_is_ok(self):
@@ -60,12 +61,13 @@ class Intended(unittest.TestCase):
         self.await_ok()
 
     def step_2_the_one_node_of_a_signing_key_is_listed(self):
-        self.w.on(OWNER, "secret", "put", "shop/release", "--token-key", self.w.node("n3", "key", "shop/release", "--policy", OWNER).out.strip())
-        self.back_up_keys("n3")
+        self.add_policy("release", "--needs", "1,1", "--operations", "sign")
+        self.w.on(OWNER, "secret", "put", "shop/release", "--token-key", self.w.node("n1", "key", "shop/release", "--policy", "release").out.strip())
+        self.back_up_keys("n1")
         self.await_ok()
         self.assertRegex(self.status(code=0), r"(?s)shop/release, owned by .*\n  note +1 token key is in a single node's HSM.*\nok: ")
-        self.assertRegex(self.status("--without", "n3", code=4), "\noutage: .* 1 of 2 secrets")
-        self.assertRegex(self.status("--without", "n1"), "warning +2 secrets tolerate no further")
+        self.assertRegex(self.status("--without", "n1", code=4), "\noutage: .* 1 of 2 secrets")
+        self.assertRegex(self.status("--without", "n2"), "warning +2 secrets tolerate no further")
 
     def step_3_a_cluster_that_can_read_its_secrets_is_listed(self):
         w = self.w
@@ -79,7 +81,8 @@ class Intended(unittest.TestCase):
 
         listed = self.await_ok()["access"]["alone"]
         self.assertEqual({(way["way"], way["policy"]) for way in listed},
-                         {("token-key", OWNER), ("erase", OWNER), ("issuer", "pods"), ("signers", "pods")})
+                         {("token-key", "release"), ("erase", "release"), ("next-shares", "release"),
+                          ("issuer", "pods"), ("signers", "pods")})
         self.assertRegex(self.status(), r"as the policies intend: .*the issuer of the signed tokens, prod-cluster")
 
     def step_4_an_expired_version_is_a_warning_until_it_is_renewed_or_removed(self):
@@ -90,7 +93,7 @@ class Intended(unittest.TestCase):
         said = self.status(code=0)
         self.assertRegex(said, r"\nwarning: .* 2 of 5 secrets have expired\. The rest can be opened\.\n")
         self.status("--envelopes", code=0)
-        self.assertIn("\noutage: ", self.status("--without", "n3", code=4), "they hide no other secret")
+        self.assertIn("\noutage: ", self.status("--without", "n1", code=4), "they hide no other secret")
 
         w.on(OWNER, *re.search(r"shop/renewed of owner .*?`enfilade (document renew .*?)`", said)[1].split(), "--expires", "365d")
         w.on(OWNER, *re.search(r"`enfilade (secret rm shop/removed)`", said)[1].split(), "--yes")
@@ -99,7 +102,7 @@ class Intended(unittest.TestCase):
 
     def step_5_the_page_draws_the_factors(self):
         w, page = self.w, self.w.home("carol") / "status.html"
-        self.add_policy("backups", "--approvers", ",".join(map(self.key_of, ("alice", "bob", "carol"))), "--approvals", "2")
+        self.add_policy("backups", "--approvers", "alice,bob,carol", "--approvals", "2")
         w.on(OWNER, "secret", "put", "shop/backup", "--policy", "backups", stdin=b"backup key")
         self.add_policy_with_templates()
         self.await_ok()
@@ -111,7 +114,7 @@ class Intended(unittest.TestCase):
         browser.picture("factors", 1280, 2000)
         drawn = dict(browser.run("[...document.querySelectorAll('figure')].map(f => [f.querySelector('b').innerText, "
                                  "[...f.querySelectorAll('.stage')].map(s => [...s.querySelectorAll('.factor')].map(e => e.innerText).join())])"))
-        self.assertEqual([bool(re.search(r"2 .*people", stage)) for stage in drawn["backups"]], [False, True], drawn)
+        self.assertEqual([bool(re.search(r"2 .*people", stage)) for stage in drawn["backups"]], [True], drawn)
         self.assertNotIn("people", str(drawn[OWNER]))
         self.assertIn("tpm2 evidence", str(drawn[OWNER]))
         self.assertIn("jwt evidence", drawn["pods"][0])

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# break_in_test: on a network with two stages, the steps of emergencies/break-in.md list a release that no log has.
+# break_in_test: on the network of setup.md, the steps of emergencies/break-in.md list a release that no log has.
 import datetime
 import json
 import os
@@ -10,11 +10,13 @@ import unittest
 
 import yaml
 
+import adding
 import cases
 import world
 from enfilade_ref import documents, note, walk
-from founded import DOMAIN, Administered
+from founded import DOMAIN
 from story import story
+from three_people import OWNER, ThreePeople
 from tokends import Party, Tokend, counts_in
 from world import until
 
@@ -63,7 +65,7 @@ class Homes:
 class BreakIn(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = cls.enterClassContext(Administered("break-in", tpm=False))
+        cls.w = cls.enterClassContext(ThreePeople("break-in", tpm=False))
         cls.since = now()
 
     def counts(self, node):
@@ -106,15 +108,15 @@ class BreakIn(unittest.TestCase):
     def step_1_the_record_has_a_release_that_the_audit_lacks(self):
         w = self.w
         for name in NAMES:
-            w.on("frank", "secret", "put", name, stdin=b"value")
+            w.on(OWNER, "secret", "put", name, stdin=b"value")
         w.on("web-1", "run", "--env", "A=shop/a", "--env", "B=shop/db", "--", "true")
         until(lambda: w.node("c1", "backup", "--data-only", w.dir / "data", code=None).code == 0, 30, "c1 has all envelopes")
         self.release_silently("shop/stolen")
         self.release_silently("shop/gone")
-        w.on("frank", "secret", "rm", "shop/gone", "--yes")
+        w.on(OWNER, "secret", "rm", "shop/gone", "--yes")
 
         def audited():
-            return w.on("frank", "audit", "report", "--json", code=None).out
+            return w.on(OWNER, "audit", "report", "--json", code=None).out
         until(lambda: "shop/a" in audited() and "shop/db" in audited(), 20, "the audit has the honest releases")
         self.assertNotIn("shop/stolen", audited())
         self.assertEqual(self.follow_page(self.since), USED)
@@ -143,12 +145,15 @@ class BreakIn(unittest.TestCase):
 
     def step_2_signatures_are_counted(self):
         w = self.w
-        node = self.envelope("shop/a")["stages"][-1]["members"][0]["node"]
-        line = w.node(node, "key", "shop/signing", "--policy", self.envelope("shop/a")["policy"]).out.strip()
-        w.on("frank", "secret", "put", "shop/signing", "--token-key", line)
+        w.on(OWNER, "plan", "--export", "network.yaml")
+        w.on(OWNER, "policy", "new", "--defaults", "--name", "release", "--needs", "1,1", "--out", "policies/release.yaml")
+        w.sign("alice", OWNER, change=json.loads(w.on(OWNER, "plan", "network.yaml", "--json").out)["id"])
+        w.settle()
+        line = w.node("n3", "key", "shop/signing", "--policy", "release").out.strip()
+        w.on(OWNER, "secret", "put", "shop/signing", "--token-key", line)
         for _ in range(2):
             w.on("web-1", "sign", "shop/signing", stdin=b"message")
-        self.assertEqual(sum(row[5] for row in self.counts(node)), 2)
+        self.assertEqual(sum(row[5] for row in self.counts("n3")), 2)
         self.assertIn("shop/signing", self.follow_page(self.since))
 
     def step_3_a_move_keeps_the_record_and_a_restore_says_that_it_is_new(self):
@@ -174,7 +179,7 @@ class BreakIn(unittest.TestCase):
             w.etc(node).mkdir()
             (w.etc(node) / "counts").write_bytes(left_behind)
         w.describe_node(w.begin(node, "node", "restore", w.dir / directory))
-        w.change("alice", "bob")
+        adding.agree(w, ("alice", "bob"), f"add --nodes {node}={w.operator(node)}", node)
 
     def step_4_the_status_warns_of_a_full_record_and_of_a_missing_place(self):
         w = self.w
