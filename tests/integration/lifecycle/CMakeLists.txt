@@ -13,4 +13,6 @@ endforeach()
 enf_test(lifecycle.level4 PYTHON level4_test.py TIMEOUT 1800) # may have to build release 0.3
 enf_test(lifecycle.level5 PYTHON level5_test.py TIMEOUT 1800) # may have to build release 0.4
 enf_test(lifecycle.level6 PYTHON level6_test.py TIMEOUT 1800) # may have to build release 0.5
-enf_test(lifecycle.upgrade.06 PYTHON upgrade_test.py ARGS FromRelease06 TIMEOUT 1800) # may have to build release 0.6
+foreach(release 06 07) # may have to build that release
+  enf_test(lifecycle.upgrade.${release} PYTHON upgrade_test.py ARGS FromRelease${release} TIMEOUT 1800)
+endforeach()

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# upgrade_test: upgrades a network of release 0.1, 0.2 or 0.6 node by node, downgrades it, and raises its level if that is below 6.
+# upgrade_test: upgrades a network of release 0.1, 0.2, 0.6 or 0.7 node by node, downgrades it, and raises its level if that is below 6.
 """The old programs are built from their commit. Clients walk throughout. Every refusal must be a temporary one, and every answer must have its entry
 in a quorum of copies. After each node's upgrade, its log must reach all mirrors, and the commands of both releases must open the secret."""
 import concurrent.futures
@@ -257,14 +257,15 @@ class FromRelease02(Upgrade, mixed_releases.Cases):
         self.assertEqual((done.code, done.out), (0, testnet.SECRET), done.err)
 
 
-@story
-class FromRelease06(Scripted):
+class AtLevel6(Scripted):
+    RELEASE = None  # its number
+
     @classmethod
     def setUpClass(cls):
-        cls.old, cls.new = releases.programs("0.6"), NEW
+        cls.old, cls.new = releases.programs(cls.RELEASE), NEW
         cls.levels = dict.fromkeys(NODES, LEVEL)
         with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
-            cls.w = founded.Administered("upgrade06")
+            cls.w = founded.Administered(f"upgrade{cls.RELEASE}")
             cls.addClassCleanup(cls.w.close)
             store_secrets(cls.w)
 
@@ -274,7 +275,7 @@ class FromRelease06(Scripted):
                 self.restart(node, programs)
                 self.assert_status(LEVEL, [])
 
-    def step_1_release_0_6_runs_the_script_and_makes_backups(self):
+    def step_1_the_old_release_runs_the_script_and_makes_backups(self):
         type(self).old_keys = self.run_script(self.old, "shop/script")
         with self.old_commands():
             for node in NODES:
@@ -289,11 +290,21 @@ class FromRelease06(Scripted):
         self.assertEqual(self.old_keys - self.run_script(self.new, "shop/new"), set())
         self.w.on("frank", "secret", "rm", "shop/new", "--yes")
 
-    def step_3_release_0_6_opens_the_stores_that_the_new_release_has_written(self):
+    def step_3_the_old_release_opens_the_stores_that_the_new_release_has_written(self):
         self.w.on("frank", "secret", "put", "shop/script", stdin=b"upgraded")
         self.restart_all(self.old)
         self.assert_both_releases_open(VALUES | {"shop/script": "upgraded"})
         self.run_with(self.old, "alice", "audit", "verify")
+
+
+@story
+class FromRelease06(AtLevel6):
+    RELEASE = "0.6"
+
+
+@story
+class FromRelease07(AtLevel6):
+    RELEASE = "0.7"
 
 
 if __name__ == "__main__":
