@@ -74,6 +74,14 @@ static void read_head(struct verification *q, CURL *curl, const char *name, stru
         ret->header = verification_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free);
 }
 
+/* Kubernetes' API server closes the connection when it refuses a credential, and the body may not arrive in full. */
+static bool is_refusal_cut_off(CURL *curl, CURLcode code)
+{
+    long status = 0;
+    return code == CURLE_PARTIAL_FILE && curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
+           status >= 400;
+}
+
 int http_client_send(struct verification *q, const struct http_client_request *r, struct http_client_answer *ret)
 {
     struct buf body;
@@ -82,6 +90,8 @@ int http_client_send(struct verification *q, const struct http_client_request *r
     CURLcode code = CURLE_FAILED_INIT;
     if (curl != NULL && set_options(q, curl, r, &body))
         code = curl_easy_perform(curl);
+    if (is_refusal_cut_off(curl, code))
+        code = CURLE_OK;
 
     if (code == CURLE_OK) {
         *ret = (struct http_client_answer){.body = verification_take_buf(q, &body)};

@@ -25,7 +25,8 @@ struct http_client_answer {
     const char *header; /* percent-decoded; NULL if the answer lacks it */
 };
 
-/* Succeeds for every status. q owns the answer. Errors, in q->err: ERR_TOO_LONG, or ERR_CLOSED if no answer came. */
+/* Succeeds for every status. The body may be incomplete if the status is 400 or above. q owns the answer. Errors, in
+ * q->err: ERR_TOO_LONG, or ERR_CLOSED if no answer came. */
 MUST_CHECK int http_client_send(struct verification *q, const struct http_client_request *r,
                                 struct http_client_answer *ret);
 

@@ -19,7 +19,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status, text, *headers = self.server.respond(self, json.loads(body) if body else None)
         pace.wait("jwt")
         self.send_response(status)
-        for name, value in (("Content-Length", len(text)), *headers):
+        for name, value in ({"Content-Length": len(text)} | dict(headers)).items():
             self.send_header(name, value)
         self.end_headers()
         try:

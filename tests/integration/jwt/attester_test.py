@@ -41,6 +41,11 @@ class Attester(unittest.TestCase):
                                  ((200, '{"value": "a.b.c"}'), "contains no JWT"), ((200, "x" * 200000), "too long")):
             self.assertRegex(self.github(lambda *_, answer=answer: answer), f"^4 .*{expected}")
 
+    def test_a_refusal_is_named_even_if_its_body_is_cut_off(self):
+        self.assertRegex(self.github(lambda *_: (401, "No", ("Content-Length", 100))), "^4 .*status 401: No; ACTIONS_ID_TOKEN_REQUEST_TOKEN")
+        whole = json.dumps({"value": jwt.sign(CA, jwt.github(jwt.binding(BIND)))})
+        self.assertRegex(self.github(lambda *_: (200, whole, ("Content-Length", len(whole) + 1))), "^4 .*partial")
+
     def test_the_credential_goes_only_to_the_verified_issuer(self):
         other = token_services.serve(self, lambda *_: (500, ""), tls_dir=self.dir)
         self.assertRegex(self.github(lambda *_: (302, "", ("Location", other.url))), "^4 .*status 302")
