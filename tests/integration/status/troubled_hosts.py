@@ -32,6 +32,8 @@ class TroubledHosts:
         return self
 
     def __exit__(self, *_):
+        for disk in self.disks.values():  # A node cannot stop while its disk hangs.
+            disk.set()
         self.w.close()
 
     def shims(self, node):
