@@ -108,7 +108,9 @@ class Run:
         self.members[leaver].put_under(name)
         self.w.node(node, "start")
 
-        self.w.sign("alice", "bob")
+        for who in ("alice", "bob"):  # Since release 0.8, a signer must force a removal that sets the late version aside.
+            if self.w.on(who, "change", "sign", self.w.planned, code=None).code == 5:
+                self.w.sign(who, is_forced=True)
         self.w.settle()
         del self.members[leaver]
         self.read_all()

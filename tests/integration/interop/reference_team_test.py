@@ -156,7 +156,7 @@ class ReferenceTeamTest(unittest.TestCase):
         w.on("heidi", "secret", "rm", "shop/token", "--yes")
         self.save("shop/token", "removed too late")
         self.assert_refused("shop/token", "no current version", envelope=self.saved["repaired by ci"]["envelope"])
-        w.sign("alice", "bob")
+        w.sign("alice", "bob", is_forced=True)
         w.settle()
 
         for name, value in (("shop/db", "first"), ("shop/late", "in time"), ("shop/token", "by ci"), ("shop/large", LARGE)):
