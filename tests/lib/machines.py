@@ -155,6 +155,7 @@ class Site:
         self.transcript = []  # each finished command with its result
         install("/usr/local", self.top)
         (self.top / "usr/local").rename(self.programs)
+        (self.programs / "orchestrator").symlink_to("lib")  # A sanitized bridge looks for its library where the build has it.
         shutil.copy(TOP / "deploy/examples/tpm", self.programs / "bin")
         shutil.copy(SHIMS / "libshift.so", self.programs)
         (self.programs / "sbin/apt-get").write_text(APT_GET)
