@@ -55,7 +55,10 @@ class Network(setup_page.Network):
     def fill(self, name):
         used = subprocess.run(["df", "--output=used", "-B1", self[name].disk], capture_output=True, text=True, check=True).stdout.split()[1]
         self.resize(name, int(used) + (1 << 20))
-        self[name].run("cat /dev/zero >filler", code=1)
+        self.use_free_space(name)
+
+    def use_free_space(self, name):
+        self[name].run("cat /dev/zero >>filler", code=1)
 
 
 class Outages(unittest.TestCase):
@@ -106,9 +109,11 @@ class Outages(unittest.TestCase):
         stored = self.net[host].run(rf"grep -aPzc 'status/v1\nnetwork: \S+\nversion: {version}\n' /var/lib/enfilade-node/store/data.mdb")
         self.assertGreater(int(stored.out), 0)
 
-    def live_through(self, host, revoking_host, code=4):
+    def live_through(self, host, revoking_host, code=4, is_full=False):
         """Returns what `revoke` has said, which exits with `code` unless that is None."""
         self.pass_days(2)
+        if is_full:  # The host may have replaced or deleted a file since, and one free page is enough for the cache.
+            self.net.use_free_space(host)
         revoked = self.net.do(revoking_host, "revoke web-2", code=code, seconds=90)
         self.assert_honest(revoked, host)
         self.assert_refused()
@@ -148,7 +153,7 @@ class Outages(unittest.TestCase):
         """A signer's host revokes on its own full disk."""
         for host in setup_page.ADDRESSES:
             self.net.fill(host)
-            said = self.live_through(host, host if host in SIGNERS else "c1")
+            said = self.live_through(host, host if host in SIGNERS else "c1", is_full=True)
             self.assertEqual(wording.WITHOUT_CACHE in said, host in SIGNERS, said)
             self.net.resize(host, "8g")
             self.recover()
