@@ -98,8 +98,15 @@ class Disasters(unittest.TestCase):
         self.net.do("carol", "audit verify", seconds=90)  # a fork would make it fail
         self.assertRegex(self.net["n1-newer"].run("cat /var/log/enfilade*node*").out, rf"{wording.RESTORED_ENTRIES} 0 to \d+ from n[34]")
 
-        # Now only n3 can show the log of n2, and the two other mirrors would be a quorum.
+        # The restored n1 fetches the log of n2 too, so n4 can be missing.
+        self.add("c2", 20, "enfilade-node")  # With it, a majority answers while two nodes are missing.
+        self.net.do("c2", f"node join {self.net.invitation} --address 10.0.0.20 --region west --operator alice --role config", seconds=90)
+        self.net.each(("alice", "bob"), "add --nodes c2=alice")
         self.net.partition("n4")
+        until(lambda: self.net.do("alice", "plan --lift-revocation n2 --dry-run", code=None, seconds=90).code == 0, 30, "n1 has the log of n2")
+
+        # Now only n3 can show that log, and the two other mirrors would be a quorum.
+        self.net.partition("n1-newer", "n4")
         self.assertIn("could start without them", self.net.do("alice", "plan --lift-revocation n2 --dry-run", code=2, seconds=90).err)
         self.assertIn(f"Node n2 {wording.LOG_AT_RISK}", self.net.do("alice", "plan --lift-revocation n2 --lose-log --dry-run", seconds=90).out)
 
