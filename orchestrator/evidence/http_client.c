@@ -74,12 +74,13 @@ static void read_head(struct verification *q, CURL *curl, const char *name, stru
         ret->header = verification_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free);
 }
 
-/* Kubernetes' API server closes the connection when it refuses a credential, and the body may not arrive in full. */
+/* Kubernetes' API server closes the connection when it refuses a credential, and the body may not arrive in full.
+ * Which error that is depends on the release of libcurl, and on how the connection ends. */
 static bool is_refusal_cut_off(CURL *curl, CURLcode code)
 {
+    const bool is_cut_off = code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR;
     long status = 0;
-    return code == CURLE_PARTIAL_FILE && curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
-           status >= 400;
+    return is_cut_off && curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK && status >= 400;
 }
 
 int http_client_send(struct verification *q, const struct http_client_request *r, struct http_client_answer *ret)

@@ -44,7 +44,7 @@ class Attester(unittest.TestCase):
     def test_a_refusal_is_named_even_if_its_body_is_cut_off(self):
         self.assertRegex(self.github(lambda *_: (401, "No", ("Content-Length", 100))), "^4 .*status 401: No; ACTIONS_ID_TOKEN_REQUEST_TOKEN")
         whole = json.dumps({"value": jwt.sign(CA, jwt.github(jwt.binding(BIND)))})
-        self.assertRegex(self.github(lambda *_: (200, whole, ("Content-Length", len(whole) + 1))), "^4 .*partial")
+        self.assertRegex(self.github(lambda *_: (200, whole, ("Content-Length", len(whole) + 1))), "^4 .*(partial|when receiving data)")
 
     def test_the_credential_goes_only_to_the_verified_issuer(self):
         other = token_services.serve(self, lambda *_: (500, ""), tls_dir=self.dir)
