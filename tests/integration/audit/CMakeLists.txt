@@ -18,6 +18,6 @@ enf_test(audit.proof PYTHON proof_test.py TIMEOUT 900 ENV ${SHIFT} ENFILADE_BUIL
 enf_test(audit.exchange PYTHON exchange_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(audit.coverage PYTHON coverage_test.py ARGS EveryLog Missing LABELS integration quick TIMEOUT 900)
 enf_test(audit.coverage.page PYTHON coverage_test.py ARGS Page TIMEOUT 900)
-enf_test(audit.hosts PYTHON hosts_test.py ARGS Fresh TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(audit.hosts.upgraded PYTHON hosts_test.py ARGS Upgraded TIMEOUT 2400 PROPERTIES SKIP_RETURN_CODE 77) # these two may build release 0.7
-enf_test(audit.lost PYTHON lost_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(audit.hosts PYTHON hosts_test.py ARGS Fresh TIMEOUT 1800 PROPERTIES COST 150 SKIP_RETURN_CODE 77)
+enf_test(audit.hosts.upgraded PYTHON hosts_test.py ARGS Upgraded TIMEOUT 2400 PROPERTIES COST 150 SKIP_RETURN_CODE 77) # these two may build release 0.7
+enf_test(audit.lost PYTHON lost_test.py TIMEOUT 1800 PROPERTIES COST 60 SKIP_RETURN_CODE 77)
