@@ -1,6 +1,7 @@
 # platform_page: runs the commands of deploy/manual/guides/platforms.md and its cards against setup.md's network and stand-ins for its VMs.
 """A page has ```sh host blocks, in which a line `# on NAME, NAME` says where the commands below it run. Every command must exit with 0, or
 with 3 if it ends with `# refused`. tests/integration/platforms/README.md lists what the runner replaces."""
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -158,9 +159,9 @@ class PageTest(unittest.TestCase):
         return home
 
     def on_all_nodes(self, verb):
-        """Runs `node stop` or `node start`."""
-        for node in NODES:
-            self.w.node(node, verb)
+        """Runs `node stop` or `node start` on all hosts at once, because `node start` waits until the node has reached its mirrors."""
+        with concurrent.futures.ThreadPoolExecutor(len(NODES)) as pool:
+            list(pool.map(lambda node: self.w.node(node, verb), NODES))
 
     def vm(self, name, attester, sysfs=None, config="", environment=None):
         """Adds a guest with the configuration that platforms.md puts into the image, followed by `config`. `sysfs` is {path below /sys: bytes}.
