@@ -23,6 +23,11 @@ def names(*people):
     return [f"{DOMAIN}/{who}" for who in people]
 
 
+def is_signed_by_signer(event, *people):
+    """These people and one signer have signed. Either c1's or n2's may have got the lease."""
+    return sorted(event["signers"]) in [sorted(names(*people, host)) for host in ("c1", "n2")]
+
+
 @story
 class Rules(unittest.TestCase):
     @classmethod
@@ -56,7 +61,8 @@ class Rules(unittest.TestCase):
         halt = self.change("status", "^The status now has a halt of network.$")
         self.assertEqual((halt["signers"], halt["combined"]), (names("c1"), False))
         self.plan_and_sign("--lift-halt", "network")
-        self.assertCountEqual(self.change("status", "no longer has a halt of network")["signers"], names("alice", "bob", "c1"))
+        lift = self.change("status", "no longer has a halt of network")
+        self.assertTrue(is_signed_by_signer(lift, "alice", "bob"), lift)
         self.assertEqual(following.alerts(self.events()), {"rules"})
 
     def step_2_what_it_has_missed_is_never_routine(self):
@@ -165,7 +171,8 @@ class Rules(unittest.TestCase):
         for who in ("dave", "bob"):
             w.on(who, "remove", "web-3")
         w.describe("workloads", "web-3")
-        self.assertCountEqual(self.change("status", "now revokes workload web-3")["signers"], names("dave", "bob", "c1"))
+        removal = self.change("status", "now revokes workload web-3")
+        self.assertTrue(is_signed_by_signer(removal, "dave", "bob"), removal)
 
         w.on(OWNER, "secret", "put", "shop/old", stdin=b"value")
         w.on(OWNER, "secret", "rm", "shop/old", "--yes")
@@ -192,7 +199,7 @@ class Rules(unittest.TestCase):
         self.assertEqual(following.alerts(self.events(event="heartbeat")), {"feed"})
         w.node("n1", "start")
         w.jump(13 * 3600)
-        self.wait(event="change", type="status", routine=True, signers=names("c1"))
+        until(lambda: any(map(is_signed_by_signer, self.events(event="change", type="status", routine=True))), 30, "the signer renews the status")
 
     def step_9_it_says_why_it_ends(self):
         w = self.w
