@@ -47,7 +47,10 @@ class SmallImage(unittest.TestCase):
         return server
 
     def refused_for(self, server):
-        return self.w.unexpected_pcrs(world.denial_ids(server.run(GET, code=3))[0], "web_1/web_1.efi")
+        said = server.run(GET, code=3)
+        denials = world.denial_ids(said)
+        self.assertTrue(denials, said)
+        return self.w.unexpected_pcrs(denials[0], "web_1/web_1.efi")
 
     def build(self, verb, *words, image="web_1/web_1.efi", events=(fake.CALLING, fake.SEPARATOR), code=0):
         (self.ci / "host.log").write_bytes(fake.log([*events, fake.STARTED]))
