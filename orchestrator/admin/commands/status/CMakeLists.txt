@@ -9,6 +9,7 @@ target_sources(enfilade-admin PRIVATE
   survey_approvers.c
   survey_backups.c
   survey_builds.c
+  survey_changes.c
   survey_clock.c
   survey_command.c
   survey_copies.c

@@ -19,6 +19,7 @@
 #include "orchestrator/admin/commands/status/survey_approvers.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_builds.h"
+#include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "orchestrator/admin/commands/status/survey_copies.h"
 #include "orchestrator/admin/commands/status/survey_dates.h"
@@ -59,23 +60,6 @@ const char *survey_findings_label(const struct survey_finding *f)
 struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e)
 {
     return (struct expiry_item){e->type, e->name, e->version, e->expires_ms};
-}
-
-void survey_findings_write_progress(const struct survey *s, const struct pending_change *p, struct buf *out)
-{
-    const struct pending_change *other = change_pending_conflict(&s->changes, p);
-    if (p->progress.state == CHANGE_WAITING) {
-        buf_str(out, "needs ");
-        change_signatures_write_missing_names(&p->signatures, out);
-    } else {
-        buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.phases_done,
-                   p->change->phase_count);
-    }
-
-    if (other != NULL)
-        buf_printf(out, "; it conflicts with %s", other->change->id);
-    if (p->result[0] != '\0')
-        buf_printf(out, "; the signer reports: %s", p->result);
 }
 
 /* ---- nodes */
@@ -582,23 +566,6 @@ static void find_many_requests(struct survey *s)
                          n->entry->name);
 }
 
-static void find_change_faults(struct survey *s)
-{
-    if (s->changes_error.code != 0 && s->sync_error.code == 0)
-        findings_add(s, SURVEY_WARNING, NULL, "the pending changes could not be read: %s", s->changes_error.text);
-    for (const struct pending_change *p = s->changes.at; p != NULL && p < s->changes.at + s->changes.count; p++) {
-        if (!change_pending_is_open(p))
-            continue;
-
-        const struct pending_change *other = change_pending_conflict(&s->changes, p);
-        if (other != NULL && other < p)
-            findings_add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them",
-                         other->change->id, p->change->id);
-        if (p->result[0] != '\0')
-            findings_add(s, SURVEY_WARNING, NULL, "change %s is not applied yet: %s", p->change->id, p->result);
-    }
-}
-
 /* ---- counts that only grow */
 
 static void add_warning(void *survey, const char *text)
@@ -664,7 +631,7 @@ void survey_findings_take(struct survey *s)
     survey_signer_find(s);
     find_missing_certificates(s);
     find_many_requests(s);
-    find_change_faults(s);
+    survey_changes_find(s);
     find_low_capacity(s);
     survey_backups_find(s);
     survey_copies_find(s);

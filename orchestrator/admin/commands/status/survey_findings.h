@@ -9,7 +9,5 @@ void survey_findings_take(struct survey *s);
 const char *survey_findings_state_name(enum survey_state state);   /* "degraded" */
 const char *survey_findings_label(const struct survey_finding *f); /* its state's name, or "note" */
 struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e);
-/* Appends what an open change is waiting for, in printable ASCII. */
-void survey_findings_write_progress(const struct survey *s, const struct pending_change *p, struct buf *out);
 
 #endif

@@ -4,6 +4,7 @@
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/assets.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
+#include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_picture.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
@@ -128,7 +129,7 @@ static void put_change(const struct survey *s, const struct pending_change *p, s
     buf_init(&summary, WORDS_MAX);
     buf_init(&progress, WORDS_MAX);
     change_pending_write_summary(p, &summary);
-    survey_findings_write_progress(s, p, &progress);
+    survey_changes_write_progress(s, p, &progress);
 
     buf_printf(out, "<tr><td class=\"words\"><p><small><code>%s</code></small></p>", p->change->id);
     html_bytes(out, buf_view(&summary));

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
+#include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -197,7 +198,7 @@ static void put_changes(const struct survey *s, struct buf *out)
         buf_printf(out, "%s  %s  ", count++ == 0 ? "\nPending changes:\n" : "", p->change->id);
         change_pending_write_summary(p, out);
         buf_printf(out, "\n  %*s  ", (int)CHANGE_ID_LEN, "");
-        survey_findings_write_progress(s, p, out);
+        survey_changes_write_progress(s, p, out);
         buf_str(out, "\n");
     }
 
