@@ -1,0 +1,248 @@
+# follower: plays people who know nothing but what the product prints, on a setup_page.Network.
+"""    people = Follower(net, DIR="keys")                      # the values of placeholders; a function gets the machine's name
+    people.clear("no signer runs on")                       # follows this finding of `network status` until it is gone
+    people.finish("alice", "enfilade add --auditors dave")  # follows the command's errors until it works
+
+A piece of advice names commands between backticks, or on indented lines. The people run them in the printed order, on the machine that the
+sentence names, and otherwise on the reader's. After "or", "if" or "otherwise", a command begins another way, which they take only if the earlier
+ones have not helped. A signer sends the command and the lines to those whom the output names as the next signers.
+
+`Stuck` is raised if no way helps, or if a command gives the same result twice in the same state. `Harmed` is raised if a step closes a secret
+or lowers its tolerance, and neither the advice nor the description that the signers read has said so."""
+import collections
+import json
+import re
+import time
+
+from setup_page import NAME, VALUE
+from world import PATIENCE
+
+COMMAND = r"(?m)`(enfilade [^`]+)`|^ +(enfilade .+)$"
+SENTENCE_END = r"[.;] |\.?\n(?! +enfilade )"
+OTHER_WAY = r"(?i)\b(or|if|otherwise|instead)\b"
+PLACEHOLDER = r"\b[A-Z][A-Z_]+\b"
+ONLY_READS = r" (status|show|list|history|explain|--dry-run|--help)\b"
+SIGNERS_HOST = r"on a signer's host|on a host with a status key"
+COST = r"\bcloses\b|will close|can no longer be opened|loses? (them|it|those)\b|tolerates \d+ node failures? instead|tolerates? fewer"
+SETTLE_S = 15  # The signer reports at most every ten seconds.
+STEPS_MAX = 40
+
+Step = collections.namedtuple("Step", "command sentence line")
+
+
+class Stuck(AssertionError):
+    pass
+
+
+class Harmed(AssertionError):
+    pass
+
+
+def around(found, text, separator):
+    """Returns the part of the text between two separators that has this match."""
+    start = max((end.end() for end in re.finditer(separator, text) if end.end() <= found.start()), default=0)
+    end = re.compile(separator).search(text, found.end())
+    return text[start:end.start() if end else None]
+
+
+def ways_in(advice):
+    """Returns the alternatives of a text, each as a list of steps."""
+    ways, position = [], 0
+    for found in re.finditer(COMMAND, advice):
+        if not ways or re.search(OTHER_WAY, advice[position:found.start()]):
+            ways.append([])
+        ways[-1].append(Step(found[1] or found[2], around(found, advice, SENTENCE_END), around(found, advice, r"\n(?! +enfilade )")))
+        position = found.end()
+    return ways
+
+
+def without_numbers(text):
+    """Leaves out times, counts and ids, but not the digit in a name such as n5."""
+    return re.sub(r"\b([0-9a-f]{32}|\d[\w:.-]*)", "#", text)
+
+
+def becomes_true(condition, seconds):
+    """Unlike world.until, it asks rarely and does not fail."""
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(1)
+    return True
+
+
+class Follower:
+    """`secrets` maps each name to a workload that opens it, and its value. `steps` lists the machine and the command of each step."""
+
+    def __init__(self, net, secrets=None, administrators=("alice", "carol", "bob"), owner="carol", **placeholders):
+        self.net, self.administrators, self.owner, self.placeholders = net, administrators, owner, placeholders
+        self.secrets = {NAME: ("web-1", VALUE)} if secrets is None else secrets
+        self.lines = {}  # People keep the lines that they were sent, also after a change was applied.
+        self.steps, self.seen, self.unfinished, self.log = [], set(), [], []
+
+    # ---- what a test asks for
+
+    def clear(self, finding, reader=None):
+        """`finding` is a pattern for lines of `network status`. It waits until one appears, and returns the steps that it took."""
+        reader, first = reader or self.administrators[0], self.begin()
+        assert becomes_true(lambda: self.findings(finding, reader), PATIENCE * SETTLE_S), f"status lacks '{finding}':\n{self.status(reader)}"
+        while advice := self.findings(finding, reader):
+            self.remember(f"{reader} reads", advice)
+            self.follow_finding(finding, reader, advice)
+        return self.steps[first:]
+
+    def finish(self, who, command):
+        """Returns the steps that it took. The first and the last are the command itself."""
+        first = self.begin()
+        if not self.attempt(who, Step(command, "", "")):
+            raise self.failure(Stuck, f"no advice makes `{command}` work")
+        return self.steps[first:]
+
+    def follow(self, reader, advice):
+        """Takes the first way in a text that works, and returns its steps."""
+        first = self.begin()
+        if not any(self.take(reader, way) for way in ways_in(advice)):
+            raise self.failure(Stuck, f"this advice does not work: {advice}")
+        return self.steps[first:]
+
+    # ---- following
+
+    def begin(self):
+        self.seen, self.unfinished, self.log = set(), [], []
+        return len(self.steps)
+
+    def failure(self, kind, text):
+        return kind("\n".join([text, *self.log, self.status(self.administrators[0])]))
+
+    def remember(self, what, said):
+        self.log.append(f"---- {what}\n{said}")
+        state = (what, without_numbers(said), self.state())
+        if state in self.seen or len(self.seen) > STEPS_MAX:
+            raise self.failure(Stuck, f"the advice leads in a circle, at: {what}")
+        self.seen.add(state)
+
+    def follow_finding(self, finding, reader, advice):
+        def has_changed():
+            return without_numbers(self.findings(finding, reader)) != without_numbers(advice)
+
+        for way in ways_in(advice):
+            has_acted = self.take(reader, way) and not all(re.search(ONLY_READS, step.command) for step in way)
+            if becomes_true(has_changed, 2 * SETTLE_S if has_acted else 0):
+                return
+        if not becomes_true(has_changed, 2 * SETTLE_S):
+            raise self.failure(Stuck, "the finding stays after all of its advice")
+
+    def take(self, reader, way):
+        """Returns whether all steps have worked. A command that has led here is repeated afterwards, so it is left out."""
+        steps = [step for step in way if step.command not in self.unfinished]
+        return bool(steps) and all(self.attempt(machine, step) for step in steps for machine in self.machines_for(step, reader))
+
+    def attempt(self, who, step):
+        if not self.is_on(who):
+            return False
+
+        self.unfinished.append(step.command)
+        try:
+            reader, done = self.run_with_care(who, step)
+            if re.search(ONLY_READS, step.command):
+                return any(self.take(reader, way) for way in ways_in(done.out)) or done.code != 2
+            while done.code != 0 and any(self.take(reader, way) for way in ways_in(done.err) or ways_in(done.out)):
+                reader, done = self.run_with_care(who, step)
+            return done.code == 0
+        finally:
+            self.unfinished.pop()
+
+    def is_on(self, name):
+        return name in self.net.machines and self.net[name].process.poll() is None
+
+    def machines_for(self, step, reader):
+        sentence, name = re.sub(COMMAND, "", step.sentence), rf"\b({'|'.join(map(re.escape, self.net.machines))})(?![\w-])"
+        if found := re.search(rf"\b[Oo]n (?:the hosts? of |each of )?{name}(?:(?:, | and ){name})*", sentence):
+            return re.findall(name, found[0])
+        if re.search(SIGNERS_HOST, sentence, re.IGNORECASE):
+            hosts = [host for host in self.net.machines if self.is_on(host)]
+            return [next((host for host in hosts if self.net[host].run("test -e /etc/enfilade/keys/status.pem", code=None).code == 0), None)]
+        if re.search(r"\bthere\b(?! (is|are))|on (its|that|their) hosts?", sentence):
+            found = re.search(rf"{name}(?:(?:, | and ){name})*", step.line)
+            return re.findall(name, found[0]) if found else [reader]
+        if found := re.search(rf"{name} (runs|must run)", sentence):
+            return [found[1]]
+        if "administrators" in sentence:
+            return [reader if reader in self.administrators else self.administrators[0]]
+        return [self.owner if re.search(r"\b(owner|holder)s?\b", sentence) else reader]
+
+    # ---- running one command
+
+    def fill_in(self, command, who):
+        def value_of(found):
+            value = ({"INVITATION": lambda _: self.net.do(self.administrators[0], "invite").out.strip()} | self.placeholders).get(found[0])
+            if value is None:
+                raise self.failure(Stuck, f"the test supplies no {found[0]} for `{command}`")
+            return value(who) if callable(value) else value
+        return re.sub(PLACEHOLDER, value_of, command)
+
+    def typed_for(self, command):
+        self.lines |= self.net.messages
+        words = re.split(r"[\s,=]", re.sub(r"--(replace|team|for) [^\s=]+|(?<=[cn]\d)=[a-z]+\b", "", command))
+        if words[1] == "add":
+            return "".join(message for name, message in self.lines.items() if name in words).encode()
+        return "".join(value for name, (_, value) in self.secrets.items() if "put" in words and name in words).encode()
+
+    def run(self, who, command):
+        return self.net.notice(self.net[who].run(command, code=None, stdin=self.typed_for(command), seconds=60))
+
+    def run_with_signers(self, who, command):
+        """Returns the last person, their result, and all that the signers have read."""
+        done = self.run(who, command)
+        read = done.out
+        for _ in self.net.machines:
+            missing = re.search(r"(?m)^Still to sign: (.*)", done.out)
+            if done.code != 0 or not missing:
+                break
+            command = (re.findall(r"`(enfilade change sign \w+)`", done.out) or [command])[0]
+            who = next(name for name in re.findall(r"[\w-]+", missing[1].split(";")[-1]) if self.is_on(name))
+            done = self.run(who, command)
+            read += done.out
+        return who, done, read
+
+    def run_with_care(self, who, step):
+        command = self.fill_in(step.command, who)
+        before = self.tolerances()
+        self.steps.append((who, command))
+        reader, done, read = self.run_with_signers(who, command)
+        self.remember(f"{who}: {command} (exit code {done.code})", read + done.err)
+
+        def is_unharmed():
+            now = self.tolerances()
+            return all(now[name] >= tolerance for name, tolerance in before.items())
+
+        was_told = re.search(COST, step.line + read)
+        if not was_told and not becomes_true(is_unharmed, 2 * SETTLE_S):
+            raise self.failure(Harmed, f"`{command}` has changed the tolerances from {before} to {self.tolerances()}, and nothing said so")
+        return reader, done
+
+    # ---- what people see
+
+    def status(self, reader):
+        done = self.net[reader].run("enfilade network status", code=None, seconds=90)
+        return done.out + done.err
+
+    def findings(self, pattern, reader=None):
+        return "\n".join(line for line in self.status(reader or self.administrators[0]).splitlines() if re.search(pattern, line))
+
+    def report(self):
+        done = self.net[self.administrators[0]].run("enfilade network status --json", code=None, seconds=90)
+        return collections.defaultdict(list, json.loads(done.out or "{}"))
+
+    def state(self):
+        report = self.report()
+        return json.dumps([[(row["node"], row["state"]) for row in report["nodes"]],
+                           [(row["summary"], row["state"], row["missing"]) for row in report["changes"]],
+                           [(row["name"], row["generation"], row["bears"]) for row in report["secrets"]],
+                           [without_numbers(row["text"]) for row in report["findings"]]])
+
+    def tolerances(self):
+        """Returns the node failures that each secret tolerates, or -1 if its workload does not get the value."""
+        promised = {row["name"]: row["bears"] for row in self.report()["secrets"]}
+        return {name: promised.get(name, 0) if self.net.opens(workload, name).out == value else -1
+                for name, (workload, value) in self.secrets.items()}
