@@ -55,9 +55,9 @@ static void try_claim(const struct ed25519_key *key, struct bytes data)
     struct buf again = {.p = NULL};
     struct buf note =
         sign(key, "status", "enfilade: change-claim/v1\nnetwork: " NETWORK "\nchange: ", BYTES_OF(c.hash), data);
-    if (note_key_make("c1", signer.public, &status_key) != 0 || change_claim_open(&c, data, &claim) == 0)
+    if (note_key_make("c1", signer.public, &status_key) != 0 || change_claim_open(&c, &root, data, &claim) == 0)
         abort();
-    if (change_claim_open(&c, buf_view(&note), &claim) == 0) {
+    if (change_claim_open(&c, &root, buf_view(&note), &claim) == 0) {
         if (change_claim_sign(&c, &claim, &signer, &again, NULL) != 0 ||
             !bytes_equal(buf_view(&note), buf_view(&again)))
             abort();

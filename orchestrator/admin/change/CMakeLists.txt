@@ -15,6 +15,7 @@ target_sources(enf_admin PRIVATE
   change_halts.c
   change_lift.c
   change_lines.c
+  change_lost.c
   change_names.c
   change_pending.c
   change_progress.c
@@ -23,6 +24,7 @@ target_sources(enf_admin PRIVATE
   change_rows.c
   change_signatures.c
   change_team.c
+  change_waiting.c
   change_words.c
   describe.c
   describe_access.c

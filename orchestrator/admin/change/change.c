@@ -229,7 +229,8 @@ static int check_follows(const struct change *c, const struct change_document *d
     uint64_t expected = before + 1;
     if (next->type == DOCUMENT_ROOT)
         expected = change_team_root_version(&d->before->root, before, &next->root);
-    const bool is_next = next->version == expected ||
+    const uint64_t gap_max = d->before == shelf_roster(c->base) ? CHANGE_ROSTER_GAP_MAX : 0;
+    const bool is_next = (next->version >= expected && next->version - expected <= gap_max) ||
                          (next->type == DOCUMENT_POLICY && next->version == restore_floor_next(c->base, before));
     const bool must_be_next = next->type != DOCUMENT_STATUS && !is_same_policy && c->restore_since_ms == 0;
     if (must_be_next && !is_next)

@@ -45,6 +45,13 @@ bool change_is_superseded(struct bytes text, uint64_t root_version);
 
 /* Returns the version that is current after the first `phases` phases, or NULL. `name` is "" except for a policy. */
 const struct document *change_find(const struct change *c, size_t phases, enum document_type type, const char *name);
+/* Returns the root whose status keys may apply this phase (from 0): its own, or the current one if that is newer. */
+static inline const struct document *change_root_for(const struct change *c, size_t phase,
+                                                     const struct document *current)
+{
+    const struct document *own = c->phases[phase].root;
+    return current != NULL && current->version > own->version ? current : own;
+}
 bool change_has_edit(const struct change *c, enum change_edit_kind kind, const char *name); /* NULL: any name */
 /* Appends the root that a reset of the clock publishes at level 6. It differs only in its count, version and dates. */
 MUST_CHECK int change_resetting_root(const struct document *root, const struct document *status, uint64_t now_ms,

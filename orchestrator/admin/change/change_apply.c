@@ -36,7 +36,7 @@ bool change_apply_has_key(const struct remote *r, const struct change *c, size_t
     if (r->key == NULL)
         return false;
 
-    const struct role_keys *role = &c->phases[phase].root->root.role[ROLE_STATUS];
+    const struct role_keys *role = &change_root_for(c, phase, shelf_root(r->shelf))->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++)
         if (memcmp(role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
             return true;
@@ -66,17 +66,21 @@ bool change_apply_is_stored(const struct remote *r)
 }
 
 /* The quorums after a phase may count on the nodes that earlier phases have added, so those must be running. */
-static int check_previous_phase(const struct remote *r, const struct change *c, struct err *err)
+static int check_previous_phase(const struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
     const struct document *first = change_find(c, 0, DOCUMENT_ROSTER, "");
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *node = r->nodes[i];
         bool is_running = node->view != NULL && node->view->view.is_catching_up == 0;
-        if (!remote_voters_is_revoked(r, node) && !is_running && roster_find(first, bytes_str(node->name)) == NULL)
-            return err_set(
-                err, ERR_BUSY,
-                "waiting for the new node %s to start; if it never will, run `enfilade revoke %s` on a signer's host",
-                node->name, node->name);
+        if (remote_voters_is_revoked(r, node) || is_running || roster_find(first, bytes_str(node->name)) != NULL)
+            continue;
+
+        if (phase >= change_repair_phase(c)) /* readers add change_waiting_advice */
+            return err_set(err, ERR_BUSY, "waiting for the new node %s to start", node->name);
+        return err_set(err, ERR_BUSY,
+                       "waiting for the new node %s to start; run `enfilade node start` on %s. If it will never work, "
+                       "the administrators run `enfilade remove %s`, which drops the remaining steps",
+                       node->name, node->name, node->name);
     }
 
     if (!change_apply_is_stored(r))
@@ -307,10 +311,10 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
     if (!change_apply_has_key(r, s->change, a.phase))
         return err_set(err, ERR_USAGE,
                        "step %zu needs one of the status keys in root %llu; run the signer with that key", a.phase + 1,
-                       (unsigned long long)s->change->phases[a.phase].root->version);
+                       (unsigned long long)change_root_for(s->change, a.phase, shelf_root(r->shelf))->version);
 
     if (a.phase > 0)
-        TRY(check_previous_phase(r, s->change, err));
+        TRY(check_previous_phase(r, s->change, a.phase, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)
         TRY(change_repair_check_phase(r, s->change, a.phase, err));
     if ((skips & (CHANGE_SKIP_REPAIR | CHANGE_SKIP_GUARD)) == 0)

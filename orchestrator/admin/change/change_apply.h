@@ -7,7 +7,7 @@
 
 #include "orchestrator/admin/change/change_pending.h"
 
-/* Returns true if the root after this phase (from 0) has the remote's key as a status key. */
+/* Returns true if the root for this phase (change_root_for) has the remote's key as a status key. */
 bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase);
 
 enum change_skip {

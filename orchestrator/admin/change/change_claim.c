@@ -33,7 +33,8 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
     int rc = remote_items_list(r, topic, true, &items, err);
     for (size_t i = 0; rc == 0 && i < items.count; i++) {
         struct change_claim claim;
-        if (change_claim_open(p->change, items.at[i].body, &claim) != 0 || claim.phase != progress.phases_done + 1)
+        if (change_claim_open(p->change, shelf_root(r->shelf), items.at[i].body, &claim) != 0 ||
+            claim.phase != progress.phases_done + 1)
             continue;
 
         bool is_abandoned =
@@ -104,7 +105,8 @@ static void delete_earlier_claims(struct remote *r, const struct change *c, cons
 
     for (size_t i = 0; i < items.count; i++) {
         struct change_claim claim;
-        const bool is_same_phase = change_claim_open(c, items.at[i].body, &claim) == 0 && claim.phase == newest->phase;
+        const bool is_same_phase =
+            change_claim_open(c, shelf_root(r->shelf), items.at[i].body, &claim) == 0 && claim.phase == newest->phase;
         if (is_same_phase && claim.status_version < newest->status_version)
             (void)!remote_items_delete(r, topic, items.at[i].hash, &ignored);
     }

@@ -28,9 +28,10 @@ struct change_claim {
 /* ret_note is initialised here, also after an error. Errors: ERR_NOMEM, and the signer's. */
 MUST_CHECK int change_claim_sign(const struct change *c, const struct change_claim *claim,
                                  const struct ed25519_signer *key, struct buf *ret_note, struct err *err);
-/* Accepts only a claim for this change that a status key of the root after that phase has signed. Errors: ERR_FORMAT,
+/* Accepts only a claim for this change that a status key of change_root_for has signed. Errors: ERR_FORMAT,
  * ERR_SIGNATURE. */
-MUST_CHECK int change_claim_open(const struct change *c, struct bytes note, struct change_claim *ret);
+MUST_CHECK int change_claim_open(const struct change *c, const struct document *root, struct bytes note,
+                                 struct change_claim *ret);
 
 /* Finds the change that somebody has begun to apply, and that must be finished before any other. *ret is NULL if there
  * is none. `pending` was read with r->shelf. Errors: those of remote_items_list. */

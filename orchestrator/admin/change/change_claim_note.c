@@ -61,7 +61,7 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
     return is_same && claim->phase >= 1 && claim->phase <= c->phase_count ? 0 : ERR_FORMAT;
 }
 
-int change_claim_open(const struct change *c, struct bytes note, struct change_claim *ret)
+int change_claim_open(const struct change *c, const struct document *root, struct bytes note, struct change_claim *ret)
 {
     struct bytes text;
     if (note.len > CHANGE_CLAIM_MAX || note_text(note, &text, NULL) != 0)
@@ -69,7 +69,7 @@ int change_claim_open(const struct change *c, struct bytes note, struct change_c
     struct change_claim claim = {.phase = 0};
     TRY(read_text(c, text, &claim));
 
-    const struct role_keys *role = &c->phases[claim.phase - 1].root->root.role[ROLE_STATUS];
+    const struct role_keys *role = &change_root_for(c, claim.phase - 1, root)->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++) {
         struct note_key key;
         bool has_signed = false;

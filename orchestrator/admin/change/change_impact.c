@@ -65,6 +65,14 @@ static void describe_closing(struct describing *k, const struct guard_version *v
         describe_stranded_key(v->envelope, k->words);
 }
 
+static void describe_reduced(struct describing *k, const struct guard_version *v, int margin, const char *remedy)
+{
+    k->reduced_count++;
+    if (k->reduced_count <= GUARD_NAMED_MAX)
+        add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until %s", margin,
+                 v->margin_before, remedy);
+}
+
 static void describe_version(void *arg, const struct guard_version *v)
 {
     struct describing *k = arg;
@@ -82,13 +90,12 @@ static void describe_version(void *arg, const struct guard_version *v)
         if (k->spared_count <= GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "would stay open now, but the change allows it to close");
     } else if (v->loses_member && v->margin_after >= 0) {
-        k->reduced_count++;
-        if (k->reduced_count <= GUARD_NAMED_MAX)
-            add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until its owner %s",
-                     v->margin_after, v->margin_before,
-                     v->envelope->envelope.key.use == KEY_USE_NONE
-                         ? "reseals it"
-                         : "puts the key's lines again, with one from any node that gets the key");
+        describe_reduced(k, v, v->margin_after,
+                         v->envelope->envelope.key.use == KEY_USE_NONE
+                             ? "its owner reseals it"
+                             : "its owner puts the key's lines again, with one from any node that gets the key");
+    } else if (v->margin_unrepaired >= 0 && v->margin_unrepaired < v->margin_before) {
+        describe_reduced(k, v, v->margin_unrepaired, "a repair has rebuilt the missing share");
     }
 }
 
@@ -144,6 +151,23 @@ static void describe_list(const struct change *c, struct change_words *w)
                          change_guard_list_count(c));
     else if (c->may_close.len > 0 && change_guard_allows_earlier(c))
         change_words_add(w, WORDS_SECRETS, "The change allows every version to close that was stored before it.");
+}
+
+static void describe_early_removals(const struct change *c, size_t phases_done, const struct shelf *live,
+                                    struct change_words *w)
+{
+    if (!change_repair_is_allowed(live))
+        return;
+
+    const struct roster *roster = &change_find(c, phases_done, DOCUMENT_ROSTER, "")->roster;
+    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
+        if (change_repair_removes_early(c, n) &&
+            !status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
+            change_words_add(w, WORDS_SECRETS,
+                             "Node %s did not answer, so it is removed and revoked at once, before its shares have "
+                             "moved, and cannot start again. To wait for it instead, do not sign, and run `enfilade "
+                             "node start` on %s. Once it serves, the proposer runs their command again.",
+                             n->name, n->name);
 }
 
 static void check_policies(const struct change *c, struct change_words *w)
@@ -216,12 +240,13 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     struct describing k = {.change = c, .words = w, .list = list, .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
                                      .counts_stops = true,
-                                     .predict_repair = predict_repair,
+                                     .predict_repair = w->skips_repair ? NULL : predict_repair,
                                      .repair_phase = repair_phase > phases_done ? repair_phase - phases_done : 0,
                                      .wants_versions = wants_versions,
                                      .on_version = describe_version,
                                      .arg = &k};
     struct guard_report report;
+    describe_early_removals(c, phases_done, live->shelf, w);
     describe_list(c, w);
     int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)

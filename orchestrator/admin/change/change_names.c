@@ -1,6 +1,12 @@
 /* change_names: compares the documents before the first phase with those after the last. */
 #include "orchestrator/admin/change/change_names.h"
+#include "common/base/mutant.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
+#include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/join/roster_entry.h"
@@ -13,7 +19,27 @@ struct listing {
     const char *network;
     change_names_visit visit;
     void *arg;
+    json_t *subjects; /* NULL, or {SUBJECT: {DETAIL: true}} */
 };
+
+/* A subject is what two changes compete for, such as "node n5" or "prefix shop/". */
+static void add_subject(const struct listing *k, const char *kind, const char *name, const char *verb, const char *whom)
+{
+    if (k->subjects == NULL)
+        return;
+    json_auto_t *part = json_pack("{s+{s++b}}", kind, name, verb, whom[0] != '\0' ? " " : "", whom, true);
+    (void)json_object_update_recursive(k->subjects, part);
+}
+
+struct place { /* of people */
+    const char *group, *kind, *name;
+};
+
+static void visit_person(const struct listing *k, struct place place, const char *verb, const struct note_key *key)
+{
+    k->visit(k->arg, place.group, verb, change_key_name(k->network, key));
+    add_subject(k, place.kind, place.name, verb, change_key_name(k->network, key));
+}
 
 /* ---- people */
 
@@ -25,18 +51,18 @@ static bool has_name(struct role_keys list, const struct note_key *key)
     return false;
 }
 
-static void compare_keys(const struct listing *k, const char *group, struct role_keys before, struct role_keys after)
+static void compare_keys(const struct listing *k, struct place place, struct role_keys before, struct role_keys after)
 {
     for (size_t i = 0; i < after.count; i++) {
         const struct note_key *key = &after.keys[i];
         const char *verb = has_name(before, key) ? "replace the key of" : "add";
         if (!role_keys_include(&before, key->public))
-            k->visit(k->arg, group, verb, change_key_name(k->network, key));
+            visit_person(k, place, verb, key);
     }
 
     for (size_t i = 0; i < before.count; i++)
         if (!has_name(after, &before.keys[i]))
-            k->visit(k->arg, group, "remove", change_key_name(k->network, &before.keys[i]));
+            visit_person(k, place, "remove", &before.keys[i]);
 }
 
 static bool is_like_root_role(const struct root *root, enum role role)
@@ -50,16 +76,17 @@ static void compare_roles(const struct listing *k, const struct root *before, co
     const struct role_keys *administrators = &after->role[ROLE_ROOT];
     (void)snprintf(group, sizeof(group), "Administrators (%u of %zu must sign)", administrators->threshold,
                    administrators->count);
-    compare_keys(k, group, before->role[ROLE_ROOT], *administrators);
+    compare_keys(k, (struct place){group, "administrators", ""}, before->role[ROLE_ROOT], *administrators);
 
     for (enum role role = 0; role < ROLE_COUNT; role++) {
         (void)snprintf(group, sizeof(group), "Holders of the %s role", role_name(role));
+        const struct place place = {role == ROLE_STATUS ? "Signers of the status" : group, "role ", role_name(role)};
         if (!is_like_root_role(before, role) || !is_like_root_role(after, role))
-            compare_keys(k, role == ROLE_STATUS ? "Signers of the status" : group, before->role[role],
-                         after->role[role]);
+            compare_keys(k, place, before->role[role], after->role[role]);
     }
 
-    compare_keys(k, "Auditors", (struct role_keys){.keys = before->auditors, .count = before->auditor_count},
+    compare_keys(k, (struct place){"Auditors", "auditors", ""},
+                 (struct role_keys){.keys = before->auditors, .count = before->auditor_count},
                  (struct role_keys){.keys = after->auditors, .count = after->auditor_count});
 }
 
@@ -84,7 +111,8 @@ static void compare_team(const struct listing *k, const char *prefix, const stru
         struct note_key old[TEAM_MEMBERS_MAX], next[TEAM_MEMBERS_MAX];
         char group[GROUP_SIZE];
         (void)snprintf(group, sizeof(group), "%s of %s*", role == TEAM_HOLDER ? "Owners" : "Writers", prefix);
-        compare_keys(k, group, copy_members(before, prefix, role, old), copy_members(after, prefix, role, next));
+        compare_keys(k, (struct place){group, "prefix ", prefix}, copy_members(before, prefix, role, old),
+                     copy_members(after, prefix, role, next));
     }
 }
 
@@ -105,6 +133,7 @@ static void visit_node(const struct listing *k, const char *verb, const struct r
     (void)snprintf(group, sizeof(group), "%s that %s operates",
                    (n->roles & NODE_HSM) != 0 ? "HSM nodes" : "Servers without an HSM", n->operator_);
     k->visit(k->arg, group, verb, n->name);
+    add_subject(k, "node ", n->name, verb, "");
 }
 
 static void compare_nodes(const struct listing *k, const struct document *before, const struct document *after)
@@ -124,9 +153,13 @@ static void compare_nodes(const struct listing *k, const struct document *before
 static int visit_workload(void *listing, const struct device *before, const struct device *next)
 {
     const struct listing *k = listing;
-    if (next != NULL)
-        k->visit(k->arg, bytes_is_zero(BYTES_OF(next->ak_hash)) ? WORKLOADS " without a TPM" : WORKLOADS " with a TPM",
-                 before == NULL ? "add" : "update", next->id);
+    if (next == NULL)
+        return 0;
+
+    const char *verb = before == NULL ? "add" : "update";
+    k->visit(k->arg, bytes_is_zero(BYTES_OF(next->ak_hash)) ? WORKLOADS " without a TPM" : WORKLOADS " with a TPM",
+             verb, next->id);
+    add_subject(k, "workload ", next->id, verb, "");
     return 0;
 }
 
@@ -134,16 +167,17 @@ static void visit_edits(const struct listing *k, const struct change_phase *phas
 {
     for (size_t i = 0; i < phase->edit_count; i++) {
         const struct change_edit *e = &phase->edits[i];
-        if (e->kind == CHANGE_REVOKE_DEVICE || e->kind == CHANGE_HALT_POLICY)
-            k->visit(k->arg, e->kind == CHANGE_HALT_POLICY ? "Policies" : WORKLOADS, "remove", e->name);
+        if (e->kind != CHANGE_REVOKE_DEVICE && e->kind != CHANGE_HALT_POLICY)
+            continue;
+        k->visit(k->arg, e->kind == CHANGE_HALT_POLICY ? "Policies" : WORKLOADS, "remove", e->name);
+        add_subject(k, e->kind == CHANGE_HALT_POLICY ? "policy " : "workload ", e->name, "remove", "");
     }
 }
 
-int change_names_each(const struct change *c, change_names_visit visit, void *arg, struct err *err)
+static int list_names(const struct change *c, struct listing k, struct err *err)
 {
     static const struct root no_root;
     static const struct document no_roster = {.type = DOCUMENT_ROSTER};
-    struct listing k = {c->network, visit, arg};
     const bool is_first = c->base_root->root.is_founding;
 
     compare_people(&k, is_first ? &no_root : &c->base_root->root, &c->phases[c->phase_count - 1].root->root);
@@ -155,4 +189,93 @@ int change_names_each(const struct change *c, change_names_visit visit, void *ar
         if (c->documents[i].next->type == DOCUMENT_INVENTORY)
             TRY(change_devices_each(&c->documents[i], visit_workload, &k, err));
     return 0;
+}
+
+int change_names_each(const struct change *c, change_names_visit visit, void *arg, struct err *err)
+{
+    return list_names(c, (struct listing){c->network, visit, arg, NULL}, err);
+}
+
+/* ---- subjects */
+
+/* Returns the number of workloads in `entries` for which `others` has something else. */
+static size_t add_entries(const struct listing *k, const char *policy, json_t *entries, const json_t *others)
+{
+    size_t count = 0;
+    for (EACH_MEMBER(i, entries)) {
+        const char *name = json_object_iter_key(i);
+        const bool is_placeholder = str_equal(name, PRECHECK_NOBODY) || str_equal(name, PRECHECK_NOBODY_ELSE);
+        if (is_placeholder || json_equal(json_object_iter_value(i), json_object_get(others, name)))
+            continue;
+        add_subject(k, "workload ", name, "policy", policy);
+        count++;
+    }
+    return count;
+}
+
+static bool has_same_approvers(const struct change_document *d)
+{
+    json_auto_t *before = policy_draft_tree(d->before);
+    json_auto_t *next = policy_draft_tree(d->next);
+    const json_t *a = json_object_get(before, "approvers"), *b = json_object_get(next, "approvers");
+    return a == b || json_equal(a, b);
+}
+
+/* Changes that only give one prefix to different workloads do not compete for its policy. */
+static void add_policy(const struct listing *k, const struct change_document *d)
+{
+    const char *name = d->next->name;
+    json_auto_t *before = policy_entries_list(d->before);
+    json_auto_t *next = policy_entries_list(d->next);
+    const size_t workload_count = add_entries(k, name, next, before) + add_entries(k, name, before, next);
+
+    const struct policy_prefix prefix = policy_prefix_of(d->next);
+    if (d->before == NULL && prefix.is_claimed)
+        add_subject(k, "prefix ", prefix.text, "new policy", "");
+    else if (d->before == NULL || workload_count == 0 || !has_same_approvers(d))
+        add_subject(k, "policy ", name, d->before == NULL ? "add" : "update", "");
+}
+
+static void skip_name(void *arg, const char *group, const char *verb, const char *name)
+{
+    (void)arg;
+    (void)group;
+    (void)verb;
+    (void)name;
+}
+
+static json_t *list_subjects(const struct change *c)
+{
+    const struct listing k = {c->network, skip_name, NULL, json_object()};
+    (void)!list_names(c, k, &(struct err){0}); /* nobody can sign a change that lacks a part */
+    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
+        if (d->next->type == DOCUMENT_POLICY && (d->before == NULL || !policy_draft_is_same(d->before, d->next)))
+            add_policy(&k, d);
+    return k.subjects;
+}
+
+bool change_names_overlap(const struct change *a, const struct change *b)
+{
+    json_auto_t *ours = list_subjects(a);
+    json_auto_t *theirs = list_subjects(b);
+    if (mutant("RIVAL_OVERLAP"))
+        return json_equal(ours, theirs) != 0;
+
+    for (EACH_MEMBER(i, ours))
+        if (json_object_get(theirs, json_object_iter_key(i)) != NULL)
+            return true;
+    return false;
+}
+
+struct description change_names_describe(const struct change *c)
+{
+    struct description text = {""};
+    json_auto_t *subjects = list_subjects(c);
+    for (EACH_MEMBER(i, subjects)) {
+        struct description details = {""};
+        for (EACH_MEMBER(k, json_object_iter_value(i)))
+            description_add(&details, ", ", "%s", json_object_iter_key(k));
+        description_add(&text, ", ", "%s (%s)", json_object_iter_key(i), details.text);
+    }
+    return text;
 }

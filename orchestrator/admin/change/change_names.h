@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_NAMES_H
 
 #include "orchestrator/admin/change/change.h"
+#include "orchestrator/cli/description.h"
 
 /* `group` is a heading such as "Owners of shop/", and `verb` is "add", "remove", "update" or "replace the key of". */
 typedef void (*change_names_visit)(void *arg, const char *group, const char *verb, const char *name);
@@ -10,5 +11,11 @@ typedef void (*change_names_visit)(void *arg, const char *group, const char *ver
 /* It also visits the policies that the change halts. For the first change, everything counts as added. A name may be
  * visited several times. Errors: those of change_devices_each. */
 MUST_CHECK int change_names_each(const struct change *c, change_names_visit visit, void *arg, struct err *err);
+
+/* Do both changes add, remove or alter the same workload, node, prefix, policy or role? A person whom they name in
+ * different places does not count. */
+bool change_names_overlap(const struct change *a, const struct change *b);
+/* Lists those, as in "auditors (add dave), node n5 (remove)". The text is empty for a renewal or a lift. */
+struct description change_names_describe(const struct change *c);
 
 #endif

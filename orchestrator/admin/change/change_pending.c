@@ -6,6 +6,8 @@
 #include "common/documents/delta.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_lost.h"
+#include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
@@ -67,16 +69,17 @@ bool change_pending_is_from_role(const struct document *root, const struct remot
 }
 
 /* A key that gets its role from this change may apply it too. Nodes of release 0.3 take a report from any owner. */
-static bool author_may_report(const struct change *c, const struct remote_item *item)
+static bool author_may_report(const struct change *c, const struct document *root, const struct remote_item *item)
 {
     bool is_from_role = change_pending_is_from_role(c->base_root, item);
     for (size_t i = 0; i < c->phase_count; i++)
-        is_from_role = is_from_role || change_pending_is_from_role(c->phases[i].root, item);
+        is_from_role = is_from_role || change_pending_is_from_role(change_root_for(c, i, root), item);
     return is_from_role;
 }
 
 /* The items of a change follow it, because the list is sorted by topic. Returns true if it is cancelled. */
-static bool read_attachments(struct pending_change *p, const struct remote_item *item, const struct remote_item *end)
+static bool read_attachments(struct pending_change *p, const struct document *root, const struct remote_item *item,
+                             const struct remote_item *end)
 {
     char topic[TOPIC_SIZE];
     const size_t len = strlen(topic_of(p->change, "", topic));
@@ -89,7 +92,7 @@ static bool read_attachments(struct pending_change *p, const struct remote_item 
             (void)!change_signatures_add(&p->signatures, item->body, NULL);
         if (str_equal(suffix, "/cancelled"))
             is_cancelled = is_cancelled || change_signatures_is_cancellation(&p->signatures, item->body);
-        if (str_equal(suffix, "/result") && author_may_report(p->change, item) &&
+        if (str_equal(suffix, "/result") && author_may_report(p->change, root, item) &&
             item->stored.expires_ms >= newest_ms) {
             newest_ms = item->stored.expires_ms;
             set_result(p, item->body);
@@ -131,9 +134,9 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         return rc;
     }
 
-    bool is_cancelled = read_attachments(&p, item, end);
+    p.is_cancelled = read_attachments(&p, root, item, end);
     p.progress = change_progress_of(&p.signatures, live);
-    if (is_unbegun(&p) && is_cancelled)
+    if (is_unbegun(&p) && p.is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
     else if (is_unbegun(&p) && is_dated_ahead(p.change, live))
         p.progress =
@@ -178,6 +181,7 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
 
     for (size_t i = 0; rc == 0 && i < items->count; i++) {
         const struct remote_item *item = &items->at[i];
+        change_lost_read(ret, live, item);
         if (!is_named_by_hash(item))
             continue;
 
@@ -262,7 +266,7 @@ void change_pending_refresh(struct remote *r, struct pending_change *p)
     bool is_cancelled = false;
     if (remote_items_list(r, topic_of(p->change, "/", prefix), true, &items, &(struct err){0}) == 0) {
         p->result[0] = '\0';
-        is_cancelled = read_attachments(p, items.at, items.at + items.count);
+        is_cancelled = read_attachments(p, shelf_root(r->shelf), items.at, items.at + items.count);
     }
 
     p->progress = change_progress_of(&p->signatures, r->shelf);
@@ -281,6 +285,7 @@ void change_pending_done(struct change_pending *p)
     for (size_t i = 0; i < p->count; i++)
         pending_done(&p->at[i]);
     free(p->at);
+    free(p->lost);
     *p = (struct change_pending){.count = 0};
 }
 
@@ -403,6 +408,25 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
         buf_printf(out, ", and %zu more", s.count - SUMMARY_NAMES_MAX);
 }
 
+struct description change_pending_signers(const struct pending_change *p)
+{
+    struct description names = {""};
+    for (size_t i = 0; i < p->signatures.signer_count; i++) {
+        const struct note_key *key = p->signatures.signers[i].key;
+        if (change_signatures_has(&p->signatures, key->public))
+            description_add(&names, ", ", "%s", change_key_name(p->change->network, key));
+    }
+    return names;
+}
+
+const char *change_pending_how_to_sign(const struct pending_change *p)
+{
+    if (change_names_describe(p->change).text[0] == '\0') /* the signer service proposes renewals */
+        return "Anybody can write a proposal, so they read it with `enfilade change show` before they sign.";
+    return "They need the command from its proposer, and each line from its own sender, because anybody can write a "
+           "proposal.";
+}
+
 /* ---- posting */
 
 static int put(struct remote *r, const struct change *c, const char *suffix, struct msg_item item, struct err *err)
@@ -495,6 +519,8 @@ void change_pending_mark_finished(struct remote *r, const struct change_pending 
         const struct pending_change *p = &list->at[i];
         if (!is_finished(p, r->shelf))
             continue;
+        if (change_lost_record(r, list, p, &(struct err){0}) != 0)
+            return;
         if (put(r, p->change, CHANGE_FINISHED_TOPIC, (struct msg_item){.body = BYTES_NONE}, &(struct err){0}) != 0)
             return;
     }

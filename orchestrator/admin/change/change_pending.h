@@ -6,12 +6,14 @@
  *   change/ID/cancelled    a cancellation, signed by a role holder or by one of the change's signers
  *   change/ID/result       one line of text from a role holder who could not apply it; it is shown but not trusted
  *   change/ID/finished     empty; a status key has found the change applied or outdated
+ *   change/lost/ID         see change_lost.h
  *
  * Everything is verified on reading, and items that fail are skipped. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
 
 #include "orchestrator/admin/change/change_progress.h"
+#include "orchestrator/cli/description.h"
 
 #define CHANGE_SUPERSEDED_MAX 8u
 #define CHANGE_FINISHED_TOPIC "/finished"
@@ -24,6 +26,7 @@ struct pending_change {
     struct change_signatures signatures;
     struct change_progress progress;
     char result[ERR_TEXT_MAX]; /* printable ASCII; "" if there is none */
+    bool is_cancelled;         /* also if it has become outdated since */
     bool is_from_role;         /* the nodes say that a role holder has posted it */
     bool is_as_typed;          /* `add` or `remove` has found that it matches the arguments */
 };
@@ -34,6 +37,8 @@ struct change_pending {        /* a zeroed one is empty */
     /* The ids of some changes that were skipped because of change_is_superseded. */
     char superseded[CHANGE_SUPERSEDED_MAX][CHANGE_ID_LEN + 1];
     size_t superseded_count;
+    struct lost_change *lost; /* for change_lost.h */
+    size_t lost_count;
 };
 
 /* Reads the changes that are not marked as finished, and compares them with `live`, which the caller has just
@@ -62,6 +67,9 @@ const struct pending_change *change_pending_conflict(const struct change_pending
 const struct pending_change *change_pending_next(const struct change_pending *p);
 /* Appends one line without a newline, such as "add node n5, remove node n4". */
 void change_pending_write_summary(const struct pending_change *p, struct buf *out);
+struct description change_pending_signers(const struct pending_change *p); /* who has signed; it may be empty */
+/* Returns a sentence for those who still must. It has no command, because anybody can write a proposal. */
+const char *change_pending_how_to_sign(const struct pending_change *p);
 
 /* Posts the change and the signatures that it has. Its future signers and status keys become readers of the items. */
 MUST_CHECK int change_pending_post(struct remote *r, const struct change_signatures *s, struct err *err);

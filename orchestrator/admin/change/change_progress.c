@@ -1,5 +1,6 @@
 /* change_progress: a change has no state of its own, so its progress follows from the documents alone. */
 #include "orchestrator/admin/change/change_progress.h"
+#include "common/base/mutant.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
 #include "proto/level.h"
@@ -157,10 +158,12 @@ static void compare(struct comparing *k, enum document_type type, const char *na
     const struct document *held =
         known != NULL ? find_newest(k->live, known, &stub) : shelf_find(k->live, type, bytes_str(name));
     const struct document *base = shelf_find(k->change->base, type, bytes_str(name));
-    /* A new root removes the documents of the keys that it replaces, until their successors arrive. */
+    /* A new root removes the documents of the keys that it replaces, until their successors arrive. An older version of
+     * a policy, which other keys have signed, is then the newest one. */
+    const bool is_missing = held == NULL || (base != NULL && held->version < base->version);
     const bool may_be_missing = base == NULL || k->has_begun;
     const bool is_from_change = k->has_begun && is_published_by(k->change, held);
-    const bool is_expected = held == NULL ? may_be_missing : is_same(held, base) || is_from_change;
+    const bool is_expected = is_missing ? may_be_missing : is_same(held, base) || is_from_change;
     if (!is_expected)
         set_outdated(k, type, name);
 }
@@ -194,6 +197,37 @@ static void compare_documents(struct comparing *k)
 
     for (size_t i = 0; i < status->document_count; i++)
         compare_entry(k, &status->documents[i]);
+}
+
+static bool has_only_rosters(const struct change_phase *phase)
+{
+    for (size_t i = 0; i < phase->edit_count; i++)
+        if (phase->edits[i].kind != CHANGE_REVOKE_NODE)
+            return false;
+    return phase->document_count == 1 && phase->documents[0].next->type == DOCUMENT_ROSTER;
+}
+
+bool change_progress_needs_only_roster(const struct change_signatures *s, size_t phases_done,
+                                       const struct document *root)
+{
+    const struct change *c = s->change;
+    for (size_t i = phases_done; i < c->phase_count; i++)
+        if (!has_only_rosters(&c->phases[i]))
+            return false;
+
+    /* Nothing pins the change's own root, so its signers must hold the role in this one. */
+    const struct role_keys *role = &root->root.role[ROLE_ROSTER];
+    const struct change_need need = {.keys = role->keys, .count = role->count, .threshold = role->threshold};
+    const bool is_signed = change_signatures_lacking(s, &need) == 0 || mutant("WAITING_SIGNERS");
+    return is_signed && change_find(c, phases_done, DOCUMENT_ROSTER, "") != shelf_roster(c->base);
+}
+
+static size_t count_done(const struct change *c, const struct shelf *live)
+{
+    size_t count = 0;
+    while (count < c->phase_count && is_done(&c->phases[count], live))
+        count++;
+    return count;
 }
 
 /* Edits leave no version behind. Without this, a change could be applied again after the root role has undone it. */
@@ -235,7 +269,11 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     if (is_complete)
         for (size_t i = 0; i < c->document_count; i++)
             k.has_begun = k.has_begun || is_published_by(c, find_newest(live, c->documents[i].next, &stub));
-    compare_documents(&k);
+
+    const size_t phases_done = is_complete ? count_done(c, live) : 0;
+    const bool has_own_roster = c->restore_since_ms == 0 && is_published_by(c, shelf_roster(live));
+    if (!has_own_roster || !change_progress_needs_only_roster(s, phases_done, shelf_root(live)))
+        compare_documents(&k);
     const bool is_unbegun_restore = c->restore_since_ms != 0 && !k.has_begun;
     if (is_unbegun_restore && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))
         return (struct change_progress){CHANGE_OUTDATED, 0,
@@ -243,8 +281,7 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     if (p.state == CHANGE_OUTDATED)
         return p;
 
-    while (is_complete && p.phases_done < c->phase_count && is_done(&c->phases[p.phases_done], live))
-        p.phases_done++;
+    p.phases_done = phases_done;
     if (p.phases_done == c->phase_count)
         p.state = CHANGE_APPLIED;
     else if (was_status_overridden(c, live) && !continues_after_lift(c, p.phases_done, live))

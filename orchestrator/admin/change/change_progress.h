@@ -22,6 +22,10 @@ struct change_progress {
 
 /* `live` is the caller's own verified shelf. Only a change that is CHANGE_READY or CHANGE_APPLYING may be applied. */
 struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live);
+/* Returns true if these phases have published a roster, the others have only rosters, and the signers hold the roster
+ * role in this root. The change then continues for as long as the current roster is one of its own. */
+bool change_progress_needs_only_roster(const struct change_signatures *s, size_t phases_done,
+                                       const struct document *root);
 /* Returns true if a change that seems outdated was in fact applied. For that, `proof` must have the last document that
  * the change publishes, or a status with its lifts. `proof` is `live`, or the base of a later change that was
  * applied. */

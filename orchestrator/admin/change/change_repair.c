@@ -4,12 +4,14 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/documents/former_nodes.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/cli/description.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -74,6 +76,30 @@ size_t change_repair_phase(const struct change *c)
     while (phase < c->phase_count && !removes_replaced_node(c, phase))
         phase++;
     return phase;
+}
+
+bool change_repair_is_incoming(const struct roster *roster, const char *node)
+{
+    for (size_t i = 0; i < roster->successor_count; i++)
+        if (str_equal(roster->successors[i].successor, node) &&
+            former_nodes_find_hsm(roster, roster->successors[i].replaced) != NULL)
+            return true;
+    return false;
+}
+
+bool change_repair_awaits(const struct change *c, const struct roster_node *n)
+{
+    const struct roster_node *successor = change_repair_successor(c, n->name);
+    for (size_t phases = 1; successor != NULL && phases < c->phase_count; phases++)
+        if (!is_missing_from(roster_after(c, phases), n) && !is_missing_from(roster_after(c, phases), successor))
+            return true;
+    return false;
+}
+
+bool change_repair_removes_early(const struct change *c, const struct roster_node *n)
+{
+    return change_repair_successor(c, n->name) != NULL && !change_repair_awaits(c, n) &&
+           !change_repair_is_incoming(&roster_after(c, 0)->roster, n->name);
 }
 
 /* Tries the node's own successor, and then the other added nodes. The error is that of the first. `real` has the
@@ -168,10 +194,7 @@ static const char *find_movable(struct holding *h, const struct chain_world *w)
             if (find_route(h->repairs, w, w->envelope, s, m, &route, &why) == 0)
                 return m->node;
             if (h->obstacle.code == 0 && is_movable_later(h, w, s, m))
-                (void)err_set(&h->obstacle, ERR_BUSY,
-                              "waiting, because the shares of %s cannot move yet: %.300s. Run `enfilade repair` when "
-                              "that has ended. If it never will, and `repair` finds no other node, give up those "
-                              "shares with `enfilade change apply --skip-repair` on a signer's host",
+                (void)err_set(&h->obstacle, ERR_BUSY, "waiting, because the shares of %s cannot move yet: %.300s",
                               m->node, why.text);
         }
     return NULL;
@@ -226,31 +249,59 @@ static int check_envelope(void *arg, const struct indexed_envelope *indexed, str
     return rc;
 }
 
-/* A plan removes a node before its successor has joined only if that node was down. */
-static bool leaves_before_successor(const struct change *c, size_t phase, const struct roster_node *n)
+static bool serves(struct remote *r, struct guard_nodes *nodes, const struct document *roster,
+                   const struct roster_node *n)
 {
-    const struct roster_node *successor = change_repair_successor(c, n->name);
-    return is_missing_from(roster_after(c, phase + 1), n) && successor != NULL &&
-           is_missing_from(roster_after(c, phase), successor);
-}
-
-static int check_still_down(struct remote *r, const struct change *c, size_t phase, struct err *err)
-{
-    const struct document *roster = roster_after(c, phase);
     const struct guard_question now = {.documents = &(struct loader){.shelf = r->shelf, .remote = r},
                                        .before.roster = roster};
+    if (nodes->count == 0) /* it fails only without memory, when the answers of the connected nodes are in already */
+        (void)!guard_nodes_ask(&now, nodes, &(struct err){0});
+    return guard_nodes_serves(nodes, roster, shelf_last_status(r->shelf), n);
+}
+
+static const char *find_returned(struct remote *r, const struct change *c, size_t first, size_t end)
+{
+    if (r == NULL || !change_repair_is_allowed(r->shelf))
+        return NULL;
+
+    const struct document *roster = roster_after(c, first);
+    CLEANUP(guard_nodes_done) struct guard_nodes nodes = {.count = 0};
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++)
+        if (is_missing_from(roster_after(c, end), n) && change_repair_removes_early(c, n) &&
+            serves(r, &nodes, roster, n))
+            return n->name;
+    return NULL;
+}
+
+int change_repair_check_down(struct remote *r, const struct change *c, size_t first, size_t end, bool is_posted,
+                             struct err *err)
+{
+    const char *returned = find_returned(r, c, first, end);
+    if (returned == NULL)
+        return 0;
+
+    struct description cancelling = {""};
+    if (is_posted && first == 0)
+        description_add(&cancelling, "", "Run `enfilade change cancel %s`. ", c->id);
+    return err_set(err, ERR_BUSY,
+                   "%s works again, and would be removed before its shares have moved. %.100sThe proposer runs their "
+                   "command again, and that change keeps %s until the repair",
+                   returned, cancelling.text, returned);
+}
+
+/* The signers have read that the new node takes the old one's place, as a member and as a mirror. */
+static int check_successors(struct remote *r, const struct change *c, size_t phase, struct err *err)
+{
+    const struct document *roster = roster_after(c, phase);
     CLEANUP(guard_nodes_done) struct guard_nodes nodes = {.count = 0};
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
-        if (!leaves_before_successor(c, phase, n))
+        const bool is_revoked = status_revokes(shelf_last_status(r->shelf), REVOKED_NODE, bytes_str(n->name));
+        if (is_revoked || !is_missing_from(roster_after(c, phase + 1), n) || !change_repair_awaits(c, n))
             continue;
 
-        if (nodes.count == 0)
-            TRY(guard_nodes_ask(&now, &nodes, err));
-        if (guard_nodes_serves(&nodes, roster, shelf_last_status(r->shelf), n))
-            return err_set(err, ERR_BUSY,
-                           "waiting, because %s works again, and would be removed before its shares have moved. "
-                           "Cancel the change and propose it again, or stop that node",
-                           n->name);
+        const struct roster_node *successor = change_repair_successor(c, n->name);
+        if (!serves(r, &nodes, roster, successor))
+            return err_set(err, ERR_BUSY, "waiting, because the new node %s does not serve", successor->name);
     }
     return 0;
 }
@@ -260,7 +311,7 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
     if (!change_repair_is_allowed(r->shelf))
         return 0;
 
-    TRY(check_still_down(r, c, phase, err));
+    TRY(change_repair_check_down(r, c, phase, phase + 1, true, err));
     if (!removes_replaced_node(c, phase))
         return 0;
 
@@ -275,11 +326,12 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
         rc = err_set(err, ERR_BUSY, "waiting for a node to send the past rosters");
     change_repair_done(&repairs);
     loader_close(&live);
+    TRY(rc);
 
-    /* An obstacle is reported last, because its advice would also skip the repairs that are possible. */
-    if (rc == 0 && h.obstacle.code != 0)
+    /* An obstacle is reported only once the repairs that are possible have been made. */
+    if (h.obstacle.code != 0)
         return err_set(err, ERR_BUSY, "%s", h.obstacle.text);
-    return rc;
+    return check_successors(r, c, phase, err);
 }
 
 static void note_policy(void *arg, struct document *d)
@@ -380,6 +432,7 @@ int change_repair_predict(struct change_repairs *r, const struct chain_world *w,
 void change_repair_describe(const struct change_repairs *r, struct change_words *w)
 {
     const size_t phase = change_repair_phase(r->change);
+    w->repairs_nothing = r->share_count == 0 && r->impossible_count > 0;
     if (r->share_count == 0)
         return;
 

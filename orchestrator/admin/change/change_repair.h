@@ -17,11 +17,21 @@ const struct roster_node *change_repair_successor(const struct change *c, const 
 /* Returns the first phase (from 0) that removes an HSM node after an earlier phase has added one, or c->phase_count. */
 size_t change_repair_phase(const struct change *c);
 
+/* Is the node the successor of one that is still in this roster? Its shares return to that one if it is removed. */
+bool change_repair_is_incoming(const struct roster *roster, const char *node);
+/* Does the change keep this node until its successor has joined? */
+bool change_repair_awaits(const struct change *c, const struct roster_node *n);
+/* Does it replace the node without that, so that its shares must be rebuilt? A plan does so if the node is down. */
+bool change_repair_removes_early(const struct change *c, const struct roster_node *n);
+/* ERR_BUSY if the phases from `first` to before `end` remove such a node although it works now. `r` may be NULL. */
+MUST_CHECK int change_repair_check_down(struct remote *r, const struct change *c, size_t first, size_t end,
+                                        bool is_posted, struct err *err);
+
 bool change_repair_is_allowed(const struct shelf *s); /* by any policy on the shelf */
 
 /* Call this before applying a phase. ERR_BUSY: the newest version of some secret still needs a node that the phase
  * removes, and its policy allows repair. That includes a share that cannot move until a halt, a revocation, an expiry
- * or an objection has ended. Other errors are those of envelope_index_each_of. */
+ * or an objection has ended, and a successor that does not serve. Other errors are those of envelope_index_each_of. */
 MUST_CHECK int change_repair_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err);
 
 struct change_repairs { /* set the first two, zero the rest, and call change_repair_done in any case */

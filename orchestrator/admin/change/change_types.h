@@ -14,6 +14,8 @@
 
 #define CHANGE_LIFT_GAP 1000000u /* added to the version of a status that lifts halts, so no renewal overtakes it */
 
+#define CHANGE_ROSTER_GAP_MAX 1024u /* versions that the first roster may skip (change_waiting.h) */
+
 #define CHANGE_RENEW_AHEAD_MS (60 * DAY_MS)
 
 enum change_edit_kind {

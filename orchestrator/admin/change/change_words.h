@@ -27,6 +27,8 @@ struct change_words {
     name_text leaver_set_aside;       /* a leaver whose documents on the nodes the removal does not all keep, or "" */
     bool edits_unaccepted_policy;     /* the version before it is not in force, or lacks an owner's signature */
     bool has_unlisted_versions;       /* workloads may gain or lose more prefixes than the lines say */
+    bool repairs_nothing;             /* none of a replaced node's shares can move */
+    bool skips_repair;                /* for change_impact: describe the secrets as if nobody repaired them */
     struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
     bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */

@@ -127,6 +127,11 @@ int describe_roster(const struct change *c, const struct change_document *d, str
         TRY(describe_attestation(c, roster_find(d->before, bytes_str(n->name)), n, w, err));
     }
 
+    if (c != NULL && c->restore_since_ms == 0 && d->next->version > d->before->version + 1)
+        change_words_add(w, WORDS_CHANGES,
+                         "The roster skips to version %" PRIu64
+                         ", so that nodes refuse those that were signed in advance.",
+                         d->next->version);
     describe_former(before, next, w);
     describe_retention(before->retention_days, next->retention_days, w);
     struct err why = {0};

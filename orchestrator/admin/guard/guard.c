@@ -1,5 +1,6 @@
 /* guard: works out the network's state at each phase, and checks every version in each of them. */
 #include "orchestrator/admin/guard/guard.h"
+#include "common/base/cleanup.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/policy_owners.h"
@@ -14,6 +15,7 @@
 #include "orchestrator/documents/depot.h"
 #include <assert.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -295,15 +297,22 @@ static void note_owner(const struct checking *k, struct compared_policy *p, cons
         p->has_envelope[owner - policy->policy.owners] = true;
 }
 
+static int margin_if_all_work(const struct impact_state *s, const struct document *policy, const struct document *d)
+{
+    return impact_margin(&(struct impact_state){s->roster, s->status, NULL}, policy, d);
+}
+
 static void find_margins(const struct checking *k, const struct compared_policy *p, const struct document *repaired,
                          struct guard_version *v)
 {
     const struct document *before = p != NULL ? p->versions[0] : NULL, *after = p != NULL ? p->versions[k->last] : NULL;
     const struct impact_state *start = &k->settled[0], *end = &k->settled[k->last];
-    v->margin_before = impact_margin(&(struct impact_state){start->roster, start->status, NULL}, before, v->envelope);
-    v->loses_member =
-        impact_margin(&(struct impact_state){end->roster, end->status, NULL}, after, repaired) < v->margin_before;
+    v->margin_before = margin_if_all_work(start, before, v->envelope);
     v->margin_after = impact_margin(end, after, repaired);
+
+    /* A share that returns to its former holder is missing only if that node is down. */
+    v->loses_member = margin_if_all_work(end, after, repaired) < v->margin_before ||
+                      v->margin_after < impact_margin(start, before, v->envelope);
 }
 
 /* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
@@ -318,9 +327,16 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     if (!has_new_policy && !k->has_new_nodes && !stops_more(k))
         return 0;
 
+    CLEANUP_POINTER(document_unref) struct document *returned = NULL; /* a removed successor's shares go back */
+    v->margin_unrepaired = INT_MAX;
     if (q->predict_repair != NULL && p != NULL && p->versions[q->repair_phase] != NULL && !v->is_removed) {
         const struct impact_state *then = &k->settled[q->repair_phase];
-        const struct chain_world w = {p->versions[q->repair_phase], d, then->roster, then->status};
+        if (d->envelope.repairs.count > 0 && repair_apply(d, then->roster, then->status, &returned) != 0)
+            return err_nomem(err);
+
+        const struct chain_world w = {p->versions[q->repair_phase], returned != NULL ? returned : d, then->roster,
+                                      then->status};
+        v->margin_unrepaired = margin_if_all_work(then, w.policy, w.envelope);
         TRY(q->predict_repair(q->arg, v, &w, &repaired, err));
     }
 

@@ -24,7 +24,8 @@ struct guard_version { /* borrowed for one call */
     struct err why;               /* unless the effect is IMPACT_NONE */
     bool loses_member;
     int margin_before,
-        margin_after; /* node failures that it tolerates: as it was sealed, and with the HSMs that work */
+        margin_after;      /* node failures that it tolerates: as it was sealed, and with the HSMs that work */
+    int margin_unrepaired; /* if all HSMs work, between the first `repair_phase` phases and the repairs */
 };
 
 struct guard_question {             /* all borrowed; unused members are zero */

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/loader/loader.h"
 
+struct change_pending;
 struct json_t;
 struct plan_access {         /* what `add` and `remove` ask of the policies; each member may be NULL */
     struct json_t *targets;  /* {PREFIX or policy/NAME: true} */
@@ -28,7 +29,8 @@ struct plan_options {
     const struct plan_access *access; /* only with `text`, and NULL otherwise */
     uint64_t now_ms;                  /* the date of the change, or 0 for now */
     const struct change
-        *proposal;      /* NULL, or a change whose lists of kept versions are copied; the caller checks them */
+        *proposal; /* NULL, or a change whose lists of kept versions are copied; the caller checks them */
+    const struct change_pending *pending; /* what the nodes hold; it may be empty */
     const char *admits; /* NULL, or a pattern of the workloads whose refused PCR values the policies get */
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
     uint64_t lifetime_ms;    /* that a renewal gives to the documents, or 0 if none was chosen */

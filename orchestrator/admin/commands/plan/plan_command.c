@@ -342,6 +342,7 @@ static int plan(struct invocation *o, struct err *err)
     /* Without a list, a change may close what was stored in an earlier second. */
     if (o->plan.allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
         (void)sleep(1);
+    o->plan.pending = &s->pending;
     TRY(make_change(o, &c, err));
     if (!buf_ok(&o->not_applied) || !buf_ok(&o->requests))
         return err_nomem(err);

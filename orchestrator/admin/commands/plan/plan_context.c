@@ -55,6 +55,8 @@ int plan_next_version(const struct planning *p, const struct document *before, s
     d.type = before->type;
     memcpy(d.network, before->network, sizeof(d.network));
     d.version = before->version + 1;
+    if (d.type == DOCUMENT_ROSTER && before->version < p->roster_floor)
+        d.version = p->roster_floor + 1;
     if (d.type == DOCUMENT_ROOT)
         d.version = change_team_root_version(&before->root, before->version, &d.root);
     d.issued_ms = p->now_ms;

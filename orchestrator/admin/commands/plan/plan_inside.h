@@ -27,6 +27,7 @@ struct planning { /* all documents are references */
     size_t removal_count;
     struct document *rosters[CHANGE_PHASES_MAX];
     size_t roster_count;
+    uint64_t roster_floor; /* their versions are above this one */
     struct buf inventory;
     struct parts *inventory_parts;
     bool replaces_keys;              /* of an enrolled workload */

@@ -3,6 +3,8 @@
  * Nodes that are down are removed first, because they raise the quorums without helping to reach them. Then nodes are
  * updated and added, and running nodes are removed last. Each roster takes as many of these edits as is safe. Where
  * shares may be repaired, the new nodes get a phase before that of the removal, so that the shares can move. */
+#include "common/base/minmax.h"
+#include "common/base/mutant.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_successors.h"
@@ -10,6 +12,7 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_successors.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
@@ -150,18 +153,46 @@ static int add_edit(struct building *b, const char *name, const struct roster_no
     return 0;
 }
 
-/* Where repairs are allowed, a halted node counts as serving, because it can pass its shares on after the lift. */
-static int remove_nodes(struct building *b, bool that_serve, struct err *err)
+/* Where repairs are allowed, a halted node counts as serving, because it can pass its shares on after the lift. So does
+ * one that has stopped since the proposal was made. A successor that is given up has nothing to pass on. */
+static bool is_removed_last(const struct building *b, const struct roster_node *n)
 {
     const struct planning *p = b->plan;
     const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    const bool is_given_up = change_repair_is_incoming(&current->roster, n->name) &&
+                             change_waiting_signed_roster(p->options->pending, NULL) > 0;
+    if (is_given_up || status_revokes(p->status, REVOKED_NODE, bytes_str(n->name)))
+        return false;
+    if (p->options->proposal != NULL && change_repair_awaits(p->options->proposal, n))
+        return true;
+
     struct document status = *p->status;
     if (change_repair_is_allowed(p->live->shelf))
         status.status.halt_count = 0;
+    return guard_nodes_serves(&b->nodes, current, &status, n);
+}
+
+static int remove_nodes(struct building *b, bool those_last, struct err *err)
+{
+    const struct roster *current = &plan_current(b->plan, DOCUMENT_ROSTER)->roster;
+    for (const struct roster_node *n = current->nodes; n < current->nodes + current->count; n++)
+        if (!is_wanted(b->plan->file, n->name) && is_removed_last(b, n) == those_last)
+            TRY(add_edit(b, n->name, NULL, err));
+    return 0;
+}
+
+/* Returns the highest version that a roster may have which this plan gives up, or 0. The nodes may no longer have the
+ * change that has added a successor, so this allows for as many rosters as any change can have. */
+static uint64_t find_floor(const struct planning *p)
+{
+    const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    const uint64_t known = change_waiting_signed_roster(p->options->pending, p->options->proposal);
+    if (mutant("ROSTER_FLOOR"))
+        return 0;
 
     for (const struct roster_node *n = current->roster.nodes; n < current->roster.nodes + current->roster.count; n++)
-        if (!is_wanted(p->file, n->name) && guard_nodes_serves(&b->nodes, current, &status, n) == that_serve)
-            TRY(add_edit(b, n->name, NULL, err));
+        if (!is_wanted(p->file, n->name) && (known > 0 || change_repair_is_incoming(&current->roster, n->name)))
+            return max_u64(known, current->version + CHANGE_PHASES_MAX);
     return 0;
 }
 
@@ -189,6 +220,7 @@ static int build(struct building *b, struct err *err)
         has_edits |= b->requests[i].node != NULL;
     }
     TRY(find_wanted(b, err));
+    p->roster_floor = find_floor(p);
 
     const struct guard_question now = {.documents = p->live, .before.roster = current, .is_untrusted = true};
     if (has_edits)

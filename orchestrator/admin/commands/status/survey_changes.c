@@ -1,12 +1,15 @@
 /* survey_changes: words the state of each change that the nodes hold. */
 #include "orchestrator/admin/commands/status/survey_changes.h"
+#include "orchestrator/admin/change/change_lost.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/status/findings.h"
 
 void survey_changes_write_progress(const struct survey *s, const struct pending_change *p, struct buf *out)
 {
     const struct pending_change *other = change_pending_conflict(&s->changes, p);
     if (p->progress.state == CHANGE_WAITING) {
-        buf_str(out, "needs ");
+        const struct description signers = change_pending_signers(p);
+        buf_printf(out, "is signed by %s, and needs ", signers.text[0] != '\0' ? signers.text : "nobody");
         change_signatures_write_missing_names(&p->signatures, out);
     } else {
         buf_printf(out, "has all signatures, and %zu of %zu steps are applied", p->progress.phases_done,
@@ -17,21 +20,67 @@ void survey_changes_write_progress(const struct survey *s, const struct pending_
         buf_printf(out, "; it conflicts with %s", other->change->id);
     if (p->result[0] != '\0')
         buf_printf(out, "; the signer reports: %s", p->result);
+    if (p->progress.state == CHANGE_WAITING)
+        buf_printf(out, ". %s", change_pending_how_to_sign(p));
+}
+
+static void find_conflict(struct survey *s, const struct pending_change *p)
+{
+    for (const struct pending_change *other = s->changes.at; other < p; other++) {
+        if (!change_pending_are_in_conflict(other, p) || other->progress.state == CHANGE_APPLYING)
+            continue;
+
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "the changes %s and %s conflict, so only the first that gets all its signatures is applied, and "
+                     "the other must then be proposed again",
+                     other->change->id, p->change->id);
+        return;
+    }
+}
+
+static void find_delay(struct survey *s, const struct pending_change *p)
+{
+    const struct description advice = change_waiting_advice(s->remote, p);
+    const char *reason = p->result[0] != '\0' ? p->result : "it is half applied";
+    if (p->result[0] != '\0' || advice.text[0] != '\0')
+        findings_add(s, SURVEY_WARNING, NULL, "change %s is not applied yet: %s%s%s", p->change->id, reason,
+                     advice.text[0] != '\0' ? ". " : "", advice.text);
+}
+
+/* An urgent change of the roster has overtaken such a replacement, or the nodes have dropped it after two months. */
+static void find_unfinished_replacements(struct survey *s)
+{
+    for (size_t i = 0; s->roster != NULL && i < s->roster->roster.successor_count; i++) {
+        const char *old = s->roster->roster.successors[i].replaced;
+        const char *successor = s->roster->roster.successors[i].successor;
+        if (roster_find(s->roster, bytes_str(old)) == NULL || change_waiting_successor(&s->changes, old) != NULL)
+            continue;
+
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "node %s is the successor of %s, but no change is about to remove %s. To finish that replacement, "
+                     "run `enfilade repair --replace %s=%s`. Once that has succeeded, the administrators run `enfilade "
+                     "remove %s`. If %s will never take the shares, the administrators run `enfilade remove %s`",
+                     successor, old, old, old, successor, old, successor, successor);
+    }
+}
+
+static void add_note(void *survey, const char *text)
+{
+    findings_add(survey, SURVEY_OK, NULL, "%s", text);
 }
 
 void survey_changes_find(struct survey *s)
 {
     if (s->changes_error.code != 0 && s->sync_error.code == 0)
         findings_add(s, SURVEY_WARNING, NULL, "the pending changes could not be read: %s", s->changes_error.text);
-    for (const struct pending_change *p = s->changes.at; p != NULL && p < s->changes.at + s->changes.count; p++) {
-        if (!change_pending_is_open(p))
+    for (size_t i = 0; i < s->changes.count; i++) {
+        if (!change_pending_is_open(&s->changes.at[i]))
             continue;
-
-        const struct pending_change *other = change_pending_conflict(&s->changes, p);
-        if (other != NULL && other < p)
-            findings_add(s, SURVEY_WARNING, NULL, "the changes %s and %s conflict; cancel one of them",
-                         other->change->id, p->change->id);
-        if (p->result[0] != '\0')
-            findings_add(s, SURVEY_WARNING, NULL, "change %s is not applied yet: %s", p->change->id, p->result);
+        find_conflict(s, &s->changes.at[i]);
+        find_delay(s, &s->changes.at[i]);
     }
+
+    if (s->changes_error.code == 0)
+        find_unfinished_replacements(s);
+    change_lost_each(&s->changes, s->remote->shelf, add_note, s);
 }

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/commands/plan/change/change_session.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/cli.h"
@@ -58,6 +59,22 @@ static int check_signatures(const struct pending_change *p, struct err *err)
     change_signatures_write_missing(&p->signatures, &missing);
     return err_set(err, ERR_USAGE, "change %s still needs the signatures of %.*s", p->change->id,
                    PRINTF_BYTES(missing));
+}
+
+static int print_cost_of_skipping(const struct change_session *s, const struct pending_change *p, struct err *err)
+{
+    CLEANUP(change_words_done) struct change_words words;
+    change_words_init(&words);
+    words.skips_repair = true;
+    TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &words, NULL, err));
+
+    (void)fputs(
+        "enfilade: warning: --skip-repair removes and revokes the old nodes, with the shares that have not moved\n",
+        stderr);
+    struct bytes line;
+    for (struct cursor c = {buf_view(&words.lines[WORDS_SECRETS])}; cursor_line(&c, &line) == 0;)
+        (void)fprintf(stderr, "  %.*s\n", PRINTF_BYTES(line));
+    return 0;
 }
 
 struct applying {
@@ -136,6 +153,8 @@ static int apply(struct change_session *s, const char *operand, uint64_t wait_ms
     }
 
     TRY(check_signatures(a.chosen, err));
+    if (given->skips_repair && change_pending_is_open(a.chosen))
+        TRY(print_cost_of_skipping(s, a.chosen, err));
     TRY(apply_and_wait(s->loader.remote, &a, wait_ms, err));
 
     CLEANUP(change_pending_done) struct change_pending now = {.count = 0};
@@ -160,7 +179,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct arguments, wait, "wait", "SPAN",
                 "How long to wait for new nodes to start, or for another signer (default: 2m)."),
     OPTION_FLAG(struct arguments, skips_repair, "skip-repair",
-                "Remove a replaced node even though its shares have not moved. Secrets may close."),
+                "Remove a replaced node even though its shares have not moved, and print what that costs. Secrets may "
+                "close. To keep that node instead, use `enfilade remove` for the new one."),
     OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
                 "Go on even though versions would close that the change does not list."),
     OPTION_TEXT(struct arguments, session.key, "key", "KEY", "A status key (default: the key in client.yaml)."),

@@ -1,6 +1,9 @@
 /* change_command: `enfilade change` lists, shows, signs, sends and cancels changes. */
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_lost.h"
+#include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/change/change_record_command.h"
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/admin/join/join_request.h"
@@ -24,14 +27,32 @@ struct arguments {
 
 /* ---- list */
 
+static void write_detail(const char *label, struct description detail, struct buf *out)
+{
+    if (detail.text[0] == '\0')
+        return;
+    buf_printf(out, "\n    %s", label);
+    buf_printable(out, bytes_str(detail.text));
+}
+
+static void write_lost(void *out, const char *text)
+{
+    buf_str(out, "note: ");
+    buf_printable(out, bytes_str(text));
+    buf_str(out, "\n");
+}
+
 static void write_entry(const struct change_session *s, const struct pending_change *p, struct buf *out)
 {
     buf_printf(out, "%s  %-9s  ", p->change->id, change_state_name(p->progress.state));
     change_pending_write_summary(p, out);
 
+    write_detail("concerns: ", change_names_describe(p->change), out);
     if (p->progress.state == CHANGE_WAITING) {
+        write_detail("signed by: ", change_pending_signers(p), out);
         buf_str(out, "\n    to sign: ");
         change_signatures_write_missing(&p->signatures, out);
+        buf_printf(out, "\n    %s", change_pending_how_to_sign(p));
     }
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
@@ -40,10 +61,11 @@ static void write_entry(const struct change_session *s, const struct pending_cha
         buf_printf(out, "\n    %s", p->progress.why);
     if (p->result[0] != '\0' && change_pending_is_open(p))
         buf_printf(out, "\n    the signer service reports: %s", p->result);
+    write_detail("", change_waiting_advice(s->loader.remote, p), out);
     buf_str(out, "\n");
 }
 
-static int print_list(const struct change_session *s, bool lists_all)
+static int print_list(const struct change_session *s, bool lists_all, struct bytes notes)
 {
     struct diagnostics_output o;
     diagnostics_output_begin(&o, s->json);
@@ -67,20 +89,30 @@ static int print_list(const struct change_session *s, bool lists_all)
     change_record_command_list(s, lists_all, &o);
     if (!s->json && o.out.len == 0)
         buf_str(&o.out, "No change is pending.\n");
+    if (!s->json)
+        buf_put(&o.out, notes);
     return diagnostics_output_print(&o);
+}
+
+static int list(struct change_session *s, bool lists_all, struct err *err)
+{
+    s->accepts_minority = true;
+    TRY(change_session_open(s, false, err));
+
+    CLEANUP(buf_done) struct buf notes;
+    buf_init(&notes, DIAGNOSTICS_OUTPUT_MAX);
+    change_lost_each(&s->pending, s->loader.shelf, write_lost, &notes);
+
+    if (lists_all)
+        TRY(change_pending_read_all(s->loader.remote, s->loader.shelf, &s->pending, err));
+    return print_list(s, lists_all, buf_view(&notes));
 }
 
 static int run_list(void *arguments, struct operands operands, struct err *err)
 {
     struct arguments *a = arguments;
     (void)operands;
-    a->session.accepts_minority = true;
-    int result = change_session_open(&a->session, false, err);
-    if (result == 0 && a->lists_all)
-        result = change_pending_read_all(a->session.loader.remote, a->session.loader.shelf, &a->session.pending, err);
-    if (result == 0)
-        result = print_list(&a->session, a->lists_all);
-    return change_session_finish(&a->session, result);
+    return change_session_finish(&a->session, list(&a->session, a->lists_all, err));
 }
 
 static const struct command_option list_options[] = {
@@ -255,6 +287,9 @@ static const char sign_description[] =
     "asks for "
     "confirmation. Elsewhere, an ID or a FILE counts as confirmation. After the last signature it waits until the "
     "signer service has applied the change. With a FILE it needs no network, and adds your signature to that file.\n"
+    "\n"
+    "Give the whole ID, and take it from the proposer. Anybody can write a change, also one whose id begins like "
+    "another's.\n"
     "\n" RECORDS_HELP;
 static const char sign_exit_codes[] = "0 signed, 1 internal, 2 usage, 3 not confirmed or another change was applied, "
                                       "4 signed but not applied in time, or too few nodes answer, 5 integrity.";
@@ -358,9 +393,14 @@ const struct command command_change_send = {
 
 /* ---- cancel */
 
-static int too_late(const char *id, struct err *err)
+static int too_late(const struct change_session *s, struct err *err)
 {
-    return err_set(err, ERR_STALE, "it is too late to cancel change %s; undo it with another change", id);
+    const char *id = s->chosen->change->id;
+    const struct description advice = change_waiting_advice(s->loader.remote, s->chosen);
+    if (advice.text[0] != '\0')
+        return err_set(err, ERR_STALE, "it is too late to cancel change %s. %.620s", id, advice.text);
+    return err_set(err, ERR_STALE,
+                   "it is too late to cancel change %s; once it is applied, undo it with another change", id);
 }
 
 /* A signer that has claimed the change before the cancellation arrived finishes it. */
@@ -382,7 +422,7 @@ static int check_cancelled(struct change_session *s, const char *id, struct err 
                        "change %s, unless that succeeds. Run this command again then",
                        CHANGE_CLAIM_HOLD_MS / 60000u, id);
     if (claimed == s->chosen || state == CHANGE_APPLYING || state == CHANGE_APPLIED)
-        return too_late(id, err);
+        return too_late(s, err);
     return 0;
 }
 
@@ -392,7 +432,7 @@ static int cancel(struct change_session *s, const char *id, struct err *err)
     TRY(change_session_open(s, false, err));
     TRY(change_session_choose(s, id, err));
     if (s->chosen->progress.state == CHANGE_APPLYING || s->chosen->progress.state == CHANGE_APPLIED)
-        return too_late(id, err);
+        return too_late(s, err);
 
     TRY(change_session_key(s, &key, err));
     s->has_changed = s->chosen->progress.state != CHANGE_CANCELLED;

@@ -11,7 +11,9 @@
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_rows.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/change/describe.h"
 #include "orchestrator/admin/change/describe_afterwards.h"
 #include "orchestrator/admin/change/describe_in_force.h"
@@ -126,15 +128,21 @@ int change_session_adopt(struct change_session *s, struct change *c, struct err 
 
 /* ---- posting */
 
+bool change_session_is_blocked_by(const struct change_session *s, const struct pending_change *p)
+{
+    const struct change *c = s->chosen->change;
+    if (!change_pending_are_in_conflict(p, s->chosen) || p->is_as_typed)
+        return false;
+    if (p->progress.state == CHANGE_WAITING)
+        return true;
+    return !change_guard_is_urgent(c) && !change_waiting_continues_after(p, c) && !change_waiting_is_ended_by(p, c);
+}
+
 int change_session_check_new(const struct change_session *s, struct err *err)
 {
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++)
-        if (p->progress.state == CHANGE_APPLYING && change_pending_are_in_conflict(p, s->chosen) &&
-            !change_guard_is_urgent(s->chosen->change))
-            return err_set(err, ERR_BUSY,
-                           "change %s is half applied; plan again when it is finished. `enfilade change show %s` says "
-                           "what it waits for",
-                           p->change->id, p->change->id);
+        if (p->progress.state == CHANGE_APPLYING && change_session_is_blocked_by(s, p))
+            return change_waiting_refuse(s->loader.remote, p, err);
 
     const struct pending_change *same = change_pending_find(&s->pending, s->chosen->change->id);
     if (same != NULL && !change_pending_is_open(same))
@@ -185,6 +193,11 @@ static int read_file(struct change_session *s, const char *path, struct err *err
 {
     CLEANUP(buf_done) struct buf file;
     int rc = file_read(path, FILE_MAX, &file, err);
+    if (rc == ERR_NOT_FOUND && path[strspn(path, "0123456789abcdef")] == '\0')
+        return err_set(err, rc,
+                       "%s is neither a file nor the whole id of a change. Get all %u digits from its proposer, "
+                       "because anybody can write another change whose id begins in the same way",
+                       path, CHANGE_ID_LEN);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "%s is neither a file nor the id of a change; see `enfilade change list`", path);
     TRY(rc);
@@ -332,6 +345,27 @@ static void write_missing(const struct change_signatures *s, struct buf *out)
     buf_str(out, "\n");
 }
 
+static void write_conflict(const struct pending_change *p, const struct pending_change *other, struct buf *out)
+{
+    const struct description names = change_names_describe(other->change);
+    buf_printf(out, "\nChange %s is pending too, and concerns: ", other->change->id);
+    buf_printable(out, bytes_str(names.text));
+    if (names.text[0] == '\0')
+        change_pending_write_summary(other, out);
+    buf_str(out, ".\n");
+    if (p->progress.state == CHANGE_APPLYING)
+        return;
+
+    if (change_waiting_is_ended_by(other, p->change))
+        buf_str(out, "This change ends it, so its remaining steps will never be applied.\n");
+    else if (change_waiting_continues_after(other, p->change))
+        buf_str(out,
+                "It continues after this change. If it finishes first, this one must be proposed and signed again.\n");
+    else
+        buf_str(out, "Warning: it conflicts with this change. Only one of them can be applied, and the other must then "
+                     "be proposed and signed again.\n");
+}
+
 static void write_text(const struct change_session *s, struct buf *out)
 {
     const struct pending_change *p = s->chosen;
@@ -357,10 +391,13 @@ static void write_text(const struct change_session *s, struct buf *out)
 
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
-            buf_printf(out, "\nIt conflicts with change %s. Only one of them can be applied.\n",
-                       s->pending.at[i].change->id);
+            write_conflict(p, &s->pending.at[i], out);
     if (p->result[0] != '\0' && change_pending_is_open(p))
         buf_printf(out, "\nThe signer service reports: %s\n", p->result);
+
+    const struct description advice = change_waiting_advice(s->loader.remote, p);
+    if (advice.text[0] != '\0')
+        buf_printf(out, "\n%s.\n", advice.text);
     buf_str(out, "\n");
 }
 

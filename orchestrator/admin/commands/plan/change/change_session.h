@@ -24,7 +24,8 @@ struct change_session { /* zero it, and then set the options */
     bool is_selective;  /* the command calls change_session_load_policies after it has chosen */
     const char *config, *key, *root_hash;
     bool json, is_full;
-    bool is_compared; /* the command has planned the chosen change itself, so the reader need compare nothing */
+    bool is_compared;  /* the command has planned the chosen change itself, so the reader need compare nothing */
+    bool is_proposing; /* and is about to post it as a new one */
     bool accepts_minority, accepts_unconnected;
 
     struct loader loader;          /* without a remote, its shelf also has the base of a change from a file */
@@ -53,6 +54,9 @@ MUST_CHECK int change_session_adopt(struct change_session *s, struct change *c, 
 /* Opens the session, and chooses the change in a file with its signatures. Offline, the documents that it starts from
  * are accepted only if they follow from the root that the configuration or root_hash pins. */
 MUST_CHECK int change_session_open_file(struct change_session *s, const char *path, bool is_offline, struct err *err);
+/* Does p conflict with the chosen change? One that has all its signatures does not hold up an urgent change, nor one
+ * that change_waiting.h allows. */
+bool change_session_is_blocked_by(const struct change_session *s, const struct pending_change *p);
 /* Call this before proposing the chosen change. ERR_BUSY: another one is half applied, or this one was cancelled. */
 MUST_CHECK int change_session_check_new(const struct change_session *s, struct err *err);
 /* Posts the chosen change if it is new, and otherwise this signature, which may be empty. */

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_rows.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <stdlib.h>
@@ -46,18 +47,52 @@ int change_signing_check_state(const struct change_session *s, struct err *err)
     return 0;
 }
 
+static int refuse_conflict(const struct change_session *s, const struct pending_change *p, const struct note_key *key,
+                           struct err *err)
+{
+    if (p->progress.state == CHANGE_APPLYING) {
+        (void)!change_waiting_refuse(s->loader.remote, p, err);
+        return err_wrap(err, ERR_USAGE, "nothing was signed");
+    }
+    return err_set(err, ERR_USAGE,
+                   "%s has signed change %s, which conflicts with this one; let that finish first, or cancel it with "
+                   "`enfilade change cancel %s`",
+                   change_key_name(p->change->network, key), p->change->id, p->change->id);
+}
+
+/* `add` and `remove` may propose beside a change that waits for signatures; see check_shared_signers. */
 int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key, struct err *err)
 {
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
-        if (!change_pending_are_in_conflict(p, s->chosen) || !change_signatures_has(&p->signatures, key->public) ||
-            p->is_as_typed)
+        if (s->is_proposing && p->progress.state == CHANGE_WAITING)
             continue;
-        if (p->progress.state == CHANGE_WAITING || !change_guard_is_urgent(s->chosen->change))
-            return err_set(err, ERR_USAGE,
-                           "%s has signed change %s, which conflicts with this one; let that finish first, or cancel "
-                           "it with `enfilade "
-                           "change cancel %s`",
-                           change_key_name(p->change->network, key), p->change->id, p->change->id);
+        if (change_signatures_has(&p->signatures, key->public) && change_session_is_blocked_by(s, p))
+            return refuse_conflict(s, p, key, err);
+    }
+    return 0;
+}
+
+/* Returns a key that has signed both changes, or NULL. */
+static const struct note_key *find_shared_signer(const struct change_signatures *a, const struct change_signatures *b)
+{
+    for (size_t i = 0; i < a->signer_count; i++)
+        if (change_signatures_has(a, a->signers[i].key->public) && change_signatures_has(b, a->signers[i].key->public))
+            return a->signers[i].key;
+    return NULL;
+}
+
+/* If both of one person's proposals became complete, two documents would be valid with one version. The other one may
+ * have got its last signature while the user was reading, so this asks the nodes again before the signature is sent. */
+static int check_shared_signers(struct change_session *s, struct err *err)
+{
+    for (struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
+        const struct note_key *shared = find_shared_signer(&s->chosen->signatures, &p->signatures);
+        if (shared == NULL || !change_session_is_blocked_by(s, p))
+            continue;
+
+        change_pending_refresh(s->loader.remote, p);
+        if (p->progress.state != CHANGE_WAITING && change_session_is_blocked_by(s, p) && !mutant("SHARED_SIGNER"))
+            return refuse_conflict(s, p, shared, err);
     }
     return 0;
 }
@@ -298,7 +333,12 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
     TRY(enrol_devices(s, o, is_named, signer->key, err));
 
+    /* The signer service would wait while such a node works, and remove it during its next outage. */
+    if (change_repair_check_down(s->loader.remote, p->change, 0, p->change->phase_count, p != &s->own, err) != 0)
+        return err_wrap(err, ERR_USAGE, "nothing was signed");
+
     TRY(change_signatures_sign(&p->signatures, key, err));
+    TRY(check_shared_signers(s, err));
     s->has_changed = true;
     p->progress = change_progress_of(&p->signatures, s->loader.shelf);
     *ret_record = buf_view(&signer->record);
@@ -344,14 +384,18 @@ static bool waits_for_repair(const struct remote *r, const struct pending_change
            change_repair_is_allowed(r->shelf);
 }
 
-/* A status counts as soon as one node has it, but a root only when a majority has it. In between, a change that has
- * published both looks outdated. */
-static bool lacks_named_root(const struct shelf *live)
+/* A status counts as soon as one node has it, but other documents may arrive later. In between, a change that has
+ * published them looks outdated. */
+static bool lacks_named_document(const struct shelf *live)
 {
     const struct document *status = shelf_last_status(live);
-    const struct status_entry *named =
-        status != NULL ? status_find_entry(&status->status, DOCUMENT_ROOT, BYTES_NONE) : NULL;
-    return named != NULL && named->version > shelf_root(live)->version;
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *named = &status->status.documents[i];
+        const struct document *held = shelf_find(live, named->type, bytes_str(named->name));
+        if (held != NULL ? held->version < named->version : named->type != DOCUMENT_POLICY)
+            return true;
+    }
+    return false;
 }
 
 /* Sets *ret_why to what it is still waiting for. A majority must answer, so the change is not on one node alone. */
@@ -359,7 +403,7 @@ static bool is_settled(struct remote *r, struct pending_change *p, struct err *r
 {
     int rc = remote_sync(r, ret_why);
     change_pending_refresh(r, p);
-    const bool is_spreading = rc == 0 && p->progress.state == CHANGE_OUTDATED && lacks_named_root(r->shelf);
+    const bool is_spreading = rc == 0 && p->progress.state == CHANGE_OUTDATED && lacks_named_document(r->shelf);
     if (rc == 0 && !is_spreading && (!change_pending_is_open(p) || waits_for_repair(r, p)))
         return true;
 
@@ -414,10 +458,17 @@ int change_signing_await(struct change_session *s, const struct change_signing *
 
     TRY(wait_until_settled(s->loader.remote, p, wait_ms, err));
     if (waits_for_repair(s->loader.remote, p)) {
-        change_session_say(s, "The new nodes are added. Run `enfilade repair`; the change then removes the old ones.");
+        change_session_say(s, "The new nodes are added. %s",
+                           s->words.repairs_nothing
+                               ? "No share can move to them, so the old ones leave without a repair."
+                               : "Run `enfilade repair`; the change then removes the old ones.");
         return 0;
     }
 
+    /* Another change may have followed this one at once. */
+    if (p->progress.state == CHANGE_OUTDATED &&
+        change_progress_was_applied(&p->signatures, s->loader.remote->shelf, s->loader.remote->shelf))
+        p->progress.state = CHANGE_APPLIED;
     if (change_signing_check_state(s, err) != 0) {
         err->code = ERR_STALE;
         return ERR_STALE;

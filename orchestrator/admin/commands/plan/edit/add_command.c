@@ -1,8 +1,6 @@
 /* add_command: `enfilade add` adds and replaces people, nodes, workloads and approvers.
  *
  * Only the arguments give somebody a place. A line supplies the key or the fingerprint for a name in the arguments. */
-#include "common/base/cleanup.h"
-#include "common/base/io.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/documents/former_nodes.h"
@@ -10,6 +8,8 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_waiting.h"
+#include "orchestrator/admin/commands/plan/edit/add_input.h"
 #include "orchestrator/admin/commands/plan/edit/edit_session.h"
 #include "orchestrator/admin/commands/plan/edit/first_change.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
@@ -17,7 +17,6 @@
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* The options that name something, in the order in which they are applied. */
 enum subject { NODES, REPLACE, ADMINS, ONLY_SIGNERS, SIGNERS, AUDITORS, TEAM, WRITERS, WORKLOADS, WEAKER, SUBJECTS };
@@ -225,26 +224,6 @@ static int parse_arguments(struct adding *a, struct err *err)
 
 /* ---- the lines */
 
-static int read_lines(struct adding *a, struct err *err)
-{
-    const bool is_typed = isatty(STDIN_FILENO) == 1;
-    if (is_typed)
-        (void)fputs("Paste the lines of the new people and machines, if there are any. Take each line from its own "
-                    "sender, and not from "
-                    "somebody who has collected them.\nThen press Enter and Ctrl-D.\n",
-                    stderr);
-
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, JOIN_LINES_MAX);
-    if (io_read_all(STDIN_FILENO, &text) != 0)
-        return err_set(err, ERR_USAGE, "the lines could not be read from standard input, or exceed 1 MiB");
-
-    /* Somebody who has redirected the lines from a file is still asked for confirmation. */
-    if (!is_typed && isatty(STDOUT_FILENO) == 1 && dup2(STDOUT_FILENO, STDIN_FILENO) < 0)
-        return err_errno(err, ERR_IO, "the terminal");
-    return join_lines_parse(buf_view(&text), a->lines, err);
-}
-
 /* Copies this name's line into its row of the file. */
 static int use_line(struct adding *a, const char *list, const char *field, const char *name, struct err *err)
 {
@@ -293,16 +272,33 @@ static int replace_key(struct adding *a, const char *name, struct err *err)
     return 0;
 }
 
-static int replace_node(struct adding *a, const char *old, const char *successor, struct err *err)
+static void hand_over(struct adding *a, const char *old, const char *successor)
 {
     json_t *file = a->edit.file;
+    network_edit_delete(file, "nodes", old);
+    if (former_nodes_find_hsm(&shelf_roster(a->live)->roster, old) != NULL && shelf_level(a->live) >= LEVEL_SUCCESSORS)
+        network_edit_include(network_edit_list(network_edit_row(file, "nodes", successor), "succeeds"), old);
+}
+
+static int replace_node(struct adding *a, const char *old, const char *successor, struct err *err)
+{
     if (json_object_get(a->edit.operators, successor) == NULL || json_object_get(a->edit.operators, old) != NULL)
         return err_set(err, ERR_USAGE, "--replace %s=%s: --nodes must name the new node, and not the old one", old,
                        successor);
 
-    network_edit_delete(file, "nodes", old);
-    if (former_nodes_find_hsm(&shelf_roster(a->live)->roster, old) != NULL && shelf_level(a->live) >= LEVEL_SUCCESSORS)
-        network_edit_include(network_edit_list(network_edit_row(file, "nodes", successor), "succeeds"), old);
+    /* Either node of a replacement that waits for its repair stands for both. */
+    const struct roster *roster = &shelf_roster(a->live)->roster;
+    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++) {
+        const char *given_up = change_waiting_successor(&a->edit.session.pending, n->name);
+        if (given_up == NULL || str_equal(given_up, successor))
+            continue;
+        if (str_equal(old, n->name) || str_equal(old, given_up)) {
+            hand_over(a, n->name, successor);
+            hand_over(a, given_up, successor);
+        }
+    }
+
+    hand_over(a, old, successor);
     return 0;
 }
 
@@ -312,7 +308,7 @@ static int replace(struct adding *a, const char *old, const char *successor, str
     const bool is_holder = network_edit_find(file, "holders", old) != NULL;
     if (is_holder && str_equal(old, successor))
         return replace_key(a, old, err);
-    if (network_edit_find(file, "nodes", old) != NULL)
+    if (network_edit_find(file, "nodes", old) != NULL || roster_find(shelf_roster(a->live), bytes_str(old)) != NULL)
         return replace_node(a, old, successor, err);
     if (is_holder) {
         (void)network_edit_replace_holder(file, old, successor);
@@ -542,7 +538,7 @@ static int choose_start(struct adding *a, struct err *err)
 static int add(struct adding *a, struct err *err)
 {
     TRY(parse_arguments(a, err));
-    TRY(read_lines(a, err));
+    TRY(add_input_read(a->lines, err));
     TRY(edit_session_open(&a->edit, err));
     a->live = a->edit.session.loader.shelf;
 
@@ -574,7 +570,7 @@ const struct command command_add = {
         "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
         "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
         "line is an error, unless it has a key that is in force. People and workloads that the network knows need no "
-        "line."
+        "line. The command always reads its input to the end, so in a script, give </dev/null where there are no lines."
         "\n\n" EDIT_SESSION_HELP "\n\n"
         "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
         "including that host.",

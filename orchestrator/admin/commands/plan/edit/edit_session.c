@@ -6,6 +6,8 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/edit/proposal.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/cli/diagnostics.h"
@@ -108,10 +110,12 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
                                          .access = &e->access,
                                          .now_ms = proposal != NULL ? proposal->created_ms : 0,
                                          .proposal = proposal,
+                                         .pending = &e->session.pending,
                                          .allows_removals = true,
                                          .allows_outage = e->is_forced,
                                          .not_applied = &e->not_applied,
                                          .requests = &e->requests};
+    e->requests.len = 0;
     TRY(plan_make(live, &options, ret, err));
     if (!buf_ok(&e->requests))
         return err_nomem(err);
@@ -139,13 +143,13 @@ static int refuse(const struct edit_session *e, const struct change *proposal, c
                        "the change in %s was not signed, because %s. Compare your arguments and lines with its author",
                        e->path, reason);
     return err_set(err, ERR_INTEGRITY,
-                   "a pending change for these names was not signed, because %s. Compare your arguments and lines with "
-                   "its author. If yours are right, run `enfilade change cancel %s` and then this command again, or "
-                   "give --file",
+                   "a pending change for the same workload, node, prefix or role was not signed, because %s. Compare "
+                   "your arguments and lines with its author. If it is meant as another change, let it finish first. "
+                   "If it is wrong, run `enfilade change cancel %s` and then this command again, or give --file",
                    reason, proposal->id);
 }
 
-static int compare(struct edit_session *e, const struct change *proposal, struct err *err)
+static int compare(struct edit_session *e, const struct change *proposal, bool is_quiet, struct err *err)
 {
     const struct loader *live = &e->session.loader;
     const char *reason = proposal_check_base(proposal, live->shelf, cli_now_s_ms());
@@ -161,7 +165,7 @@ static int compare(struct edit_session *e, const struct change *proposal, struct
     const struct description order = differs ? proposal_compare_order(proposal, own) : (struct description){""};
     if (order.text[0] != '\0')
         reason = order.text;
-    else if (differs)
+    else if (differs && !is_quiet)
         proposal_print_differences(proposal, own, live);
     change_free(own);
 
@@ -170,19 +174,14 @@ static int compare(struct edit_session *e, const struct change *proposal, struct
     return rc;
 }
 
-static int check_not_begun(const struct pending_change *p, struct err *err)
+static bool has_not_begun(const struct pending_change *p)
 {
-    if (p->progress.state != CHANGE_APPLYING)
-        return 0;
-    return err_set(err, ERR_BUSY,
-                   "a change for these names has all its signatures, and is half applied; `enfilade change show %s` "
-                   "says what it waits for",
-                   p->change->id);
+    return p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY;
 }
 
-static bool is_rival(const struct edit_session *e, const struct pending_change *p)
+static bool is_rival(const struct pending_change *p, const struct change *own)
 {
-    return change_pending_is_open(p) && proposal_concerns(p->change, e->names);
+    return has_not_begun(p) && !str_equal(p->change->id, own->id) && change_names_overlap(own, p->change);
 }
 
 /* A differing proposal does not keep anybody from signing the right one. Of several right ones, this takes the oldest
@@ -193,32 +192,49 @@ static int choose_pending(struct edit_session *e, struct err *err)
     const struct ed25519_signer *key = NULL;
     TRY(change_session_key(s, &key, err));
 
-    int rc = 0;
     for (size_t i = 0; i < s->pending.count; i++) {
         struct pending_change *p = &s->pending.at[i];
-        if (!is_rival(e, p))
+        if (p->progress.state == CHANGE_APPLYING && e->is_only_checked)
+            return change_waiting_refuse(s->loader.remote, p, err);
+        if (!has_not_begun(p) || !proposal_concerns(p->change, e->names))
             continue;
 
-        TRY(check_not_begun(p, err));
-        rc = compare(e, p->change, err);
-        p->is_as_typed = rc == 0;
-
+        p->is_as_typed = compare(e, p->change, true, &(struct err){0}) == 0;
         const bool is_better = s->chosen == NULL || (s->chosen->progress.state == CHANGE_WAITING &&
                                                      change_signatures_has(&s->chosen->signatures, key->public) &&
                                                      !change_signatures_has(&p->signatures, key->public));
         if (p->is_as_typed && is_better)
             s->chosen = p;
     }
-    return s->chosen != NULL ? 0 : rc;
+    return 0;
+}
+
+/* A rival matches after all if the first comparison has failed for another reason, such as a node that was down. */
+static int choose_rival(struct edit_session *e, struct err *err)
+{
+    struct change_session *s = &e->session;
+    for (size_t i = 0; i < s->pending.count && s->chosen == NULL; i++) {
+        struct pending_change *p = &s->pending.at[i];
+        if (!is_rival(p, s->own.change))
+            continue;
+
+        TRY(compare(e, p->change, false, err));
+        p->is_as_typed = true;
+        s->chosen = p;
+    }
+    return 0;
 }
 
 static int choose_own(struct edit_session *e, struct err *err)
 {
     struct change_session *s = &e->session;
     TRY(plan(e, NULL, &s->own.change, err));
-    if (s->own.change == NULL)
+    if (s->own.change != NULL && e->path == NULL)
+        TRY(choose_rival(e, err));
+    if (s->own.change == NULL || s->chosen != NULL)
         return 0;
 
+    s->is_proposing = e->path == NULL;
     TRY(change_session_adopt(s, s->own.change, err));
     TRY(returning_node_check(s->own.change, s->loader.remote, e->is_forced, err));
     return change_session_check_new(s, err);
@@ -232,8 +248,9 @@ static int choose(struct edit_session *e, struct err *err)
         if (!change_pending_is_open(s->chosen))
             return err_set(err, ERR_USAGE, "the change in %s is %s; give --file a new name", s->file,
                            change_state_name(s->chosen->progress.state));
-        TRY(check_not_begun(s->chosen, err));
-        return compare(e, s->chosen->change, err);
+        if (s->chosen->progress.state == CHANGE_APPLYING)
+            return change_waiting_refuse(s->loader.remote, s->chosen, err);
+        return compare(e, s->chosen->change, false, err);
     }
 
     if (e->path == NULL)
@@ -330,7 +347,7 @@ static int check_alone(const struct edit_session *e, struct err *err)
         return 0;
 
     for (size_t i = 0; i < now.count; i++)
-        if (!str_equal(now.at[i].change->id, s->own.change->id) && is_rival(e, &now.at[i]))
+        if (is_rival(&now.at[i], s->own.change))
             return err_set(err, ERR_BUSY,
                            "somebody else has proposed a change for these names at the same time. Run this command "
                            "again, which signs that change if it matches");

@@ -8,7 +8,8 @@
 #include <jansson.h>
 
 /* Does the proposal add, update or remove one of these names, or change a policy that mentions one? `names` has a
- * member for each name, which is true if the policies are searched for it. */
+ * member for each name, which is true if the policies are searched for it. Only such a proposal can match the
+ * arguments. */
 bool proposal_concerns(const struct change *proposal, json_t *names);
 
 /* Both return NULL, or a clause that says why the proposal must not be signed. The caller has checked that it starts

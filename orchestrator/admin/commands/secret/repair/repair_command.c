@@ -5,6 +5,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/secret/repair/repair_files.h"
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -28,6 +29,7 @@ struct invocation {
     struct repair_report report;
     struct path test_config; /* the client.yaml for --network */
     struct remote *remote;
+    struct description advice; /* about a replacement that waits for this repair */
 };
 
 /* ---- the nodes that are being replaced */
@@ -71,11 +73,14 @@ static void add_planned(struct repair_wishes *wishes, const struct change *chang
     }
 }
 
-static void add_applying(struct repair_wishes *wishes, const struct change_pending *pending)
+static void add_applying(struct invocation *c, const struct change_pending *pending)
 {
-    for (size_t i = 0; i < pending->count; i++)
-        if (pending->at[i].progress.state == CHANGE_APPLYING)
-            add_planned(wishes, pending->at[i].change);
+    for (size_t i = 0; i < pending->count; i++) {
+        if (pending->at[i].progress.state != CHANGE_APPLYING)
+            continue;
+        add_planned(&c->wishes, pending->at[i].change);
+        c->advice = change_waiting_advice(c->remote, &pending->at[i]);
+    }
 }
 
 static int find_replacements(struct invocation *c, struct err *err)
@@ -87,7 +92,7 @@ static int find_replacements(struct invocation *c, struct err *err)
     struct change_pending pending = {.count = 0};
     int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
     if (rc == 0)
-        add_applying(&c->wishes, &pending);
+        add_applying(c, &pending);
     change_pending_done(&pending);
     return rc;
 }
@@ -261,6 +266,10 @@ static int run(void *arguments, struct operands operands, struct err *err)
     int result = repair(c, err);
     if (result == 0)
         result = repair_report_print(&c->report, c->wishes.is_dry_run, c->json);
+
+    const bool is_stuck = c->report.counts[REPAIR_FAILED] + c->report.counts[REPAIR_IMPOSSIBLE] > 0;
+    if (is_stuck && !c->json && c->advice.text[0] != '\0')
+        printf("\n%s.\n", c->advice.text);
     repair_report_clear(&c->report);
     remote_close(c->remote);
     return result;

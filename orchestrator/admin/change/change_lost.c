@@ -1,0 +1,177 @@
+/* change_lost: takes a later change with the same names for a repetition of the lost one. */
+#include "orchestrator/admin/change/change_lost.h"
+#include "common/base/cleanup.h"
+#include "common/base/clock.h"
+#include "common/base/macros.h"
+#include "common/base/prefix.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/remote/remote_items.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PREFIX "change/lost/"
+#define KEPT_MS (7 * DAY_MS)
+#define NOTES_MAX 64u
+
+struct lost_change {
+    char id[CHANGE_ID_LEN + 1];
+    char names[512], signers[128];
+    uint8_t item_hash[HASH_LEN];
+};
+
+/* ---- which changes have lost? */
+
+static struct lost_change summarize(const struct pending_change *p)
+{
+    struct lost_change lost = {.id = ""};
+    WORDS_COPY(lost.id, p->change->id);
+    WORDS_COPY(lost.names, change_names_describe(p->change).text);
+    WORDS_COPY(lost.signers, change_pending_signers(p).text);
+
+    /* A lift or a renewal has no names. The signer service proposes an unsigned renewal again by itself. */
+    if (lost.names[0] == '\0' && (lost.signers[0] != '\0' || change_lifts_halts(p->change))) {
+        CLEANUP(buf_done) struct buf summary;
+        buf_init(&summary, CHANGE_MAX);
+        change_pending_write_summary(p, &summary);
+        WORDS_COPY_BYTES(lost.names, buf_view(&summary));
+    }
+    return lost;
+}
+
+/* Two edits of one policy have the same names. */
+static bool has_same_policies(const struct change *a, const struct change *b)
+{
+    for (const struct change_document *d = a->documents; d < a->documents + a->document_count; d++) {
+        const struct document *other = change_find(b, b->phase_count, d->next->type, d->next->name);
+        if (d->next->type == DOCUMENT_POLICY && (other == NULL || !policy_draft_is_same(d->next, other)))
+            return false;
+    }
+    return true;
+}
+
+/* `c` is the lost change itself, or NULL if only its note is left. */
+static bool is_repeated(const struct change_pending *list, const struct lost_change *lost, const struct change *c)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct pending_change *p = &list->at[i];
+        const bool is_applied = p->progress.state == CHANGE_APPLIED && (c == NULL || has_same_policies(c, p->change));
+        if ((is_applied || change_pending_is_open(p)) && str_equal(summarize(p).names, lost->names))
+            return true;
+    }
+    return false;
+}
+
+/* Such a replacement was ended, or must be finished by hand. Its command would now remove the old node at once. */
+static bool has_added_successor(const struct change *c, const struct shelf *live)
+{
+    const struct roster *before = &shelf_roster(c->base)->roster;
+    for (size_t i = 0; i < before->count; i++) {
+        const struct roster_node *n = change_repair_successor(c, before->nodes[i].name);
+        if (n != NULL && (roster_find(shelf_roster(live), bytes_str(n->name)) != NULL ||
+                          status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name))))
+            return true;
+    }
+    return false;
+}
+
+static bool has_lost(const struct change_pending *list, const struct pending_change *p, const struct shelf *live)
+{
+    if (p->progress.state != CHANGE_OUTDATED || p->is_cancelled)
+        return false;
+    if (shelf_roster(live) == NULL || shelf_last_status(live) == NULL || has_added_successor(p->change, live))
+        return false;
+
+    const struct lost_change lost = summarize(p);
+    return lost.names[0] != '\0' && !is_repeated(list, &lost, p->change);
+}
+
+/* ---- the notes */
+
+/* Messages put commands between backticks. */
+static bool is_plain(struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if ((text.p[i] < ' ' && text.p[i] != '\n') || text.p[i] > '~' || text.p[i] == '`')
+            return false;
+    return true;
+}
+
+static bool has_note(const struct change_pending *list, const char *id)
+{
+    for (size_t i = 0; i < list->lost_count; i++)
+        if (str_equal(list->lost[i].id, id))
+            return true;
+    return false;
+}
+
+void change_lost_read(struct change_pending *list, const struct shelf *live, const struct remote_item *item)
+{
+    if (!bytes_start_with(bytes_str(item->topic), PREFIX) || list->lost_count == NOTES_MAX)
+        return;
+    if (shelf_root(live) == NULL || !change_pending_is_from_role(shelf_root(live), item))
+        return;
+
+    struct cursor body = {item->body};
+    struct bytes names, signers;
+    if (!is_plain(item->body) || cursor_line(&body, &names) != 0 || cursor_line(&body, &signers) != 0)
+        return;
+
+    list->lost = alloc_resize(list->lost, list->lost_count + 1, sizeof(*list->lost));
+    struct lost_change *lost = &list->lost[list->lost_count++];
+    WORDS_COPY(lost->id, item->topic + strlen(PREFIX));
+    WORDS_COPY_BYTES(lost->names, names);
+    WORDS_COPY_BYTES(lost->signers, signers);
+    memcpy(lost->item_hash, item->hash, HASH_LEN);
+}
+
+int change_lost_record(struct remote *r, const struct change_pending *list, const struct pending_change *p,
+                       struct err *err)
+{
+    const struct lost_change own = summarize(p);
+    char topic[sizeof(PREFIX) + CHANGE_ID_LEN], body[sizeof(own)];
+    for (size_t i = 0; p->progress.state == CHANGE_APPLIED && i < list->lost_count; i++) {
+        (void)snprintf(topic, sizeof(topic), PREFIX "%s", list->lost[i].id);
+        if (str_equal(list->lost[i].names, own.names))
+            TRY(remote_items_delete(r, topic, list->lost[i].item_hash, err));
+    }
+    if (list->lost_count == NOTES_MAX || has_note(list, own.id) || !has_lost(list, p, r->shelf))
+        return 0;
+
+    (void)snprintf(topic, sizeof(topic), PREFIX "%s", own.id);
+    (void)snprintf(body, sizeof(body), "%s\n%s\n", own.names, own.signers);
+    const struct msg_item note = {
+        .topic = bytes_str(topic), .body = bytes_str(body), .expires_ms = clock_system_now_ms() + KEPT_MS};
+    return remote_items_put(r, &note, err);
+}
+
+/* ---- words */
+
+static struct description describe(struct lost_change lost)
+{
+    struct description text = {""};
+    description_add(&text, "",
+                    "change %s was not applied, because the network has changed in another way. It concerned: %s. "
+                    "Signed by: %s. If it is still wanted, its proposer runs their command again, and the others sign "
+                    "again",
+                    lost.id, lost.names, lost.signers[0] != '\0' ? lost.signers : "nobody");
+    return text;
+}
+
+void change_lost_each(const struct change_pending *list, const struct shelf *live,
+                      void (*visit)(void *arg, const char *text), void *arg)
+{
+    for (size_t i = 0; i < list->lost_count; i++)
+        if (!is_repeated(list, &list->lost[i], NULL))
+            visit(arg, describe(list->lost[i]).text);
+
+    /* No status key has marked these yet, and below level 5 none ever does. */
+    for (size_t i = 0; i < list->count; i++) {
+        const struct pending_change *p = &list->at[i];
+        const bool is_recent = p->change->created_ms + KEPT_MS > clock_system_now_ms();
+        if (is_recent && !has_note(list, p->change->id) && has_lost(list, p, live))
+            visit(arg, describe(summarize(p)).text);
+    }
+}

@@ -1,0 +1,22 @@
+/* change_lost: remembers for a week the changes that became outdated before they were applied.
+ *
+ * Nodes hide a finished change. So before a status key marks one that has lost, it posts the item change/lost/ID, with
+ * one line for the names that it concerned and one for those who had signed. That text is shown but not trusted. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LOST_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LOST_H
+
+#include "orchestrator/admin/change/change_pending.h"
+
+/* For change_pending.c: adds the item to list->lost if it is such a note. */
+void change_lost_read(struct change_pending *list, const struct shelf *live, const struct remote_item *item);
+/* Posts the note for a finished change that has lost, or deletes the notes of those that an applied one has repeated.
+ * It needs a status key. Errors: those of the remote library. */
+MUST_CHECK int change_lost_record(struct remote *r, const struct change_pending *list, const struct pending_change *p,
+                                  struct err *err);
+
+/* Calls `visit` with sentences about each lost change that nobody has proposed again, without the last full stop.
+ * `list` is from change_pending_read. */
+void change_lost_each(const struct change_pending *list, const struct shelf *live,
+                      void (*visit)(void *arg, const char *text), void *arg);
+
+#endif

@@ -1,0 +1,178 @@
+/* change_waiting: compares the remaining phases of a half-applied change with another change. */
+#include "orchestrator/admin/change/change_waiting.h"
+#include "common/base/macros.h"
+#include "common/base/minmax.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/remote/remote_voters.h"
+
+static const struct document *roster_after(const struct change *c, size_t phases)
+{
+    return change_find(c, phases, DOCUMENT_ROSTER, "");
+}
+
+static bool has_node(const struct change *c, size_t phases, const char *name)
+{
+    return roster_find(roster_after(c, phases), bytes_str(name)) != NULL;
+}
+
+static const char *successor_in(const struct pending_change *p, const char *node)
+{
+    const size_t done = p->progress.phases_done;
+    if (p->progress.state != CHANGE_APPLYING || !has_node(p->change, done, node))
+        return NULL;
+
+    const struct roster_node *successor = change_repair_successor(p->change, node);
+    return successor != NULL && has_node(p->change, done, successor->name) ? successor->name : NULL;
+}
+
+const char *change_waiting_successor(const struct change_pending *pending, const char *node)
+{
+    const char *successor = NULL;
+    for (size_t i = 0; i < pending->count && successor == NULL; i++)
+        successor = successor_in(&pending->at[i], node);
+    return successor;
+}
+
+/* A cancelled change counts too, because its signatures stay valid. */
+uint64_t change_waiting_signed_roster(const struct change_pending *pending, const struct change *except)
+{
+    uint64_t highest = 0;
+    bool is_any_waiting = false;
+    for (size_t i = 0; i < pending->count; i++) {
+        const struct pending_change *p = &pending->at[i];
+        const bool is_excepted = except != NULL && str_equal(except->id, p->change->id);
+        if (is_excepted || p->progress.state == CHANGE_OUTDATED || !change_signatures_are_complete(&p->signatures))
+            continue;
+
+        const struct document *last = roster_after(p->change, p->change->phase_count);
+        highest = max_u64(highest, last->version);
+        if (p->progress.state == CHANGE_APPLYING && last != roster_after(p->change, p->progress.phases_done))
+            is_any_waiting = true;
+    }
+    return is_any_waiting ? highest : 0;
+}
+
+/* ---- other changes */
+
+/* Returns the keys of a policy that decide which nodes may hold its shares. */
+static json_t *rules_for_nodes(const struct document *policy)
+{
+    static const char *const keys[] = {"stages",   "templates", "distinct",     "apart",  "shares",
+                                       "hsm_keys", "hsm_roots", "post_quantum", "repair", "repair_operators"};
+    json_auto_t *all = policy_draft_tree(policy);
+    json_auto_t *stages = pcr_factors_stages(all);
+    for (size_t i = 0; i < json_array_size(stages); i++)
+        (void)json_object_del(json_array_get(stages, i), "factors");
+
+    json_t *rules = all != NULL ? json_object() : NULL;
+    for (size_t i = 0; i < COUNT_OF(keys); i++)
+        (void)json_object_set(rules, keys[i], json_object_get(all, keys[i]));
+    return rules;
+}
+
+/* The signers of a replacement have read which shares can move, and that must stay true. */
+static bool keeps_stages(const struct change_document *d)
+{
+    if (d->next->type != DOCUMENT_POLICY || d->before == NULL)
+        return true;
+
+    json_auto_t *before = rules_for_nodes(d->before);
+    json_auto_t *next = rules_for_nodes(d->next);
+    return json_equal(before, next) != 0;
+}
+
+bool change_waiting_continues_after(const struct pending_change *p, const struct change *c)
+{
+    const struct document *root = c->phases[c->phase_count - 1].root;
+    if (p->progress.state != CHANGE_APPLYING || change_is_superseded(p->change->text, root->version))
+        return false;
+
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type == DOCUMENT_ROSTER || !keeps_stages(&c->documents[i]))
+            return false;
+    return change_progress_needs_only_roster(&p->signatures, p->progress.phases_done, root);
+}
+
+bool change_waiting_is_ended_by(const struct pending_change *p, const struct change *c)
+{
+    if (p->progress.state != CHANGE_APPLYING)
+        return false;
+
+    const struct roster *now = &roster_after(c, 0)->roster;
+    for (const struct roster_node *n = now->nodes; n < now->nodes + now->count; n++) {
+        const bool removes_new_node = !has_node(p->change, 0, n->name) && !has_node(c, c->phase_count, n->name);
+        const bool spares_old_node = change_repair_removes_early(p->change, n) && change_repair_awaits(c, n);
+        if (removes_new_node || spares_old_node)
+            return true;
+    }
+    return false;
+}
+
+/* ---- advice */
+
+static bool is_silent(struct remote *r, const char *name)
+{
+    const struct remote_node *n = remote_find(r, name);
+    return n != NULL && n->view == NULL && !remote_voters_is_revoked(r, n);
+}
+
+static bool is_revoked(const struct remote *r, const char *name)
+{
+    return status_revokes(shelf_last_status(r->shelf), REVOKED_NODE, bytes_str(name));
+}
+
+static void advise_to_finish(struct remote *r, const char *old, const char *successor, struct description *text)
+{
+    if (is_silent(r, successor))
+        description_add(text, " ", "To finish that, run `enfilade node start` on %s. Then run `enfilade repair`.",
+                        successor);
+    else if (is_silent(r, old))
+        description_add(text, " ",
+                        "To finish that, run `enfilade node start` on %s. Then run `enfilade repair`. If %s is lost "
+                        "for good, run `enfilade revoke %s` on a signer's host. Then run `enfilade repair`.",
+                        old, old, old);
+    else
+        description_add(text, " ", "To finish that, run `enfilade repair`.");
+}
+
+static struct description advise(struct remote *r, const char *old, const char *successor)
+{
+    struct description text = {""};
+    description_add(&text, "", "Node %s is to replace %s.", successor, old);
+    if (is_revoked(r, successor)) {
+        description_add(&text, " ", "Because %s is revoked,", successor);
+    } else {
+        advise_to_finish(r, old, successor, &text);
+        description_add(&text, " ", "If %s will never take the shares,", successor);
+    }
+
+    description_add(&text, " ", "the administrators end the replacement with `enfilade remove %s`, which keeps %s",
+                    successor, old);
+    return text;
+}
+
+/* Of several pairs, this takes one whose new node has failed. */
+struct description change_waiting_advice(struct remote *r, const struct pending_change *p)
+{
+    struct description text = {""};
+    const struct roster *first = &roster_after(p->change, 0)->roster;
+    for (size_t i = 0; r != NULL && i < first->count; i++) {
+        const char *successor = successor_in(p, first->nodes[i].name);
+        if (successor == NULL)
+            continue;
+        if (text.text[0] == '\0' || is_silent(r, successor) || is_revoked(r, successor))
+            text = advise(r, first->nodes[i].name, successor);
+    }
+    return text;
+}
+
+int change_waiting_refuse(struct remote *r, const struct pending_change *p, struct err *err)
+{
+    struct description advice = change_waiting_advice(r, p);
+    if (advice.text[0] == '\0')
+        description_add(&advice, "", "`enfilade change show %s` says what it waits for", p->change->id);
+    return err_set(err, ERR_BUSY, "change %s has all its signatures and is half applied, so this one must wait. %.620s",
+                   p->change->id, advice.text);
+}

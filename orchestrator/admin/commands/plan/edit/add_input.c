@@ -1,0 +1,48 @@
+/* add_input: reads even if all names are known, because an enrolled workload may bring a new line. */
+#include "orchestrator/admin/commands/plan/edit/add_input.h"
+#include "common/base/cleanup.h"
+#include "common/base/io.h"
+#include <poll.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SILENT_MS 1000
+
+/* Returns true if the input is a pipe or a socket whose other end does not close soon, as under ssh. */
+static bool stays_open(void)
+{
+    struct stat input;
+    if (fstat(STDIN_FILENO, &input) != 0 || !(S_ISFIFO(input.st_mode) || S_ISSOCK(input.st_mode)))
+        return false;
+    return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLRDHUP}, 1, SILENT_MS) == 0;
+}
+
+int add_input_read(json_t *lines, struct err *err)
+{
+    const bool is_typed = isatty(STDIN_FILENO) == 1;
+    if (is_typed)
+        (void)fputs("Paste the lines of the new people and machines, if there are any. Take each line from its own "
+                    "sender, and not from somebody who has collected them.\nThen press Enter and Ctrl-D.\n",
+                    stderr);
+    else if (stays_open())
+        (void)fputs(
+            "enfilade: waiting for the end of the lines on standard input; if there are none, give </dev/null\n",
+            stderr);
+
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, JOIN_LINES_MAX);
+    if (io_read_all(STDIN_FILENO, &text) != 0)
+        return err_set(err, ERR_USAGE, "the lines could not be read from standard input, or exceed 1 MiB");
+
+    /* Somebody who has redirected the lines from a file is still asked for confirmation. */
+    if (!is_typed && isatty(STDOUT_FILENO) == 1 && dup2(STDOUT_FILENO, STDIN_FILENO) < 0)
+        return err_errno(err, ERR_IO, "the terminal");
+    TRY(join_lines_parse(buf_view(&text), lines, err));
+
+    if (!is_typed && text.len > 1 && json_object_size(lines) == 0)
+        (void)fputs("enfilade: warning: standard input was read to its end, and had no key or fingerprint. In a loop "
+                    "that reads it too, give this command </dev/null\n",
+                    stderr);
+    return 0;
+}
