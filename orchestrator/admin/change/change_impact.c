@@ -89,6 +89,11 @@ static void describe_version(void *arg, const struct guard_version *v)
         k->spared_count++;
         if (k->spared_count <= GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "would stay open now, but the change allows it to close");
+    } else if (v->margin_now >= 0 && v->margin_after < 0) { /* it lacks only mirrors now, so the guard is silent */
+        k->words->outage_count++;
+        k->closed_count++;
+        if (k->closed_count <= GUARD_NAMED_MAX)
+            add_line(k->words, WORDS_SECRETS, v, "closes for good, unless members that are down come back");
     } else if (v->loses_member && v->margin_after >= 0) {
         describe_reduced(k, v, v->margin_after,
                          v->envelope->envelope.key.use == KEY_USE_NONE

@@ -35,23 +35,28 @@ const char *change_waiting_successor(const struct change_pending *pending, const
     return successor;
 }
 
+const struct document *change_waiting_last_roster(const struct change_pending *pending)
+{
+    for (size_t i = 0; i < pending->count; i++) {
+        const struct pending_change *p = &pending->at[i];
+        const struct document *last = roster_after(p->change, p->change->phase_count);
+        if (p->progress.state == CHANGE_APPLYING && last != roster_after(p->change, p->progress.phases_done))
+            return last;
+    }
+    return NULL;
+}
+
 /* A cancelled change counts too, because its signatures stay valid. */
 uint64_t change_waiting_signed_roster(const struct change_pending *pending, const struct change *except)
 {
     uint64_t highest = 0;
-    bool is_any_waiting = false;
     for (size_t i = 0; i < pending->count; i++) {
         const struct pending_change *p = &pending->at[i];
         const bool is_excepted = except != NULL && str_equal(except->id, p->change->id);
-        if (is_excepted || p->progress.state == CHANGE_OUTDATED || !change_signatures_are_complete(&p->signatures))
-            continue;
-
-        const struct document *last = roster_after(p->change, p->change->phase_count);
-        highest = max_u64(highest, last->version);
-        if (p->progress.state == CHANGE_APPLYING && last != roster_after(p->change, p->progress.phases_done))
-            is_any_waiting = true;
+        if (!is_excepted && p->progress.state != CHANGE_OUTDATED && change_signatures_are_complete(&p->signatures))
+            highest = max_u64(highest, roster_after(p->change, p->change->phase_count)->version);
     }
-    return is_any_waiting ? highest : 0;
+    return highest;
 }
 
 /* ---- other changes */

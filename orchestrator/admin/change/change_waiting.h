@@ -10,8 +10,9 @@
 
 /* Returns the node that a half-applied change has added in place of this one, which has not left yet, or NULL. */
 const char *change_waiting_successor(const struct change_pending *pending, const char *node);
-/* Returns the highest version that a complete change other than `except` gives the roster, or 0 if no half-applied
- * change has a roster left. `except` may be NULL. */
+/* Returns the roster with which a half-applied change will end, or NULL if none has a roster left. */
+const struct document *change_waiting_last_roster(const struct change_pending *pending);
+/* Returns the highest version that a complete change other than `except` gives the roster. `except` may be NULL. */
 uint64_t change_waiting_signed_roster(const struct change_pending *pending, const struct change *except);
 
 /* Both return false unless p is half applied. `c` starts from the current documents. */

@@ -308,11 +308,11 @@ static void find_margins(const struct checking *k, const struct compared_policy 
     const struct document *before = p != NULL ? p->versions[0] : NULL, *after = p != NULL ? p->versions[k->last] : NULL;
     const struct impact_state *start = &k->settled[0], *end = &k->settled[k->last];
     v->margin_before = margin_if_all_work(start, before, v->envelope);
+    v->margin_now = impact_margin(start, before, v->envelope);
     v->margin_after = impact_margin(end, after, repaired);
 
     /* A share that returns to its former holder is missing only if that node is down. */
-    v->loses_member = margin_if_all_work(end, after, repaired) < v->margin_before ||
-                      v->margin_after < impact_margin(start, before, v->envelope);
+    v->loses_member = margin_if_all_work(end, after, repaired) < v->margin_before || v->margin_after < v->margin_now;
 }
 
 /* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */

@@ -25,6 +25,7 @@ struct guard_version { /* borrowed for one call */
     bool loses_member;
     int margin_before,
         margin_after;      /* node failures that it tolerates: as it was sealed, and with the HSMs that work */
+    int margin_now;        /* before the change, with the HSMs that work */
     int margin_unrepaired; /* if all HSMs work, between the first `repair_phase` phases and the repairs */
 };
 

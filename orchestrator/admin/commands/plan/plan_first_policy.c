@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include <stdio.h>
 #include <string.h>
@@ -314,8 +315,10 @@ static int add_first(struct planning *p, const struct file_owner *wanted, const 
         return 0;
     }
 
+    /* While a replacement waits, the roster has one node more than the policy can count on. */
+    const struct document *later = p->roster_count == 0 ? change_waiting_last_roster(p->options->pending) : NULL;
     const struct path path = choose_first_name(p, wanted, o, name);
-    TRY(policy_shape_choose(plan_final_roster(p), NULL, &shape, err));
+    TRY(policy_shape_choose(later != NULL ? later : plan_final_roster(p), NULL, &shape, err));
     policy_shape_warn(&shape, name);
 
     buf_init(&text, DOCUMENT_MAX);

@@ -159,8 +159,8 @@ static bool is_removed_last(const struct building *b, const struct roster_node *
 {
     const struct planning *p = b->plan;
     const struct document *current = plan_current(p, DOCUMENT_ROSTER);
-    const bool is_given_up = change_repair_is_incoming(&current->roster, n->name) &&
-                             change_waiting_signed_roster(p->options->pending, NULL) > 0;
+    const bool is_given_up =
+        change_repair_is_incoming(&current->roster, n->name) && change_waiting_last_roster(p->options->pending) != NULL;
     if (is_given_up || status_revokes(p->status, REVOKED_NODE, bytes_str(n->name)))
         return false;
     if (p->options->proposal != NULL && change_repair_awaits(p->options->proposal, n))
@@ -186,12 +186,13 @@ static int remove_nodes(struct building *b, bool those_last, struct err *err)
 static uint64_t find_floor(const struct planning *p)
 {
     const struct document *current = plan_current(p, DOCUMENT_ROSTER);
+    const bool is_any_waiting = change_waiting_last_roster(p->options->pending) != NULL;
     const uint64_t known = change_waiting_signed_roster(p->options->pending, p->options->proposal);
     if (mutant("ROSTER_FLOOR"))
         return 0;
 
     for (const struct roster_node *n = current->roster.nodes; n < current->roster.nodes + current->roster.count; n++)
-        if (!is_wanted(p->file, n->name) && (known > 0 || change_repair_is_incoming(&current->roster, n->name)))
+        if (!is_wanted(p->file, n->name) && (is_any_waiting || change_repair_is_incoming(&current->roster, n->name)))
             return max_u64(known, current->version + CHANGE_PHASES_MAX);
     return 0;
 }

@@ -18,8 +18,6 @@ void survey_changes_write_progress(const struct survey *s, const struct pending_
 
     if (other != NULL)
         buf_printf(out, "; it conflicts with %s", other->change->id);
-    if (p->result[0] != '\0')
-        buf_printf(out, "; the signer reports: %s", p->result);
     if (p->progress.state == CHANGE_WAITING)
         buf_printf(out, ". %s", change_pending_how_to_sign(p));
 }

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/edit/proposal.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
@@ -218,6 +219,8 @@ static int choose_rival(struct edit_session *e, struct err *err)
         if (!is_rival(p, s->own.change))
             continue;
 
+        if (change_repair_check_down(s->loader.remote, p->change, 0, p->change->phase_count, true, err) != 0)
+            return err_wrap(err, ERR_INTEGRITY, "the pending change was not signed");
         TRY(compare(e, p->change, false, err));
         p->is_as_typed = true;
         s->chosen = p;

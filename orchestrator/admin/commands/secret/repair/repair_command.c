@@ -267,7 +267,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (result == 0)
         result = repair_report_print(&c->report, c->wishes.is_dry_run, c->json);
 
-    const bool is_stuck = c->report.counts[REPAIR_FAILED] + c->report.counts[REPAIR_IMPOSSIBLE] > 0;
+    const size_t *counts = c->report.counts;
+    const bool is_stuck = counts[REPAIR_NEEDS_CONSENT] == 0 && counts[REPAIR_FAILED] + counts[REPAIR_IMPOSSIBLE] > 0;
     if (is_stuck && !c->json && c->advice.text[0] != '\0')
         printf("\n%s.\n", c->advice.text);
     repair_report_clear(&c->report);
