@@ -29,6 +29,12 @@ GROUPS = {
         Row("Founder.test_a_former_node", "FOUNDING_DOCUMENTS", "self.assert_refused(", EXIT_0),
         Row("Founder.test_a_node_and_a_key", "WHOLE_NETWORK", "self.assert_refused(", EXIT_0),
         Row("Proposer.step_1", "SAME_EFFECT", "FIRST, EVERYBODY, code=5", EXIT_0)]),
+    "waiting": ("attacks/attack_waiting.py", [
+        Row("Waiting.step_1", "RIVAL_OVERLAP", '"web-2", code=5', EXIT_0),
+        Row("Waiting.step_2", "SHARED_SIGNER", "second, code=2", EXIT_0),
+        Row("Waiting.step_3"),
+        Row("Waiting.step_4", "WAITING_SIGNERS", '"change", "show"', "'applying' != 'outdated'"),
+        Row("Waiting.step_5", "ROSTER_FLOOR", "keys.offer(", ACCEPTED)]),
     "admit": ("integration/changes/admit_test.py", [
         Row("Admit.step_1"),
         Row("Admit.step_5", "TUPLE", 'self.admit("db-1", code=3)', EXIT_0),

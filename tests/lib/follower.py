@@ -15,13 +15,15 @@ import re
 import time
 
 from setup_page import NAME, VALUE
-from world import PATIENCE
+from world import PATIENCE, Result
 
-COMMAND = r"(?m)`(enfilade [^`]+)`|^ +(enfilade .+)$"
+REPEATS_PROPOSAL = r"proposer runs their command again|need the command from its proposer|let (?:that|it) finish first"
+COMMAND = rf"(?m)`(enfilade [^`]+)`|^ +(enfilade .+)$|({REPEATS_PROPOSAL})"
 SENTENCE_END = r"[.;] |\.?\n(?! +enfilade )"
 OTHER_WAY = r"(?i)\b(or|if|otherwise|instead)\b"
 PLACEHOLDER = r"\b[A-Z][A-Z_]+\b"
 ONLY_READS = r" (status|show|list|history|explain|--dry-run|--help)\b"
+SHOW_HASH = "enfilade node consent --show"
 SIGNERS_HOST = r"on a signer's host|on a host with a status key"
 COST = r"\bcloses\b|will close|can no longer be opened|loses? (them|it|those)\b|tolerates \d+ node failures? instead|tolerates? fewer"
 SETTLE_S = 15  # The signer reports at most every ten seconds.
@@ -51,7 +53,7 @@ def ways_in(advice):
     for found in re.finditer(COMMAND, advice):
         if not ways or re.search(OTHER_WAY, advice[position:found.start()]):
             ways.append([])
-        ways[-1].append(Step(found[1] or found[2], around(found, advice, SENTENCE_END), around(found, advice, r"\n(?! +enfilade )")))
+        ways[-1].append(Step(found[found.lastindex], around(found, advice, SENTENCE_END), around(found, advice, r"\n(?! +enfilade )")))
         position = found.end()
     return ways
 
@@ -78,9 +80,19 @@ class Follower:
         self.net, self.administrators, self.owner, self.placeholders = net, administrators, owner, placeholders
         self.secrets = {NAME: ("web-1", VALUE)} if secrets is None else secrets
         self.lines = {}  # People keep the lines that they were sent, also after a change was applied.
-        self.steps, self.seen, self.unfinished, self.log = [], set(), [], []
+        self.proposals = {}  # Each proposer remembers their command, here by the id of the change.
+        self.steps = []
+        self.begin()
 
     # ---- what a test asks for
+
+    def propose(self, who, command):
+        """Runs the command for the first signer only. Returns the result, and the id of the change or None."""
+        known = {row["id"] for row in self.report()["changes"]}
+        done = self.run(who, command)
+        new = [row["id"] for row in self.report()["changes"] if row["id"] not in known]
+        self.proposals |= {change: (who, command) for change in new}
+        return done, new[0] if new else None
 
     def clear(self, finding, reader=None):
         """`finding` is a pattern for lines of `network status`. It waits until one appears, and returns the steps that it took."""
@@ -108,7 +120,7 @@ class Follower:
     # ---- following
 
     def begin(self):
-        self.seen, self.unfinished, self.log = set(), [], []
+        self.seen, self.failed, self.unfinished, self.log = set(), set(), [], []
         return len(self.steps)
 
     def failure(self, kind, text):
@@ -134,23 +146,38 @@ class Follower:
 
     def take(self, reader, way):
         """Returns whether all steps have worked. A command that has led here is repeated afterwards, so it is left out."""
-        steps = [step for step in way if step.command not in self.unfinished]
-        return bool(steps) and all(self.attempt(machine, step) for step in steps for machine in self.machines_for(step, reader))
+        steps = [(who, step) for named in way for who, step in self.assign(named, reader) if step.command not in self.unfinished]
+        return bool(steps) and all(self.attempt(who, step) for who, step in steps)
+
+    def assign(self, step, reader):
+        """Returns pairs of a machine and a step. A text that names no change means the last one."""
+        if step.command == SHOW_HASH:  # `run` does this for each consent
+            return []
+        if not re.fullmatch(REPEATS_PROPOSAL, step.command):
+            return [(machine, step) for machine in self.machines_for(step, reader)]
+
+        named = re.findall(r"\b[0-9a-f]{32}\b", step.line) or list(self.proposals)[-1:]
+        who, command = self.proposals.get(named[0] if named else None, (None, ""))
+        return [(who, step._replace(command=command))]
 
     def attempt(self, who, step):
-        if not self.is_on(who):
+        """Several messages may name one command, but nobody repeats it after it has failed and nothing has changed."""
+        if not self.is_on(who) or (self.failed and (who, step.command, self.state()) in self.failed):
             return False
 
         self.unfinished.append(step.command)
-        try:
-            reader, done = self.run_with_care(who, step)
-            if re.search(ONLY_READS, step.command):
-                return any(self.take(reader, way) for way in ways_in(done.out)) or done.code != 2
+        reader, done = self.run_with_care(who, step)
+        if re.search(ONLY_READS, step.command):
+            has_worked = any(self.take(reader, way) for way in ways_in(done.out)) or done.code != 2
+        else:
             while done.code != 0 and any(self.take(reader, way) for way in ways_in(done.err) or ways_in(done.out)):
                 reader, done = self.run_with_care(who, step)
-            return done.code == 0
-        finally:
-            self.unfinished.pop()
+            has_worked = done.code == 0
+
+        self.unfinished.pop()
+        if not has_worked:
+            self.failed.add((who, step.command, self.state()))
+        return has_worked
 
     def is_on(self, name):
         return name in self.net.machines and self.net[name].process.poll() is None
@@ -189,6 +216,9 @@ class Follower:
         return "".join(value for name, (_, value) in self.secrets.items() if "put" in words and name in words).encode()
 
     def run(self, who, command):
+        for node, key_hash in re.findall(r"([\w-]+)=([0-9a-f]{32})\b", command) if " node consent " in command else ():
+            if not self.is_on(node) or key_hash not in self.net[node].run(SHOW_HASH, code=None).out:
+                return Result(3, "", f"the operator of {node} does not confirm the hash", 0)
         return self.net.notice(self.net[who].run(command, code=None, stdin=self.typed_for(command), seconds=60))
 
     def run_with_signers(self, who, command):
@@ -225,7 +255,7 @@ class Follower:
 
     def status(self, reader):
         done = self.net[reader].run("enfilade network status", code=None, seconds=90)
-        return done.out + done.err
+        return re.sub(r"\n {20,}", " ", done.out) + done.err  # A pending change takes two lines.
 
     def findings(self, pattern, reader=None):
         return "\n".join(line for line in self.status(reader or self.administrators[0]).splitlines() if re.search(pattern, line))

@@ -94,8 +94,11 @@ class Obstacles(unittest.TestCase):
         lines = net.typed_for(f"enfilade add {arguments}")
         net["n3"].run("enfilade node stop")
         change = json.loads(net.do("alice", f"add {arguments} --json", stdin=lines, seconds=90).out)["id"]
+        net.do("carol", f"change show {change} --out early")
+        net.do("carol", "change sign early")
         net["n3"].run("enfilade node start", seconds=90)
-        net.do("carol", f"change sign {change} --wait 0", seconds=90)
+        self.assertIn("n3 works again", net.do("carol", f"change sign {change}", code=2, seconds=90).err)
+        net.do("carol", "change send early --wait 0", seconds=90)
         self.assert_waits("n3 works again")
 
         net.do("alice", f"change cancel {change}")
@@ -118,10 +121,8 @@ class Obstacles(unittest.TestCase):
     def test_advice_while_it_waits(self):
         net = self.net
         self.begin_replacement()
-        net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
-        self.assertEqual(net.opens().code, 3)
         with self.subTest("another change"):
-            self.assertRegex(net.do("alice", "plan --admit web-1 --sign", code=4).err, r"`enfilade change show \w+` says what it waits for")
+            self.assertRegex(net.do("alice", "plan --renew --sign", code=4).err, "`enfilade repair`.*`enfilade remove n5`")
 
         said = net.do("carol", "repair", code=3).out
         with self.subTest("the consents"):

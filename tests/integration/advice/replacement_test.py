@@ -1,0 +1,227 @@
+#!/usr/bin/python3
+# replacement_test: a replacement whose old or new node fails can be finished or given up, and the advice leads there.
+"""Each test builds its own network, so run one at a time: `replacement_test.py Replacement.test_new_node_is_lost`."""
+import json
+import re
+import unittest
+
+import machines
+from changing import HAS_LOST, WAITS, Changing
+from world import until
+
+AS_BEFORE = "c1 n1 n2 n3 n4"
+FRAGILE = "lost a member|no further node failure"
+
+
+class Replacement(Changing):
+    def begin(self, old, new, operator, is_signer=False):
+        self.join(new, operator, "--status-key" * is_signer)
+        self.agree(f"add --replace {old}={new} --nodes {new}={operator}" + f" --signers {new}" * is_signer)
+        self.await_serving(new)
+
+    def move_some_shares(self, new):
+        """The halt keeps the share of mail/smtp on the old node, so the replacement goes on waiting."""
+        self.net.do("c1", "halt policy/mail")
+        for row in json.loads(self.net.do("carol", "repair --json", code=3).out)["consents"]:
+            self.net[row["node"]].run(row["command"])
+        self.net.do("carol", "repair", code=3)
+        self.people.finish("alice", "enfilade plan --lift-halt policy/mail --sign")
+        self.assertIn(new, self.members())
+        self.assertNotIn(new, self.members("mail/smtp"))
+
+    def add_mail(self):
+        self.agree("add --team mail/=carol --workloads web-1 --for mail/")
+        self.net.do("web-1", "enroll")
+        self.put("mail/smtp")
+
+    # ---- the new node fails
+
+    def test_new_node_is_lost(self):
+        self.begin("n2", "n5", "bob", is_signer=True)
+        self.put("shop/meanwhile")
+        self.net["n5"].power_off()
+
+        [change] = self.changes()
+        for command, code in ((f"change cancel {change['id']}", 3), ("remove n4", 4), ("remove n2", 4), ("change list", 0), ("change show", 0)):
+            said = self.type("alice", command, code)
+            self.assertIn("`enfilade remove n5`, which keeps n2", said)
+            self.assertNotIn("--skip-repair", said)
+
+        self.assertEqual(self.people.clear(WAITS)[-1], ("alice", "enfilade remove n5"))
+        self.assertIn("n2", self.members())
+        self.assertRegex(self.people.status("alice"), r"Secrets at risk:\n.*shop/meanwhile")
+        self.people.clear(FRAGILE)
+        self.assert_settled(AS_BEFORE)
+        self.assertEqual(self.people.findings(HAS_LOST), "")
+        self.assertIn("removed or revoked", self.type("alice", "add --nodes n5=bob --signers n5", code=2))
+        self.net.do("n2", f"node join {self.invitation()} --address 10.0.0.12 --region east --operator bob --status-key")
+        self.agree("add --signers n2")
+        self.wait_for(lambda: len(self.people.report()["signers"]) == 2, "n2 runs a signer again, as maintenance.md says")
+        self.assertIn("shop/meanwhile", self.net.do("alice", "audit report --json", seconds=90).out)
+
+    def test_new_node_is_revoked(self):
+        self.begin("n3", "n5", "carol")
+        self.net.do("c1", "revoke n5", code=None)
+        self.put("shop/meanwhile")
+        self.join("n6", "alice")
+        self.assertIn(("alice", "enfilade remove n5"), self.people.finish("alice", "enfilade add --nodes n6=alice"))
+        self.assert_settled(AS_BEFORE + " n6")
+
+    def test_new_node_is_unreachable(self):
+        """Administrators reach n5, but the other nodes do not."""
+        self.join("n5", "bob")
+        self.net["n5"].run("for last in 11 12 13 14; do ip route add blackhole 10.0.0.$last; done")
+        self.agree("add --replace n2=n5 --nodes n5=bob")
+        self.assertIn(("alice", "enfilade remove n5"), self.people.clear(WAITS))
+        self.assert_settled(AS_BEFORE)
+
+    def test_new_node_is_reset(self):
+        self.begin("n2", "n5", "bob")
+        self.net.do("n5", "node reset n5")
+        refused = self.net.do("n5", f"node join {self.invitation()} --address 10.0.0.15 --region coast --operator bob", code=2)
+
+        self.join("n6", "bob")
+        self.people.placeholders |= {"NEW": "n6", "OPERATOR": "bob"}
+        self.assertEqual(self.people.follow("n5", refused.err), [("alice", "enfilade add --replace n5=n6 --nodes n6=bob")])
+        self.await_serving("n6")
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n1 n3 n4 n6")
+
+    # ---- some shares have moved
+
+    def test_shares_return(self):
+        self.add_mail()
+        self.join("n6", "dave")
+        self.assertNotIn("dave alone can read", self.type("alice", "add --replace n1=n6 --nodes n6=dave --dry-run"))
+        self.begin("n2", "n5", "dave")
+        self.move_some_shares("n5")
+
+        self.assertIn("None becomes unavailable or loses redundancy", self.agree("remove n5"))
+        self.assert_settled(AS_BEFORE)
+        self.assertIn("n2", self.members())
+
+        # Dave keeps n5's share, so with a second one he could read alone.
+        self.assertIn("dave alone can read", self.type("alice", "add --replace n1=n6 --nodes n6=dave --dry-run"))
+
+    def test_another_successor(self):
+        self.add_mail()
+        self.begin("n2", "n5", "dave")
+        self.move_some_shares("n5")
+        self.put("shop/meanwhile")
+
+        self.join("n6", "erin")
+        said = self.type("alice", "add --replace n2=n6 --nodes n6=erin")
+        self.assertEqual(re.findall(r"Secret (\S+) of carol tolerates 0", said), ["shop/meanwhile"], said)
+        self.assertIn("It matches what you have typed", self.type("carol", "add --replace n5=n6 --nodes n6=erin"))
+        self.await_serving("n6")
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n1 n3 n4 n6")
+
+        self.join("n7", "dave")
+        self.assertIn("dave alone can read", self.type("alice", "add --replace n1=n7 --nodes n7=dave --dry-run"))
+
+    def test_old_node_dies(self):
+        self.add_mail()
+        self.begin("n2", "n5", "bob")
+        self.move_some_shares("n5")
+        self.net["n2"].power_off()
+        self.assertIn("Secret shop/db of carol tolerates 0 node failures", self.type("alice", "remove n5 --dry-run"))
+        self.assertIn("waiting for `enfilade repair`", self.net.do("c1", "change apply --wait 1s", code=4).err)
+
+        self.net.do("c1", "revoke n1", code=None)
+        self.assertIn("secrets would close", self.type("alice", "remove n5", code=2))
+        self.people.finish("alice", "enfilade plan --lift-revocation n1 --sign")
+        self.await_serving("n1")
+
+        self.assertIn(("c1", "enfilade revoke n2"), self.people.clear(WAITS))
+        self.assert_settled("c1 n1 n3 n4 n5")
+
+    # ---- other changes meanwhile
+
+    def test_other_changes(self):
+        self.connect("dave")
+        self.join("n5", "dave", "--status-key")
+        self.agree("add --replace bob=dave,n2=n5 --nodes n5=dave --signers n5")
+        self.await_serving("n5")
+        self.assertIn("half applied", self.type("alice", "add --replace n2=n5 --nodes n5=dave --signers n5", code=4))
+
+        self.enroll("web-2")
+        self.connect("erin")
+        for command in ("add --workloads web-2", "add --auditors erin", "remove web-2", "remove erin"):
+            self.assertRegex(self.agree(command), r"Change \w+ is applied")
+        self.add_mail()
+        self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
+        self.assertEqual(set(self.people.tolerances().values()), {-1})
+        self.assertEqual(len(self.people.finish("carol", "enfilade plan --admit web-1 --sign")), 1)
+
+        self.net.export("carol")
+        self.net["carol"].run("sed -i '/^repair: /d' exported/policies/carol.yaml")
+        self.assertIn("To finish that, run `enfilade repair`", self.type("carol", "plan exported/network.yaml", code=4))
+
+        # Only a key that the replacement does not know is left to apply its last step.
+        self.net.do("n1", f"node join {self.invitation()} --address 10.0.0.11 --region west --operator alice --status-key")
+        self.agree("add --only-signers n1")
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n1 n3 n4 n5")
+        self.assertEqual(self.people.findings(HAS_LOST), "")
+
+    def test_urgent_change(self):
+        """Carol has signed the waiting roster, so the replacement ends with her key."""
+        self.begin("n3", "n5", "carol")
+        self.connect("dave")
+        for who in ("alice", "bob"):
+            self.type(who, "add --replace carol=dave")
+        self.people.clear("no change is about to remove n3")
+        self.assert_settled("c1 n1 n2 n4 n5")
+
+    # ---- the old node is down while people sign
+
+    def test_old_node_reboots(self):
+        command = "add --replace n3=n5 --nodes n5=carol"
+        self.join("n5", "carol")
+        self.net.do("n3", "node stop")
+        done, change = self.people.propose("alice", f"enfilade {command}")
+        self.assertIn("Secret shop/db of carol tolerates 0 node failures instead of 1", done.out)
+        [advice] = re.findall(r".*n3 did not answer, so it is removed and revoked at once.*", done.out)
+
+        self.people.follow("alice", advice)
+        self.assertEqual([(row["state"], row["id"] == change) for row in self.changes()], [("applying", False)])
+        self.await_serving("n3", "n5")
+        self.net.do("n3", "node stop")
+        self.assertIn("waiting for `enfilade repair`", self.net.do("c1", "change apply --wait 1s", code=4).err)
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n1 n2 n4 n5")
+
+    def test_old_node_returns(self):
+        """The first step takes n2's status key, so the change cannot be cancelled any more."""
+        command = "add --replace n2=n5 --nodes n5=bob"
+        self.join("n5", "bob")
+        self.net.do("n2", "node stop")
+        self.net["c1"].run("kill $(cat /run/enfilade-signer.pid)")
+        self.people.propose("alice", f"enfilade {command}")
+        self.type("carol", f"{command} --wait 0")
+        for host in ("n2", "c1"):
+            self.net.do(host, "node start", seconds=90)
+
+        self.people.clear("n2 works again")
+        self.await_serving("n2", "n5")
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n1 n3 n4 n5")
+
+    def test_no_share_can_move(self):
+        self.join("n5", "carol")
+        self.net.partition("n5")
+        said = self.agree("add --replace n2=n5 --nodes n5=carol")
+        self.assertIn("tolerates 0 node failures instead of 1", said)
+        self.assertNotIn("enfilade repair", said)
+
+        self.net.do("c1", "revoke n5", code=None)
+        self.assertIn("n5 does not serve", self.net.do("c1", "change apply --wait 1s", code=4).err)
+        skipped = self.net.do("c1", "change apply --skip-repair", seconds=90)
+        self.assertRegex(skipped.err, r"(?s)removes and revokes the old nodes.*Secret shop/db of carol tolerates 0")
+        until(lambda: "n2" not in self.states(), 20, "n2 has left")
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
