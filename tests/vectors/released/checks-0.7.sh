@@ -6,58 +6,11 @@ unset ENFILADE_CONFIG
 trap 'stop_hosts; stop_tpms; stop_background' EXIT
 web=(--config workloads/web-1/client.yaml)
 
-start_tpms() {
-    local tpm pcr
-    for tpm in "$d"/workloads/*-tpm; do
-        "$top/deploy/examples/tpm" start "$tpm" >/dev/null
-        for pcr in 4 7; do
-            "$top/deploy/examples/tpm" measure "$tpm" $pcr "$(cat kept/measured)"
-        done
-    done
-}
-
-stop_tpms() {
-    local tpm
-    for tpm in "$d"/workloads/*-tpm; do
-        "$top/deploy/examples/tpm" stop "$tpm" || :
-    done
-}
-
-# start_hosts NODE...: starts them together, because a node waits for its mirrors
-start_hosts() {
-    local node
-    for node; do
-        in_background enfilade node start --wait 5m --dir "hosts/$node" >"hosts/$node.out" 2>&1
-    done
-    await_hosts
-}
-
-# Waits until the command of each host has succeeded.
-await_hosts() {
-    local pid
-    for pid in "${started[@]}"; do
-        wait "$pid" || fail "a host does not start: $(tail -qn 1 hosts/*.out)"
-    done
-    started=()
-}
-
-stop_hosts() {
-    local host
-    for host in "$d"/hosts/*/; do
-        enfilade node stop --dir "${host%/}" >/dev/null 2>&1 || :
-    done
-}
-
-imported_key_signs() {
-    back_then enfilade sign shop/release --in kept/message "${web[@]}" >signature || fail "the imported key does not sign"
-    openssl dgst -sha256 -verify kept/project.pub -signature signature kept/message >/dev/null || fail "another key has signed"
-}
-
 check_secrets() {
     prints db@3 open shop/db "${web[@]}" --wait=90s
     prints db@2 open shop/db --version 2 "${web[@]}" --wait=90s
     prints dated open shop/dated "${web[@]}" --wait=90s
-    imported_key_signs
+    imported_key_signs "${web[@]}"
 
     is_closed shop/db --version 1 "${web[@]}"
     is_closed shop/removed "${web[@]}"
@@ -102,21 +55,13 @@ original_offset=$FAKETIME
 FAKETIME=$(printf '%+d' $((original_offset + 11 * 366 * 86400)))
 start_hosts n1 n2 n3 n4
 prints db@3 open shop/db "${web[@]}" --wait=90s
-imported_key_signs
+imported_key_signs "${web[@]}"
 is_closed shop/dated "${web[@]}"
 stop_hosts
 stop_tpms
 FAKETIME=$original_offset
 
-# All hosts are lost on the day of the backups. The clients return to that day too.
-rm -r hosts people workloads
-tar -C /srv -xJf "$here/$release.tar.xz" "${d##*/}"/{people,workloads}
-begin_restore_in hosts
-exits 0 plan --restore kept/data --sign --yes --config hosts/c1/operator.yaml
-for person in alice bob; do
-    as $person change sign kept/data/restore.change --yes
-done
-await_hosts
+restore_setup_hosts c1 n1 n2 n3 n4
 start_tpms
 check_secrets
 
