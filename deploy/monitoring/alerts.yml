@@ -326,6 +326,20 @@ groups:
             nodes report this, check the firewalls between them and that host.
           runbook: reference/metrics.md#enfiladestandbyabsent
 
+      - alert: EnfiladeChangeWaiting
+        expr: enfilade_change_waiting_seconds > 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds a change that has waited for more than a day"
+          description: >-
+            A change that was planned more than a day ago still waits, usually for a signature or for the repair after a replacement. Nodes
+            verify neither changes nor cancellations, so anybody who may propose a change can raise or silence this alert.
+          action: >-
+            `enfilade change list` says what it waits for. Its signers need the command and the lines from their senders. If nobody wants
+            it, and it has not begun, run `enfilade change cancel ID`. For a replacement, see nodes.md#repair-the-shares.
+          runbook: reference/metrics.md#enfiladechangewaiting
+
       - alert: EnfiladeRenewSoon
         expr: enfilade_endings{within=~"14d|3d"} > 0 or enfilade_secret_endings > 0
         for: 15m

@@ -307,6 +307,15 @@ uint64_t coordination_join_percent(const struct node *n)
     return n->coordination != NULL ? n->coordination->join_percent : 0;
 }
 
+uint64_t coordination_change_age_ms(const struct node *n)
+{
+    if (n->coordination == NULL || shelf_level(n->shelf) < LEVEL_SKIP_OLD)
+        return 0;
+
+    const uint64_t now_ms = clock_now_ms(&n->clock);
+    return now_ms - min_u64(now_ms, n->coordination->items.oldest_change_ms);
+}
+
 void coordination_items_digest(const struct node *n, uint8_t ret[HASH_LEN])
 {
     memset(ret, 0, HASH_LEN);

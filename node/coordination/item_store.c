@@ -1,6 +1,7 @@
 /* item_store: reads and writes the rows of pending items. */
 #include "node/coordination/item_store.h"
 #include "common/base/cleanup.h"
+#include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
@@ -20,6 +21,7 @@
 #define REQUEST_ITEMS_MAX 128u      /* of one address under one fingerprint, because readers try each of them */
 #define REQUEST_BYTES_MAX (1024u * 1024)
 #define CHANGE_TOPIC_LEN 39      /* "change/" and the id */
+#define CHANGE_HEAD_LEN 512u     /* the date of a change begins within this many bytes, and every change is longer */
 #define CHALLENGE_ROWS_MAX 512u  /* that are searched for the challenges of one answer */
 #define ANSWERS_PER_CHALLENGE 2u /* an answer may outlive the challenge that it belongs to */
 
@@ -580,7 +582,41 @@ struct summing {
     uint64_t now_ms;
     struct item_summary summary;
     struct buf keys;
+    struct bytes change;      /* the topic of the last change */
+    uint64_t oldest_other_ms; /* summary.oldest_change_ms without that change */
 };
+
+/* Returns UINT64_MAX unless the item is a change, which is named by its hash and has a date. */
+static uint64_t date_of_change(const struct row *r)
+{
+    static const char key[] = "\ncreated: ";
+    char topic[CHANGE_TOPIC_LEN + 1] = "change/", date[CLOCK_TEXT_LEN + 1] = "";
+    hex_encode(BYTES(r->hash.p, HASH_LEN / 2), topic + strlen(topic));
+    if (!bytes_is(r->topic, topic) || r->body.len < CHANGE_HEAD_LEN + CLOCK_TEXT_LEN)
+        return UINT64_MAX;
+
+    uint64_t ms = 0;
+    const char *line = memmem(r->body.p, CHANGE_HEAD_LEN, key, strlen(key));
+    if (line != NULL)
+        memcpy(date, line + strlen(key), CLOCK_TEXT_LEN);
+    return clock_parse(date, &ms) == 0 ? ms : UINT64_MAX;
+}
+
+/* The marks that close a change follow it in the table. They count whoever has sent them (see README.md). */
+static void track_oldest_change(struct summing *s, const struct row *r)
+{
+    const uint64_t date_ms = date_of_change(r);
+    if (date_ms != UINT64_MAX) {
+        s->change = r->topic;
+        s->oldest_other_ms = s->summary.oldest_change_ms;
+        s->summary.oldest_change_ms = min_u64(s->oldest_other_ms, date_ms);
+    }
+
+    const bool is_attached =
+        r->topic.len > CHANGE_TOPIC_LEN && bytes_equal(BYTES(r->topic.p, CHANGE_TOPIC_LEN), s->change);
+    if (is_attached && (has_part(r, s->change, "/finished") || has_part(r, s->change, "/cancelled")))
+        s->summary.oldest_change_ms = s->oldest_other_ms;
+}
 
 static bool names_requests(const struct row *r)
 {
@@ -603,6 +639,7 @@ static bool add_to_summary(void *arg, const struct row *r)
         return true;
     }
 
+    track_oldest_change(s, r);
     if (names_requests(r) && !is_finished(s->txn, r->topic))
         join_index_add_names(s->index, r->body);
     buf_put(&s->keys, r->key);
@@ -625,6 +662,7 @@ static int compare_readers(const void *a, const void *b)
 int item_store_summarize(struct store_txn *t, struct join_index *x, uint64_t now_ms, struct item_summary *ret)
 {
     struct summing s = {.txn = t, .index = x, .now_ms = now_ms, .summary.first_expiry_ms = UINT64_MAX};
+    s.summary.oldest_change_ms = UINT64_MAX;
     struct buf *readers = &s.summary.readers;
     buf_init(&s.keys, SUMMARY_MAX);
     buf_init(readers, SUMMARY_MAX);

@@ -31,7 +31,8 @@ MUST_CHECK int item_store_delete_expired(struct store_txn *t, uint64_t now_ms);
 /* What the loop needs to know without reading the store. */
 struct item_summary {
     uint8_t digest[HASH_LEN];
-    uint64_t first_expiry_ms; /* UINT64_MAX without items */
+    uint64_t first_expiry_ms;  /* UINT64_MAX without items */
+    uint64_t oldest_change_ms; /* when the oldest open change was planned; UINT64_MAX without one */
     struct buf readers; /* sorted rows of key ‖ sender ‖ author ‖ u64be expires; the caller calls buf_done */
 };
 /* Leaves out the expired items, and the digest also those of anonymous senders. It builds the index again.

@@ -117,6 +117,9 @@ static void write_documents(const struct node *n, const struct msg_health *healt
         (double)n->closed_count);
     put(gauge(out, "signer_active", "Whether a signer service has this node's lease."),
         coordination_signer(n)[0] != '\0');
+    put(gauge(out, "change_waiting_seconds",
+              "Age of the oldest change that is not marked as finished or cancelled, or 0."),
+        seconds(coordination_change_age_ms(n)));
 }
 
 /* A time in the future says nothing about the age. */

@@ -225,6 +225,44 @@ static void a_request_that_a_change_names_stays_until_that_has_finished(void **s
     assert_false(is_stored(7));
 }
 
+/* Posts the change of that second under PREFIX ID SUFFIX, and returns the date of the oldest open change. */
+static uint64_t oldest_after(const char *prefix, unsigned second, const char *suffix)
+{
+    char body[1024] = "", id[HASH_LEN + 1], topic[80];
+    uint8_t hash[HASH_LEN];
+    (void)snprintf(body, sizeof(body), "enfilade: change/v1\nnetwork: a\ncreated: 1970-01-01T00:00:%02uZ\n", second);
+    const struct bytes text = BYTES((const uint8_t *)body, sizeof(body));
+    sha256(text, hash);
+    hex_encode(BYTES(hash, HASH_LEN / 2), id);
+    (void)snprintf(topic, sizeof(topic), "%s%s%s", prefix, id, suffix);
+    assert_int_equal(put_item(holder(1, LOGIN_ROLE), &(struct msg_item){.topic = bytes_str(topic), .body = text}), 0);
+
+    struct item_summary summary;
+    assert_int_equal(item_store_summarize(txn, &joins, now_ms, &summary), 0);
+    buf_done(&summary.readers);
+    return summary.oldest_change_ms;
+}
+
+static void a_change_counts_as_open_until_it_is_marked_or_expires(void **state)
+{
+    (void)state;
+    assert_int_equal(oldest_after("change/lost/", 1, ""), UINT64_MAX);
+    assert_int_equal(oldest_after("change/", 99, ""), UINT64_MAX); /* an invalid date */
+    for (unsigned second = 9; second >= 2; second--)
+        assert_int_equal(oldest_after("change/", second, ""), second * 1000);
+
+    /* A replacement that waits for its repair has signatures and a result. */
+    assert_int_equal(oldest_after("change/", 2, "/signatures"), 2000);
+    assert_int_equal(oldest_after("change/", 2, "/result"), 2000);
+    assert_int_equal(oldest_after("change/", 1, "/cancelled"), 2000);
+    for (unsigned second = 2; second < 9; second++)
+        assert_int_equal(oldest_after("change/", second, second % 2 == 0 ? "/finished" : "/cancelled"),
+                         (second + 1) * 1000);
+
+    now_ms += 91 * DAY_MS;
+    assert_int_equal(oldest_after("change/lost/", 9, ""), UINT64_MAX);
+}
+
 static void one_address_cannot_bury_a_request(void **state)
 {
     (void)state;
@@ -268,6 +306,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_full_address_has_room_again_after_two_hours, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_that_a_change_names_stays_until_that_has_finished, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_change_counts_as_open_until_it_is_marked_or_expires, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_address_cannot_bury_a_request, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_a_role_holders_challenge_makes_room_and_only_for_its_answers, set_up,
                                         tear_down),

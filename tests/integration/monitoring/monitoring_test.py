@@ -254,6 +254,9 @@ class Monitoring(unittest.TestCase):
         self.replays.is_quiet(but({"up": "1 0 1x18", "ready": "1 _ 0 1x17", "uptime_seconds": "900 _ 0+60x18"}))
         self.replays.fires(but({"token_queue": "33x20"}), "TokenQueue")
         self.replays.is_quiet(but({"unverified_refusals": "1x20"}))
+        self.replays.fires(but({"change_waiting_seconds": f"{DAY}+60x20"}), "ChangeWaiting")
+        self.replays.is_quiet(but({"change_waiting_seconds": f"{DAY - 1200}+60x20"}))
+        self.replays.is_quiet(but({"change_waiting_seconds": f"{2 * DAY}x2 0x17"}))  # a node was down when the change finished
         self.replays.fires(but({"cosigning": "0x20"}), "NotCosigning")
         self.replays.fires(but({"spare_nodes": "0x20", "mirrors_cosigning": "2x20"}), "NoSpareNode")
         self.replays.fires(but({"signer_active": "1 1 0x18"}), "NoSigner")
