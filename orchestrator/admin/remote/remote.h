@@ -93,6 +93,8 @@ void remote_close(struct remote *r); /* NULL is fine */
  * ERR_UNAVAILABLE (the message names the nodes and their reasons), ERR_STALE, ERR_VERSION (the network's level is too
  * low), the nodes' reason for refusing the login, and those of file_write. */
 MUST_CHECK int remote_sync(struct remote *r, struct err *err);
+/* Two syncs that give the same digest have seen the same documents and pending items. */
+void remote_digest(const struct remote *r, uint8_t ret[HASH_LEN]);
 
 /* ---- requests. A Deny becomes an error with its code. A request that is answered with Busy is repeated. */
 

@@ -76,6 +76,15 @@ class Watch(unittest.TestCase):
         self.addCleanup(lambda: process.poll() is None and os.killpg(process.pid, signal.SIGKILL))
         return process
 
+    def start_webhook(self, who):
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Webhook))
+        server.messages, server.has_failed = queue.Queue(), False
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        (self.w.home(who) / "webhook.curl").write_text(f'url = "http://127.0.0.1:{server.server_port}/hook"\n')
+        self.start(who, "bash", "-c", *blocks(MANUAL / "guides/approvals.md", "sh host"))
+        return server
+
     def listed(self, who):
         return {item["id"]: item for item in json.loads(self.w.on(who, "approve", "--json").out)}
 
@@ -87,10 +96,22 @@ class Watch(unittest.TestCase):
             return [item for item in self.listed("bob").values() if item["reason"] == reason and all(member["shows"] for member in item["members"])]
         return workload, until(shown, 20, "the request is shown")[0]
 
-    def waiting_count(self):
+    def metric(self, name):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         pages = [opener.open(f"http://{self.w.address(node)}:{METRICS_PORT}/metrics").read().decode() for node in NODES]
-        return max(int(re.search(r"(?m)^enfilade_approvals_waiting (\d+)$", page)[1]) for page in pages)
+        return max(float(re.search(rf"(?m)^enfilade_{name} (\S+)$", page)[1]) for page in pages)
+
+    def waiting_count(self):
+        return self.metric("approvals_waiting")
+
+    def watch(self, who, *options):
+        """Returns a function that waits for the next line."""
+        process, lines = self.start(who, "enfilade", "approve", "--watch", *options), queue.Queue()
+        threading.Thread(target=lambda: [lines.put(line.decode()) for line in process.stdout], daemon=True).start()
+        return lambda: lines.get(timeout=LONG_S)
+
+    def propose(self, who, command):
+        return json.loads(adding.run(self.w, who, f"{command} --json").out)["id"]
 
     def post(self, who, node, kind, request):
         """Answers without the product's client, which would refuse to. Returns the name of the outcome."""
@@ -126,12 +147,7 @@ class Watch(unittest.TestCase):
         self.assertEqual(workload.communicate(timeout=LONG_S)[0], b"backup key")
 
     def step_2_the_manuals_webhook_the_metric_and_the_status(self):
-        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Webhook))
-        server.messages, server.has_failed = queue.Queue(), False
-        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        self.addCleanup(server.shutdown)
-        (self.w.home("pager") / "webhook.curl").write_text(f'url = "http://127.0.0.1:{server.server_port}/hook"\n')
-        self.start("pager", "bash", "-c", *blocks(MANUAL / "guides/approvals.md", "sh host"))
+        server = self.start_webhook("pager")
 
         until(lambda: self.waiting_count() == 0, 10, "no request waits")
         for count, reason in enumerate(("second", "third"), 1):
@@ -162,13 +178,44 @@ class Watch(unittest.TestCase):
         until(lambda: self.waiting_count() == 0, 10, "the metric does not count it")
         self.assertIs(json.loads(self.w.on("carol", "approve", "yes", request["id"], "--json").out)["awaited"], False)
 
-    def step_4_a_former_auditor_stops_watching(self):
-        watcher = self.start("pager", "enfilade", "approve", "--watch", "--json")
+    def step_4_changes_are_reported_once_to_those_who_ask(self):
+        w = self.w
+        self.assertIn("--watch", w.on("bob", "approve", "--changes", code=2).err)
+        until(lambda: self.metric("change_waiting_seconds") == 0, 20, "the applied changes do not count")
+
+        # Alice is an administrator and Ivan an owner, but only Bob is an approver.
+        first = self.propose("alice", "add --auditors carol")
+        webhook, script = self.start_webhook("pager").messages, self.watch("bob", "--json")
+        alice, bob = (self.watch(who, "--changes", "--json") for who in ("alice", "bob"))
+        ivan = self.watch("ivan", "--changes")
+        self.assertLessEqual({"kind": "change", "id": first, "waits_for_you": True}.items(), json.loads(bob()).items())
+        self.assertRegex(webhook.get(timeout=LONG_S)[2]["text"], f"^Change {first} waits for signatures")
+        until(lambda: 0 < self.metric("change_waiting_seconds") < 600, 10, "the metric has its age")
+
+        # Each watcher's next line shows that it has reported nothing else meanwhile.
+        second = self.propose("carol", "add --team pay/=ivan")
+        self.assertEqual([json.loads(line())["id"] for line in (alice, bob)], [second, second])
+        self.assertIn(second, webhook.get(timeout=LONG_S)[2]["text"])
+        shown = "".join(ivan() for _ in range(3))
+        self.assertRegex(shown, f"(?s)Change {second} waits for your signature.*senders")
+        self.assertNotRegex(shown, "enfilade (add|remove|change sign)")
+
+        workload, request = self.ask("meanwhile")
+        self.assertEqual([json.loads(line())["id"] for line in (script, bob)], [request["id"]] * 2)
+        w.on("bob", "approve", "no", request["id"], "--comment", "not now")
+        workload.wait(timeout=LONG_S)
+
+        for change in (first, second):
+            w.on("alice", "change", "cancel", change)
+        until(lambda: self.metric("change_waiting_seconds") == 0, 20, "the cancelled changes do not count")
+
+    def step_5_a_former_auditor_stops_watching(self):
+        watchers = [self.start("pager", "enfilade", "approve", "--watch", "--json", *more) for more in ([], ["--changes"])]
         self.ask("fifth")
-        self.assertEqual(json.loads(watcher.stdout.readline())["reason"], "fifth")
+        self.assertEqual([json.loads(watcher.stdout.readline())["reason"] for watcher in watchers], ["fifth"] * 2)
 
         adding.agree(self.w, SIGNERS, "remove pager")
-        self.assertEqual(watcher.wait(timeout=LONG_S), 3)
+        self.assertEqual([watcher.wait(timeout=LONG_S) for watcher in watchers], [3, 3])
 
 
 if __name__ == "__main__":

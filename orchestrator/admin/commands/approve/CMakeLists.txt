@@ -3,6 +3,7 @@ target_sources(enfilade-admin PRIVATE
   approve.c
   approve_commands.c
   board_client.c
+  change_watch.c
   display.c
   inbox.c
   standing.c

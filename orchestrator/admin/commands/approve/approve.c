@@ -289,9 +289,15 @@ static void print_new_warnings(const struct approve_run *d, const struct err *fa
     struct buf warnings;
     uint8_t hash[HASH_LEN];
     buf_init(&warnings, JSON_MAX);
-    write_warnings(d, &warnings);
-    if (failure->code != 0)
-        buf_printf(&warnings, "enfilade: %s; still trying\n", failure->text);
+    if (failure->code == ERR_APPROVALS) {
+        buf_str(&warnings, "enfilade: you are not an approver, so you will see only changes\n");
+    } else {
+        write_warnings(d, &warnings);
+        if (failure->code != 0)
+            buf_printf(&warnings, "enfilade: %s; still trying\n", failure->text);
+    }
+    if (d->changes.failure.code != 0)
+        buf_printf(&warnings, "enfilade: cannot read the changes: %s; still trying\n", d->changes.failure.text);
 
     sha256(buf_view(&warnings), hash);
     if (warnings.len > 0 && !hash_equal(hash, seen->warnings))
@@ -315,6 +321,14 @@ static bool present(struct approve_run *d, struct inbox_item *m)
     return !is_interactive(d) || m->me == NULL || ask_about(d, m);
 }
 
+static bool may_watch(const struct approve_run *d, int inbox_code)
+{
+    const bool is_login_refused = d->changes.failure.code == ERR_REFUSED || d->changes.failure.code == ERR_REVOKED;
+    if (inbox_code == ERR_APPROVALS || inbox_code == ERR_REVOKED)
+        return d->reports_changes && !is_login_refused;
+    return err_exit(inbox_code) != EXIT_USAGE;
+}
+
 /* Reconnects to unreachable nodes. It stops only if every node refuses the user's key. */
 static int do_watch(struct approve_run *d, struct err *err)
 {
@@ -323,7 +337,11 @@ static int do_watch(struct approve_run *d, struct err *err)
     warnings_flush();
     (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
 
-    while (failure.code != ERR_APPROVALS && failure.code != ERR_REVOKED && err_exit(failure.code) != EXIT_USAGE) {
+    while (may_watch(d, failure.code)) {
+        change_watch_poll(&d->changes, d->as_json);
+        if (ferror(stdout) != 0)
+            return 0;
+
         struct inbox_item *m = failure.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
         print_new_warnings(d, &failure, &seen);
         if (m == NULL)
@@ -352,13 +370,18 @@ static int read_options(struct approve_run *d, struct err *err)
     return 0;
 }
 
-/* The cached roster may be so old that it lacks the HSM nodes. After a failure, those that it has may still answer. */
-static void update_cache(const struct approve_run *d, struct err *ret_failure)
+static int open_remote(const struct approve_run *d, struct remote **ret, struct err *err)
 {
     const struct remote_source source = {
         .config = cli_config(d->config_path), .opened_key = &d->user_key, .is_quiet = true, .is_selective = true};
+    return remote_open(&source, ret, err);
+}
+
+/* The cached roster may be so old that it lacks the HSM nodes. After a failure, those that it has may still answer. */
+static void update_cache(const struct approve_run *d, struct err *ret_failure)
+{
     struct remote *r = NULL;
-    if (remote_open(&source, &r, ret_failure) == 0 && remote_sync(r, ret_failure) == 0)
+    if (open_remote(d, &r, ret_failure) == 0 && remote_sync(r, ret_failure) == 0)
         ret_failure->code = 0;
     remote_close(r);
 }
@@ -388,6 +411,9 @@ static int open_inbox(struct approve_run *d, struct err *err)
 
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
+    if (d->reports_changes) /* do_watch fills the inbox, if the user is an approver */
+        return open_remote(d, &d->changes.remote, err);
+
     const int rc = refresh(d, false, err);
     if (rc != 0 && r->count == 0 && failure.code != 0)
         return err_set(err, failure.code, "%s", failure.text);
@@ -401,6 +427,7 @@ static int with_inbox(struct approve_run *d, struct operands operands, action ac
     if (rc == 0)
         rc = act(d, err);
 
+    remote_close(d->changes.remote);
     inbox_done(&d->inbox);
     board_client_close(&d->client);
     if (d->client.depot != NULL)
@@ -414,6 +441,8 @@ static int with_inbox(struct approve_run *d, struct operands operands, action ac
 int approve_list(void *arguments, struct operands operands, struct err *err)
 {
     struct approve_run *d = arguments;
+    if (d->reports_changes && !d->watches)
+        return err_set(err, ERR_USAGE, "--changes needs --watch; to list the changes once, run `enfilade change list`");
     return with_inbox(d, operands, d->watches ? do_watch : do_list, err);
 }
 

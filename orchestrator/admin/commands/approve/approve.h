@@ -2,11 +2,12 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_APPROVE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_APPROVE_H
 
+#include "orchestrator/admin/commands/approve/change_watch.h"
 #include "orchestrator/admin/commands/approve/standing.h"
 
 struct approve_run {
     const char *config_path, *name;
-    bool as_json, watches;
+    bool as_json, watches, reports_changes;
     struct user_key_source key_source;
     struct standing_options options; /* its comment applies to every kind of answer */
 
@@ -16,6 +17,7 @@ struct approve_run {
     struct client_config *config;
     struct board_client client;
     struct inbox inbox;
+    struct change_watch changes;
 };
 
 /* Each is the `run` of a command whose arguments are a struct approve_run. */

@@ -25,6 +25,9 @@ static const struct command_option list_options[] = {
     OPTION_FLAG(struct approve_run, watches, "watch",
                 "Keep running and show each new request. On a terminal, also ask for your answer. With --json, print "
                 "one object per line."),
+    OPTION_FLAG(struct approve_run, reports_changes, "changes",
+                "With --watch, also report each change that waits for your signature. You need not be an approver. An "
+                "auditor sees all changes that lack signatures."),
     APPROVER_ROWS,
 };
 
