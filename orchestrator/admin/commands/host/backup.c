@@ -321,11 +321,13 @@ static int backup_import(struct host *h, struct err *err)
 
     const struct node_command_result result = {
         .node = h->name, .state = "imported", .add_json = add_import_counts, .arg = &imported};
-    return node_command_finish(
-        h->command, result, err,
-        "see `enfilade network status`. A version that was removed stays so until its owner runs "
-        "`enfilade secret restore`; versions that came back: %zu; skipped files: %zu",
-        imported.returned_count, imported.skipped_count);
+    const char *next = "see `enfilade network status`. A version that was removed stays so until its owner runs "
+                       "`enfilade secret restore`";
+    if (imported.returned_count == 0)
+        next = "nothing came back. If a secret is still missing, import an older backup, such as one of a node's keys, "
+               "or have its owner store a new value with `enfilade secret put`";
+    return node_command_finish(h->command, result, err, "%s; versions that came back: %zu; skipped files: %zu", next,
+                               imported.returned_count, imported.skipped_count);
 }
 
 /* A running tokend still has keys whose files were lost, so only a new process shows what a backup would hold. */

@@ -178,10 +178,12 @@ int edit_check_effect(const struct edit *e, const struct remote_secret *s, struc
         return 0;
 
     if (s->count == 0 && s->highest > 0)
-        return err_set(err, ERR_NOT_FOUND,
-                       "the nodes have deleted all versions of '%s'; only a backup may have them. Unless they were "
-                       "destroyed, have an operator run `enfilade node import` with it, and try again",
-                       e->name);
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "the nodes have deleted all versions of '%s'; only a backup may have them, and the timer's backups keep "
+            "them for a week. Unless they were destroyed, have an operator run `enfilade node import`, and try again "
+            "if it says that this secret came back. Otherwise store a new value with `enfilade secret put`",
+            e->name);
     if (s->current == NULL)
         return named_absent(e->name, s, err);
     return err_set(err, ERR_NOT_FOUND, "'%s' has no removal to undo%s", e->name,
