@@ -207,9 +207,9 @@ class Manual(unittest.TestCase):
         """Returns the keys that the drill leaves to the vendor."""
         machine, recipient = self.net[node], re.search(rb"age1\w+", self.operator_key)[0].decode()
         machine.run(block_with("RECIPIENT", "Back up", "nodes").replace("RECIPIENT", recipient))
-        drill = block_with("operator.key", "Test the backups", "nodes").split("/mnt/enfilade\n")[1]
-        machine.run("cat >operator.key", stdin=self.operator_key)
-        return vendor_keys(machine.run(drill.replace("--check keys", "--check keys --json")))
+        drill = block_with("backup.key", "Test the backups", "nodes").split("/mnt/enfilade\n")[1]
+        machine.run("cat >backup.key", stdin=self.operator_key)
+        return vendor_keys(machine.run(drill.replace("--check key-backup", "--check key-backup --json")))
 
     def lose_and_restore(self, node, number):
         net = self.net
@@ -219,7 +219,7 @@ class Manual(unittest.TestCase):
 
         host = net.add(node, number)
         host.run("apt-get install enfilade-node; base64 -d | tar -x", stdin=saved.encode())
-        host.run("cat >operator.key", stdin=self.operator_key)
+        host.run("cat >backup.key", stdin=self.operator_key)
         restore = re.sub(r"10\.0\.0\.\d+", host.address, block_with("node restore", "Restore or move a node", "nodes"))
         host.run(f"install -d -o enfilade-tokend {NSS_DIRECTORY}")
         self.assertIn("the vendor's backup", host.run(restore, code=None).err)

@@ -145,11 +145,11 @@ class Company(setup_page.Network):
         self.carry(name, "keys.age", self.operators[name])
         self[name].power_off()
         host = renewing.new_host(self, name, number)
-        host.run("cat >operator.key", stdin=self.operator_key)
+        host.run("cat >backup.key", stdin=self.operator_key)
         self.carry(self.operators[name], "keys.age", name)
 
-        restore = adapted(restore, {"10.0.0.22": host.address, "restore keys": f"restore keys {invitation}"})
-        self.notice(host.run(restore + "rm -r keys operator.key", seconds=90))
+        restore = adapted(restore, {"10.0.0.22": host.address, "restore key-backup": f"restore key-backup {invitation}"})
+        self.notice(host.run(restore + "rm -r key-backup backup.key", seconds=90))
         if name in self.messages:  # a configuration server at its former address needs no change
             self.perform(admit, {"n2=bob": f"{name}={self.operators[name]}"})
         renewing.await_node(self, name)

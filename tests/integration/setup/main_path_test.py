@@ -95,7 +95,7 @@ class MainPath(unittest.TestCase):
         [backup] = self.blocks("Back up", "nodes")
         net.follow_block(backup.replace("RECIPIENT", re.search(rb"age1\w+", self.operator_key)[0].decode()))
         for host in setup_page.ADDRESSES:
-            net[host].run("cat >operator.key", stdin=self.operator_key)
+            net[host].run("cat >backup.key", stdin=self.operator_key)
         net.follow_block(*self.blocks("Test the backups", "nodes"))
 
     def step_05_a_node_is_restored(self):
@@ -103,7 +103,7 @@ class MainPath(unittest.TestCase):
         net.carry("n2", "keys.age", "bob")
         net["n2"].power_off()
         host = net.machines["n2"] = net.add("n2-new", 22)
-        host.run("apt-get install enfilade-node; cat >operator.key", stdin=self.operator_key)
+        host.run("apt-get install enfilade-node; cat >backup.key", stdin=self.operator_key)
         net.carry("bob", "keys.age", "n2")
 
         net.notice(host.run(restore, seconds=90))
