@@ -97,7 +97,14 @@ static int open_key(struct remote *r, const struct remote_source *source, struct
     if (r->key != NULL || key == NULL || source->skips_key)
         return 0;
 
-    TRY(user_key_open_shared(key, &r->private->own_key, err));
+    const int rc = user_key_open_shared(key, &r->private->own_key, err);
+    if (rc == ERR_NOT_FOUND && source->signs_status && source->key == NULL)
+        return err_set(err, rc,
+                       "the key %s is missing. Run this command as root on another signer's host, or give a status key "
+                       "with --key. To get a host's key back, see emergencies/deleted-key.md in the manual",
+                       key);
+    TRY(rc);
+
     r->key = &r->private->own_key;
     r->private->may_borrow_login = source->key == NULL && !source->signs_status;
     return 0;

@@ -61,10 +61,10 @@ class Disasters(unittest.TestCase):
 
     def lose_after_backup(self, host, successor, number):
         """The successor is an empty host with the encrypted keys."""
-        recipient = self.net[host].run("rm -rf keys operator.key; age-keygen -o operator.key; age-keygen -y operator.key").out.strip()
+        recipient = self.net[host].run("rm -rf key-backup backup.key; age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
         self.net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
         self.add(successor, number, "enfilade-node")
-        for file in ("keys.age", "operator.key"):
+        for file in ("keys.age", "backup.key"):
             self.net.carry(host, file, successor)
 
         for _ in range(4):  # entries that the backup lacks
@@ -126,7 +126,7 @@ class Disasters(unittest.TestCase):
         self.replace_n2()
 
         for host in hosts:
-            recipient = net[host].run("age-keygen -o operator.key; age-keygen -y operator.key").out.strip()
+            recipient = net[host].run("age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
             net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
         net.do("c1", "node backup --data-only /mnt/enfilade", seconds=90)
         identity = "openssl x509 -pubkey -noout </etc/enfilade/identity.pem"
@@ -158,7 +158,7 @@ class Disasters(unittest.TestCase):
     def restore_on_empty_hosts(self, hosts):
         net = self.net
         for host in hosts:
-            packed = net[host].run("tar -c keys.age operator.key | base64").out
+            packed = net[host].run("tar -c keys.age backup.key | base64").out
             net[host].power_off()
             net[host].disk.rename(net.top / f"broken-into-{host}")
             self.add(host, net[host].number, "enfilade-node")
@@ -340,6 +340,13 @@ class Disasters(unittest.TestCase):
         until(lambda: "shop/backup" not in self.net.do("carol", "secret list --removed").out, 20, "the nodes have deleted it")
         set_window(30 * DAY_S)
 
+        # A backup that lacks it too must not send the owner and the operator back to each other.
+        self.assertIn("`enfilade secret put`", self.net.do("carol", "secret restore shop/backup", code=2).err)
+        self.net.do("c1", "node backup --data-only later")
+        advice = self.net.do("c1", "node import later").out
+        self.assertIn("`enfilade secret put`", advice)
+        self.assertNotIn("secret restore", advice)
+
         with cases.whole(self.net, "emergencies/lost-data") as case:
             case.follow(1, 2)
         self.assertEqual(self.net.opens(name="shop/backup").out, "lost")
@@ -406,6 +413,33 @@ class Disasters(unittest.TestCase):
         approve("erin", 3)
         approve("dave", 0)
         self.assertEqual(opening.wait().out, "approved")
+
+    def test_deleted_status_key(self):
+        net, page = self.net, "emergencies/deleted-key.md"
+
+        def status():
+            return net.do("alice", "network status", code=None).out
+
+        # The manual's backup and drill leave the host's own keys alone, even in their directory.
+        recipient = net["c1"].run("age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
+        backup = blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient)
+        drill = blocks_of("Test the backups", "nodes")[0].partition("/mnt/enfilade\n")[2]
+        net["c1"].run(f"cp backup.key /etc/enfilade; cd /etc/enfilade\n{backup}{drill}test -s operator.key", seconds=90)
+        self.assertNotIn(page, status())
+
+        # The directory in an operator's archive may also be called `keys`.
+        net["c1"].run(f"enfilade node backup keys; tar -c keys | age -r {recipient} >keys.age; rm -r keys", seconds=90)
+        net["c1"].run("cd /etc/enfilade; rm -r keys operator.key")
+        for command in ("revoke web-1", "halt network"):
+            with self.subTest(command):
+                self.assertIn(page, net.do("c1", command, code=2).err)
+        until(lambda: page in status(), 20, "the status reports the missing key")
+
+        with cases.whole(net, "emergencies/deleted-key") as case:
+            case.follow(1, 2)
+        until(lambda: page not in status(), 20, "the warning ends")
+        net.do("c1", "revoke web-1")
+        self.assertEqual(net.opens().code, 3)
 
     def test_short_cases(self):
         self.halt()

@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/base/notify.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
 #include "orchestrator/admin/commands/plan/signer/signer_lease.h"
@@ -47,6 +48,7 @@ struct task_state {
 
 struct signer {
     struct remote *remote;
+    struct path key_file; /* "" if the key is not in a file */
     uint64_t status_span_ms;
     struct signer_lease lease;
     struct signer_withdrawals withdrawals;
@@ -54,7 +56,8 @@ struct signer {
     size_t resend_position;
     struct task_state tasks[TASK_COUNT];
     uint8_t seen[HASH_LEN];     /* a digest of the documents and items at the last poll */
-    bool has_nothing_to_resend; /* until `seen` changes */
+    bool had_lease;             /* at the last poll */
+    bool has_nothing_to_resend; /* until one of those changes */
     struct logged state;
 };
 
@@ -189,23 +192,15 @@ static void run_task(struct signer *s, enum task task)
 /* Makes all tasks due if the documents, the items or the lease have changed. */
 static void notice_news(struct signer *s)
 {
-    const struct remote *r = s->remote;
     uint8_t digest[HASH_LEN];
-    struct buf all;
-    buf_init(&all, 64 + r->count * HASH_LEN);
-    buf_u64be(&all, r->change_count);
-    buf_u8(&all, s->lease.is_held);
-    for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->view != NULL)
-            buf_put(&all, r->nodes[i]->view->view.items_digest);
-    sha256(buf_view(&all), digest);
-    buf_done(&all);
-
-    if (hash_equal(digest, s->seen))
+    remote_digest(s->remote, digest);
+    if (hash_equal(digest, s->seen) && s->had_lease == s->lease.is_held)
         return;
+
     for (size_t i = 0; i < TASK_COUNT; i++)
         s->tasks[i].due_ms = 0;
     s->has_nothing_to_resend = false;
+    s->had_lease = s->lease.is_held;
     memcpy(s->seen, digest, HASH_LEN);
 }
 
@@ -279,6 +274,8 @@ static void update_report(struct signer *s)
         text = renewal->text;
     else if (s->tasks[TASK_CACHE].failure.code != 0)
         text = s->tasks[TASK_CACHE].failure.text;
+    else if (s->key_file.text[0] != '\0' && !path_is_file(s->key_file.text))
+        text = "its key file is gone, so it cannot start again; see emergencies/deleted-key.md in the manual";
     (void)snprintf(s->remote->signer_state, sizeof(s->remote->signer_state), "%.255s", text);
 }
 
@@ -355,6 +352,10 @@ static int start(struct signer *s, const struct remote_source *source, const cha
     remote_voters_include_revoked(s->remote, true);
     if (s->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the signer needs a status key: give --key, or set `key` in %s", source->config);
+
+    const char *key = source->key != NULL ? source->key : s->remote->config->key;
+    if (path_is_file(key))
+        s->key_file = path_in(".", key);
 
     serve(s);
     return 0;
