@@ -8,7 +8,9 @@ A pod is the program that the Kubernetes page runs. Its tokens come from a stand
 import base64
 import concurrent.futures
 import contextlib
+import fcntl
 import functools
+import hashlib
 import json
 import os
 import pathlib
@@ -20,6 +22,7 @@ import threading
 
 import yaml
 from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding
 
 import agreement
 import guest_visits
@@ -27,7 +30,7 @@ import logins
 import metered_token
 import pkcs11_tokens
 import world
-from enfilade_ref import client, wire
+from enfilade_ref import client, documents, note, walk, wire
 from fake_evidence import jwt, pki
 
 VALUE = "open sesame"
@@ -71,7 +74,8 @@ class Sidecar:
 
 
 class Pods:
-    def __init__(self, w):
+    def __init__(self, w, gate=None):
+        """With `gate`, that node is the whole first stage of both teams."""
         self.w, self.address, self.ca = w, f"{w.subnet}.200", pki.Ca("Cluster")
         self.volumes = pathlib.Path(w.cleanups.enter_context(tempfile.TemporaryDirectory(dir="/dev/shm")))
         self.identity = guest_visits.self_signed()
@@ -82,7 +86,7 @@ class Pods:
         w.settle()
 
         for team, owner in TEAMS.items():
-            self.write_policy(team, owner)
+            self.write_policy(team, owner, gate)
         w.plan("c1")
         w.sign(*TEAMS.values(), "alice", "bob")
         w.settle()
@@ -90,12 +94,17 @@ class Pods:
             w.on(owner, "secret", "put", f"{team}/db", "--policy", f"{team}-pods", stdin=VALUE.encode())
             self.configure(team)
 
-    def write_policy(self, team, owner):
+    def write_policy(self, team, owner, gate=None):
+        file = self.w.home("c1") / f"policies/{team}-pods.yaml"
         factor = {"evidence": {"format": "jwt", "issuer": [jwt.ISSUER], "keys": [base64.b64encode(self.ca.spki(KEY)).decode()],
                                "subject": [f"system:serviceaccount:{team}:*"]}}
         (self.w.tmp / "factor.yaml").write_text(yaml.safe_dump(factor, sort_keys=False, width=1000))
         self.w.on(owner, "policy", "new", "--defaults", "--guests", "--name", f"{team}-pods", "--evidence", self.w.tmp / "factor.yaml",
-                  "--out", self.w.home("c1") / f"policies/{team}-pods.yaml")
+                  "--out", file)
+        if gate:
+            policy = yaml.safe_load(file.read_text())
+            policy["stages"][0]["operators"] = [self.w.operator(gate)]
+            file.write_text(yaml.safe_dump(policy, sort_keys=False, width=1000))
 
     def configure(self, team):
         w, home = self.w, self.w.home(f"{team}-pod")
@@ -177,6 +186,13 @@ class Pods:
         for meter in meters:
             meter.slow_down(metered_token.networked(ms))
 
+    @contextlib.contextmanager
+    def hsm_held(self, node):
+        """This node's HSM begins no call while the block lasts. It needs slow_down_hsms."""
+        with open(self.w.dir / f"meter-{node}/gate", "wb") as gate:
+            fcntl.flock(gate, fcntl.LOCK_EX)
+            yield
+
     # ---- peers that do not use the product's client
 
     def line(self, node, source=None):
@@ -192,6 +208,20 @@ class Pods:
         point = client.wrap.key_point(ec.generate_private_key(ec.SECP256R1()))
         return member["node"], {"network": self.w.domain, "node": member["node"], "chain": done.out.encode(), "stage": 1, "slot": member["slot"],
                                 "session_key": point, "client_nonce": bytes(32)}
+
+    def prepare_attest(self, team, line):
+        """Begins a visit on this connection to the node of begin(team), and returns the Attest that completes it."""
+        node, begin = self.begin(team)
+        begin = begin | {"client_nonce": os.urandom(32)}
+        roster = documents.parse(note.parse((self.w.home("alice") / ".config/enfilade/cache/roster.note").read_bytes())[0])
+        [kem] = [entry["kem"] for entry in roster["nodes"] if entry["name"] == node]
+        nonce = line.get("Begin", begin, "Challenge")["nonce"]
+
+        sid = walk.sid(self.w.domain, walk.eid(begin["session_key"]), line.key_hash, begin["client_nonce"], hashlib.sha256(begin["chain"]).digest())
+        bind = walk.bind(sid, node, client.wrap.point_spki_hash(kem), 1, begin["slot"], nonce, line.exporter(nonce),
+                         hashlib.sha256(line.certificate.public_bytes(Encoding.DER)).digest(), line.server_key_hash, walk.prevhash([]))
+        token = jwt.token(self.ca, bind, {"sub": f"system:serviceaccount:{team}:web"}, key=KEY)
+        return {"evidence": [{"format": "jwt", "data": pki.pack(("jwt", token))}]}
 
     def send_large_begins(self, count, stack, connect=None):
         """Sends a Begin of 1 MB on each of so many connections, which stay open in the ExitStack. Returns the names of the answers.

@@ -2,19 +2,20 @@
 # pods_test: pods behind one address lock out neither each other, nor another team, nor the people at that address.
 import unittest
 
+from enfilade_ref import proto
 from founded import Administered
-from pods import HSM_NODES, NODES, VALUE, Pods
-from world import until
+from pods import NODES, VALUE, Pods
+from world import LONG_S, until
 
 PLACES = 64  # the default of limits.connections_per_address
-RESTARTING, SECRETS = 20, 5
+RESTARTING = 20
 
 
 class OneAddress(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = cls.enterClassContext(Administered("pods", tpm=False))
-        cls.pods = Pods(cls.w)
+        cls.pods = Pods(cls.w, gate="n3")
         cls.pods.move_here(cls.w.home("frank") / ".config/enfilade/client.yaml")
         cls.pods.move_here(cls.w.etc("c1") / "operator.yaml")
 
@@ -60,21 +61,24 @@ class OneAddress(unittest.TestCase):
             self.assertEqual(line.ask("GetDocuments")[0], "Busy")
 
     def test_4_one_teams_restarting_pods_do_not_queue_ahead_of_another_teams(self):
-        """In one queue, each of the restarting pods would be served while the other team's pod waits."""
-        def releases():
-            counters = self.pods.counters()
-            return sum(counters[node]["releases"] for node in HSM_NODES)
+        """All visits arrive while the HSM is held, so only the node's queue orders them. In a single queue, that of pay/ would be last."""
+        pods, teams = self.pods, ["shop"] * RESTARTING + ["pay"]
+        pods.slow_down_hsms(35)
+        self.assertEqual([pods.get(team) for team in ("shop", "pay")], [VALUE] * 2)
 
-        self.pods.slow_down_hsms(35)
-        before = releases()
-        self.pods.get("pay")
-        visits = releases() - before
+        node, begin = pods.begin("shop")
+        *lines, latecomer = [self.enterContext(pods.line(node)) for _ in range(len(teams) + 1)]
+        attests = [pods.prepare_attest(team, line) for team, line in zip(teams, lines)]
+        with pods.hsm_held(node):
+            for line, attest in zip(lines, attests):
+                line.send("Attest", attest)
+            latecomer.get("Begin", begin, "Challenge")  # guests get the node's threads in the order of their arrival
 
-        with self.pods.restarting("shop", RESTARTING, SECRETS):
-            before = releases()
-            self.assertEqual(self.pods.get("pay"), VALUE)
-            others = (releases() - before) / visits - 1
-        self.assertLess(others, RESTARTING / 3)
+        answers = [line.receive(LONG_S) for line in lines]
+        self.assertLessEqual({name for name, _ in answers}, {"Release", "Busy"})
+        self.assertEqual(answers[-1][0], "Release")
+        *shop, pay = [proto.entry_read(fields["link"]["entry"])["index"] for name, fields in answers if name == "Release"]
+        self.assertLess(sum(index < pay for index in shop), RESTARTING / 2)
 
 
 if __name__ == "__main__":
