@@ -87,14 +87,14 @@ struct expiry_item expiry_item_of(const struct document *d)
 struct wording {
     const char *type, *what; /* "the WHAT[ NAME][, version N], expires" */
     const char *command;     /* NULL: document renew */
-    const char *advice;      /* used if there is no command */
+    const char *advice;      /* follows the command, or stands in its place */
     bool is_essential;       /* without it nothing is released */
 };
 static const struct wording wordings[] = {
     {"root", "root document", NULL, "", true},
     {"roster", "roster document", NULL, "", true},
     {"inventory", "inventory document", NULL, "", true},
-    {"status", "status document", "enfilade document status", "", true},
+    {"status", "status document", "enfilade document status", EXPIRY_STATUS_PLACE, true},
     {"policy", "policy document", NULL, "", false},
     {"envelope", "envelope document", NULL, "", false},
     {EXPIRY_ENVELOPE_MORE, "", "enfilade renew --keys DIR", "", false},
@@ -161,7 +161,7 @@ static void write_usual_message(const struct expiry_item *i, bool has_expired, c
     const struct wording *m = wording_of(i);
     char what_to_do[sizeof(EXPIRY_PLAN_OR) + EXPIRY_REMEDY_MAX + 20] = "";
     if (command[0] != '\0')
-        (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`", command);
+        (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`%s", command, m != NULL ? m->advice : "");
     else if (m != NULL)
         (void)snprintf(what_to_do, sizeof(what_to_do), ": %s", m->advice);
 

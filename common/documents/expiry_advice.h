@@ -6,11 +6,12 @@
 
 #define EXPIRY_PLAN_RENEW "enfilade plan --renew"
 #define EXPIRY_PLAN_OR EXPIRY_PLAN_RENEW "`, or at an air-gapped site with `"
+#define EXPIRY_STATUS_PLACE " on a host with a status key"
 
 static inline const char *expiry_advice(const struct document *d)
 {
     if (d->type == DOCUMENT_STATUS)
-        return "issue a new one with `enfilade signer` or `enfilade document status`";
+        return "issue a new one with `enfilade document status`" EXPIRY_STATUS_PLACE;
     if (d->type == DOCUMENT_ENVELOPE)
         return "issue a new one with `enfilade renew` or `enfilade secret put`, as its owner";
     if (policy_end_ms(d) != 0)

@@ -103,8 +103,7 @@ static void once_for_each_step(void **state)
         for (size_t i = 0; i < sizeof(documents) / sizeof(documents[0]); i++)
             assert_int_equal(count(log, documents[i]), 1);
         assert_int_equal(
-            count(log, step == 0 ? "document status`; once it expires" : "document status`; nothing is released until"),
-            1);
+            count(log, step == 0 ? "a status key; once it expires" : "a status key; nothing is released until"), 1);
     }
     expiry_monitor = (struct expiry_monitor){.next_ms = 0}; /* a restart */
     assert_int_equal(count(said_from(now_ms, 100), "the status document, version 1, has expired at "), 1);

@@ -46,9 +46,8 @@ static void test_words(void **state)
     } rows[] = {
         {{"status", "", 3, DAY},
          "enfilade document status",
-         "the status document, version 3, expires at 1970-01-02T00:00:00Z: renew it with `enfilade document status`; "
-         "once it expires, "
-         "nothing is released"},
+         "the status document, version 3, expires at 1970-01-02T00:00:00Z: renew it with `enfilade document status` "
+         "on a host with a status key; once it expires, nothing is released"},
         {{"policy", "db", 1, DAY},
          "enfilade document renew policy-db.note --key KEY",
          "the policy document db, version 1, expires at 1970-01-02T00:00:00Z: renew it with `enfilade plan --renew`, "
