@@ -79,7 +79,7 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
         {"revocations and withdrawals in the parts of the status", estimate_rows(status), PARTS_ROWS_MAX,
          "run `enfilade plan --drop-revoked '*'`, and `enfilade document status --compact`"},
         {"devices", estimate_rows(shelf_inventory(s)), PARTS_ROWS_MAX,
-         "run `enfilade device compact`, which removes the revoked ones"},
+         "run `enfilade device compact --issued DIR`, which removes the revoked ones"},
         {"halts", status->status.halt_count, HALTS_MAX,
          "run `enfilade plan --lift-halt node/NAME` for nodes that have left the roster"},
         {"policies", capacity_count_policies(&status->status), capacity_policies_max(status->status.level),

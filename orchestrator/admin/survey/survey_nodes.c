@@ -315,7 +315,10 @@ static void explain_silence(const struct survey *s, struct survey_node *n)
     for (size_t i = 0; i < s->node_count; i++)
         peer_count += bytes_is(survey_nodes_link(&s->nodes[i], n), "connected");
     if (peer_count == 0)
-        (void)snprintf(n->why, sizeof(n->why), "%s does not answer", n->entry->addresses[0]);
+        (void)snprintf(n->why, sizeof(n->why),
+                       "%s does not answer; run `enfilade node start` there. If its host is lost, restore or replace "
+                       "it (manual: Back up, restore and replace nodes)",
+                       n->entry->addresses[0]);
     else
         (void)snprintf(n->why, sizeof(n->why),
                        "%s does not answer from here, but %zu other node%s connected to it; check the firewall and "
@@ -358,7 +361,7 @@ static enum survey_node_state state_of(const struct survey *s, struct survey_nod
 {
     struct bytes name = bytes_str(n->entry->name);
     if (s->status != NULL && status_revokes(s->status, REVOKED_NODE, name))
-        return set_why(n, SURVEY_REVOKED, "remove it from the roster", BYTES_NONE);
+        return set_why(n, SURVEY_REVOKED, "replace it, or remove it from the roster", BYTES_NONE);
     for (size_t i = 0; i < without->count; i++)
         if (bytes_is(name, without->at[i]))
             return set_why(n, SURVEY_EXCLUDED, "--without treats it as lost", BYTES_NONE);

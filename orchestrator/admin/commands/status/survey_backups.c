@@ -9,6 +9,7 @@
 
 #define NAMES_SHOWN 12u
 #define LINE_MAX_LEN 2048u
+#define START_TIMER "mount storage at /mnt/enfilade and run `systemctl enable --now enfilade-backup.timer`"
 
 uint64_t survey_backups_newest(const struct survey *s, const char **ret_node)
 {
@@ -64,7 +65,8 @@ static const struct {
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
     {SURVEY_WARNING, has_unsaved_keys, "the present keys of ",
-     " were never backed up; run `enfilade node backup` on each such host"},
+     " were never backed up; run `enfilade node backup DIR` there. DIR then holds keys and the PIN, so encrypt it and "
+     "move it off the host (manual: Back up)"},
     {SURVEY_OK, is_local, "the data backup of ",
      " is on the same file system as the store, so both would be lost together"},
     {SURVEY_OK, lacks_token, "the key backup of ",
@@ -101,7 +103,7 @@ static const char *data_warning(const struct survey *s)
     const char *node = NULL;
     const uint64_t time_ms = survey_backups_newest(s, &node);
     if (time_ms == 0 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE)
-        return "no node that answers has backed up the data; enable enfilade-backup.timer on two hosts";
+        return "no node that answers has backed up the data; " START_TIMER " on two hosts";
     if (time_ms > 0 && time_ms + DAY_MS < s->now_ms)
         return "the newest data backup is older than a day; check enfilade-backup.timer and its journal";
     return NULL;
@@ -123,7 +125,7 @@ void survey_backups_find(struct survey *s)
     if (data_warning(s) != NULL)
         findings_add(s, SURVEY_WARNING, NULL, "%s", data_warning(s));
     else if (has_single_data_backup(s))
-        findings_add(s, SURVEY_OK, NULL, "only one host saves the data; enable enfilade-backup.timer on a second one");
+        findings_add(s, SURVEY_OK, NULL, "only one host saves the data; " START_TIMER " on a second host");
 
     for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
         struct buf line;

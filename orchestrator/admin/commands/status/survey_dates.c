@@ -85,7 +85,8 @@ static void find_identities(struct survey *s)
     }
     report(s, SURVEY_OK, &list,
            "only programs of release 0.6 or earlier check it, so nothing needs to be done unless one will still run "
-           "then. In that case, `enfilade node rotate identity` on each node removes it");
+           "then. In that case, `enfilade node rotate identity` removes it. Rotate and admit one node at a time "
+           "(manual: Remove the dates that nobody chose)");
 }
 
 void survey_dates_find(struct survey *s)

@@ -122,6 +122,24 @@ static void find_counts_fault(struct survey *s, const struct survey_node *n)
             n->entry->name);
 }
 
+/* Continues the reason for which a node does not serve. A replacement comes first, because it keeps the redundancy. */
+static struct description remedy_for(const struct survey *s, const struct survey_node *n)
+{
+    struct description remedy = {""};
+    const struct roster_node *e = n->entry;
+    const bool signs = survey_signer_has_key(s, n);
+    if (n->state == SURVEY_REVOKED)
+        description_add(&remedy, "",
+                        ". To replace it, run `enfilade node join INVITATION --address ADDRESS --region %s --operator "
+                        "%s%s%s` on a new host. The administrators then run `enfilade add --replace %s=NEW --nodes "
+                        "NEW=%s%s`. If the network can do without it, they run `enfilade remove node/%s` instead",
+                        e->region, e->operator_, (e->roles & NODE_HSM) != 0 ? "" : " --role config",
+                        signs ? " --status-key" : "", e->name, e->operator_, signs ? " --signers NEW" : "", e->name);
+    else if (n->state == SURVEY_REFUSING && n->status != NULL && bytes_is(n->status->status.token, "absent"))
+        description_add(&remedy, "", ". To start its tokend, run `enfilade node start` there");
+    return remedy;
+}
+
 static void find_node_faults(struct survey *s, const struct survey_node *n)
 {
     static const char *const verbs[] = {[SURVEY_UNCONFIRMED] = "refuses some workloads",
@@ -135,8 +153,8 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     const enum survey_state state = is_cause ? state_of_cause(s, n) : SURVEY_DEGRADED;
     const bool only_stores = n->state == SURVEY_REFUSING && (n->entry->roles & NODE_HSM) == 0;
     if (n->state != SURVEY_SERVING)
-        findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s", name,
-                     only_stores ? "is not ready" : verbs[n->state], n->why);
+        findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s%s", name,
+                     only_stores ? "is not ready" : verbs[n->state], n->why, remedy_for(s, n).text);
 
     find_cosigning_fault(s, n);
     if (n->documents >= SURVEY_BEHIND)
@@ -270,6 +288,34 @@ static void find_closed_secrets(struct survey *s, size_t closed)
         findings_add(s, SURVEY_OUTAGE, NULL, "%s%zu more cannot be opened for other reasons", lead, left);
 }
 
+/* Returns "" unless a secret will stay weak when all nodes serve again. Nodes that are down or revoked have their own
+ * findings. */
+static struct description remedy_for_weak(const struct survey *s, bool has_margin)
+{
+    struct description remedy = {""};
+    for (size_t i = 0; i < s->secret_count; i++) {
+        const struct survey_secret *secret = &s->secrets[i];
+        if (secret->margin < 0 || (secret->margin > 0) != has_margin || secret->has_spares_but_for_key)
+            continue;
+
+        for (size_t k = 0; k < secret->sharing->stage_count; k++) {
+            const struct envelope_stage *stage = &secret->sharing->stages[k];
+            for (size_t m = 0; m < stage->count; m++)
+                if (survey_nodes_find(s, stage->members[m].node) == NULL)
+                    return (struct description){"; to replace the members that have left, run `enfilade repair`. If it "
+                                                "finds no successor, add a node first (manual: Add a node). If the "
+                                                "policy allows no repair, an owner puts the secret again"};
+            if (stage->count == stage->need && remedy.text[0] == '\0' &&
+                secret->envelope->envelope.secret_name[0] != '\0')
+                description_add(&remedy, "",
+                                "; %s was stored without a spare member. Once its policy accepts more nodes than it "
+                                "did then, an owner stores the same value again with `enfilade secret put %s`",
+                                secret->name, secret->name);
+        }
+    }
+    return remedy;
+}
+
 static void find_secret_faults(struct survey *s)
 {
     size_t closed = 0, keys = 0, fragile = 0, incomplete = 0, unverified = 0;
@@ -301,14 +347,14 @@ static void find_secret_faults(struct survey *s)
                      closed_at_nodes(s));
 
     if (fragile > 0)
-        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure", lead, fragile,
-                     fragile == 1 ? " tolerates" : "s tolerate");
+        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure%s", lead, fragile,
+                     fragile == 1 ? " tolerates" : "s tolerate", remedy_for_weak(s, false).text);
     if (keys > 0)
         findings_add(s, SURVEY_OK, NULL, "%s%zu token key%s in a single node's HSM, and %s only while that node serves",
                      lead, keys, keys == 1 ? " is" : "s are each", keys == 1 ? "works" : "work");
     if (incomplete > 0)
-        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member", lead, incomplete,
-                     incomplete == 1 ? " has" : "s have");
+        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member%s", lead, incomplete,
+                     incomplete == 1 ? " has" : "s have", remedy_for_weak(s, true).text);
     if (unverified > 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s a rebuilt share that no walk has verified yet", lead,
                      unverified, unverified == 1 ? " has" : "s have");
@@ -348,11 +394,11 @@ static void find_waiting_repairs(struct survey *s)
 
         clock_text(c->given_ms, given);
         if (is_shown)
-            findings_add(
-                s, SURVEY_WARNING, NULL,
-                "the operator of %s has consented to give shares of %s to %s, at %s; `enfilade repair --dry-run` shows "
-                "what is left of that repair",
-                c->node, c->pair.replaced, c->pair.successor, given);
+            findings_add(s, SURVEY_WARNING, NULL,
+                         "the operator of %s has consented to give shares of %s to %s, at %s. If that repair is "
+                         "intended, `enfilade repair` continues it, and with --dry-run shows what is left. Otherwise "
+                         "run `enfilade node consent --withdraw %s` on the host of %s",
+                         c->node, c->pair.replaced, c->pair.successor, given, c->pair.replaced, c->node);
         is_any_shown = is_any_shown || is_shown;
     }
 
@@ -370,7 +416,7 @@ static void find_payload_faults(struct survey *s)
     if (sum.lost_count > 0)
         findings_add(s, SURVEY_OUTAGE, NULL,
                      "%zu large value%s no copy on a reachable node; start any nodes that are down, or run `enfilade "
-                     "node import` with a backup",
+                     "node import DIR` on a node's host, where DIR has a backup of the data",
                      sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
     if (sum.incomplete_count > 0)
         findings_add(s, SURVEY_WARNING, NULL,
@@ -593,7 +639,8 @@ static void find_low_capacity(struct survey *s)
     if (worn > 0)
         findings_add(
             s, SURVEY_WARNING, NULL,
-            "the repair records of %zu secrets are approaching a limit: their owners should run `enfilade reseal`",
+            "the repair records of %zu secrets are approaching a limit: their owners should put them again, or run "
+            "`enfilade reseal --owner-key KEY --out DIR --all --publish` on a workload that may open them",
             worn);
 
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)

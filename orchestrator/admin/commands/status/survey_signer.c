@@ -45,6 +45,15 @@ static const struct survey_node *host_of(const struct survey *s, const char *key
     return slash != NULL ? survey_nodes_find(s, slash + 1) : NULL;
 }
 
+bool survey_signer_has_key(const struct survey *s, const struct survey_node *n)
+{
+    const struct role_keys *role = &shelf_root(s->remote->shelf)->root.role[ROLE_STATUS];
+    for (size_t i = 0; i < role->count; i++)
+        if (host_of(s, role->keys[i].name) == n)
+            return true;
+    return false;
+}
+
 static bool is_listed(const struct signers *l, const char *key_name)
 {
     for (size_t i = 0; i < l->count; i++)
@@ -94,8 +103,8 @@ static bool is_status_valid(const struct survey *s)
 
 void survey_signer_find_absence(struct survey *s)
 {
-    static const char remedy[] =
-        "on a host with a status key, see `systemctl status enfilade-signer`, or start `enfilade signer`";
+    static const char remedy[] = "on a host with a status key, run `enfilade node start`, and see `systemctl status "
+                                 "enfilade-signer`. If a person has that key, they leave `enfilade signer` running";
     if (s->signer[0] != '\0')
         return;
 

@@ -15,6 +15,8 @@ void survey_signer_write_verdict(const struct survey *s, struct buf *out);
 void survey_signer_write(const struct survey *s, struct buf *out);
 void survey_signer_write_json(const struct survey *s, struct json *j);
 
+/* Does the root list a status key of this node's host? */
+bool survey_signer_has_key(const struct survey *s, const struct survey_node *n);
 /* Returns false if `--without` does not name the active signer's host. */
 bool survey_signer_describe_loss(const struct survey *s, char ret_text[SURVEY_TEXT_MAX]);
 
