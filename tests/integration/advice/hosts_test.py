@@ -105,7 +105,7 @@ class Hosts(Case):
         self.await_true(lambda: {row["name"] for row in people.report()["signers"]} == {"example.net/c2", "example.net/n5"})
 
     def test_removed_node(self):
-        """Carol has no new host at first, but her other node can take the share."""
+        """Carol has no new host, but her other node can take the share."""
         net, people = self.net, self.people
         lost, = set(net.stages()[0]["members"]) & {"n3", "n4"}
         successor = re.search(r"n\d=\w+", net.do("n4" if lost == "n3" else "n3", "node consent --show").out)[0]
@@ -119,7 +119,8 @@ class Hosts(Case):
         host, command = re.search(r"on the host of (\w+):\n +(.*)", net.do("carol", "repair", code=3).out).groups()
         net[host].run(command)
         self.clear("has consented")
-        self.assert_recovered()
+        self.assertEqual(set(net.stages()[0]["members"]), {"n1", "n2", "n3", "n4"} - {lost})
+        self.assertEqual(people.tolerances(), {setup_page.NAME: 0}, "three HSM nodes have no spare mirror")
 
     def mount_backups(self):
         for host in ("c1", "n2"):

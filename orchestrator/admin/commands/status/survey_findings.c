@@ -132,7 +132,8 @@ static struct description remedy_for(const struct survey *s, const struct survey
         description_add(&remedy, "",
                         ". To replace it, run `enfilade node join INVITATION --address ADDRESS --region %s --operator "
                         "%s%s%s` on a new host. The administrators then run `enfilade add --replace %s=NEW --nodes "
-                        "NEW=%s%s`. If the network can do without it, they run `enfilade remove node/%s` instead",
+                        "NEW=%s%s`. If there is no new host, they run `enfilade remove node/%s`, which may leave "
+                        "secrets without a spare node",
                         e->region, e->operator_, (e->roles & NODE_HSM) != 0 ? "" : " --role config",
                         signs ? " --status-key" : "", e->name, e->operator_, signs ? " --signers NEW" : "", e->name);
     else if (n->state == SURVEY_REFUSING && n->status != NULL && bytes_is(n->status->status.token, "absent"))
