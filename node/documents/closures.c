@@ -75,8 +75,8 @@ static int check_issuer_keys(const struct evaluation *e, const struct issuer_sig
         return 0;
     return err_set(err, ERR_EVIDENCE,
                    "the issuer keys %s are missing, expired or revoked (valid sets: %u, needed: %u); their signers "
-                   "must run `enfilade issuer publish`",
-                   s->name, count, s->threshold);
+                   "must run `enfilade issuer publish --name %s --issuer URL --jwks FILE`",
+                   s->name, count, s->threshold, s->name);
 }
 
 static int check_collateral(const struct evaluation *e, const struct factor *leaf, struct err *err)
