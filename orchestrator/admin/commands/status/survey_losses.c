@@ -2,6 +2,8 @@
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
+#include "common/documents/roster_successors.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -25,7 +27,8 @@ static void find_missing_spare_key(struct survey *s)
 
     findings_add(s, SURVEY_WARNING, NULL,
                  "the root role needs %u of %zu keys, so one lost key would end all changes that it must sign: nobody "
-                 "could replace a key or lift a halt any more. Add an administrator, so that the role has a spare key",
+                 "could replace a key or lift a halt any more. For a spare key, have another person connect. The "
+                 "administrators then run `enfilade add --admins NAME`",
                  role->threshold, role->count);
 }
 
@@ -42,7 +45,8 @@ static void find_former_readers(struct survey *s)
 
     findings_add(s, SURVEY_WARNING, NULL,
                  "former operators alone could open %s%zu secret%s with the shares that their nodes had: %s. `enfilade "
-                 "secret show NAME` names them. Have the owners put new values, because a reseal keeps the value",
+                 "secret show NAME` names them. A reseal keeps the value, so an owner changes each value at its "
+                 "source, and runs `enfilade secret put NAME`",
                  s->secret_total > s->secret_count ? "at least " : "", names.count, description_plural(names.count),
                  access_names_describe(&names).text);
 }
@@ -60,6 +64,40 @@ static bool was_administrator(const struct shelf *shelf, const char *name)
     return false;
 }
 
+static bool has_successor(const struct survey *s, const char *name)
+{
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (n->state != SURVEY_REVOKED && roster_successors_has(&s->roster->roster, name, n->entry->name))
+            return true;
+    return false;
+}
+
+static void warn_of_operator(struct survey *s, const struct roster_node *node)
+{
+    if (has_successor(s, node->name)) {
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "the former administrator %s still operates %s, whose replacement has begun; `enfilade repair` "
+                     "moves its shares",
+                     node->operator_, node->name);
+        return;
+    }
+
+    const struct role_keys *signers = &shelf_root(s->remote->shelf)->root.role[ROLE_STATUS];
+    bool is_signer = false;
+    for (size_t i = 0; i < signers->count; i++)
+        is_signer |= members_has_name(&signers->keys[i], node->name);
+
+    const bool is_hsm = (node->roles & NODE_HSM) != 0;
+    findings_add(s, SURVEY_WARNING, NULL,
+                 "the former administrator %s still operates %s. Have a new %s join%s. The administrators then run "
+                 "`enfilade add --replace %s=NEW --nodes NEW=OPERATOR%s`%s. If that person stays as its operator, %s "
+                 "runs `enfilade connect INVITATION`. The administrators give its line to `enfilade add --auditors "
+                 "%s`, which lets that key read all logs",
+                 node->operator_, node->name, is_hsm ? "HSM node" : "configuration server",
+                 is_signer ? " with --status-key" : "", node->name, is_signer ? " --signers NEW" : "",
+                 is_hsm ? " and `enfilade repair`" : "", node->operator_, node->operator_);
+}
+
 static void find_removed_operators(struct survey *s)
 {
     const struct shelf *shelf = s->remote->shelf;
@@ -67,10 +105,7 @@ static void find_removed_operators(struct survey *s)
         const char *name = n->entry->operator_;
         if (n->state != SURVEY_REVOKED && was_administrator(shelf, name) &&
             !access_people_root_has(&shelf_root(shelf)->root, name))
-            findings_add(s, SURVEY_WARNING, NULL,
-                         "the former administrator %s still operates %s; replace that node with `enfilade add "
-                         "--replace`. If that person stays as its operator, add them with `enfilade add --auditors`",
-                         name, n->entry->name);
+            warn_of_operator(s, n->entry);
     }
 }
 
@@ -102,11 +137,14 @@ static int add_withdrawn(void *survey, struct document *d, struct err *err)
     if (state == SURVEY_WARNING)
         description_add(&advice, "", ". If it is no longer needed, its owner runs `enfilade secret rm %s`", name);
 
+    const struct root_owner *owner = has_name ? root_owner_of(&shelf_root(s->remote->shelf)->root, name) : NULL;
+    const bool has_new_owner = owner != NULL && !change_keys_include(&owner->key, 1, d->envelope.owner);
+
     s->withdrawn_count++;
     findings_add(s, state, NULL,
-                 "%s cannot be opened, because a status has withdrawn its current version %" PRIu64
+                 "%s%s cannot be opened, because a status has withdrawn its current version %" PRIu64
                  ". The root role undoes that with `enfilade plan --lift-withdrawal %s`%s",
-                 name, d->version, name, advice.text);
+                 name, has_new_owner ? " of a former owner" : "", d->version, name, advice.text);
     return 0;
 }
 

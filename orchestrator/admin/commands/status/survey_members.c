@@ -1,5 +1,6 @@
 /* survey_members: says what each revoked member can still do. */
 #include "orchestrator/admin/commands/status/survey_members.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/publish/members.h"
 
@@ -7,12 +8,14 @@ void survey_members_find(struct survey *s)
 {
     const struct note_key *key;
     for (size_t at = 0; (key = members_next_revoked(shelf_root(s->remote->shelf), s->status, &at)) != NULL;) {
-        findings_add(s, SURVEY_WARNING, NULL,
-                     "the member %s is revoked and cannot put or remove secrets, but its stored versions, logins and "
-                     "other signatures still count; use `enfilade remove` or `enfilade add --replace`, or undo a wrong "
-                     "revocation "
-                     "with `enfilade plan --lift-revocation`",
-                     key->name);
+        const char *name = change_key_name(s->remote->network, key);
+        findings_add(
+            s, SURVEY_WARNING, NULL,
+            "the member %s is revoked and cannot put or remove secrets, but its stored versions, logins and "
+            "other signatures still count. The administrators take all of its roles away with `enfilade remove "
+            "person/%s`, or give them to a newly connected key with `enfilade add --replace %s=SUCCESSOR`. If the "
+            "revocation was wrong, the administrators run `enfilade plan --lift-revocation member/%s --sign`",
+            key->name, name, name, name);
 
         /* Nodes copy whatever another node has stored. */
         for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
