@@ -119,9 +119,11 @@ struct description policy_approvers_advice(const struct document *root, const st
     struct description text = {""};
     if (policy_approvers_is_orphaned(&root->root, policy)) {
         description_add(&text, "",
-                        "The policy's owner has left. Once the new owner has put its secrets again, run `enfilade "
-                        "remove policy/%s`",
-                        policy->name);
+                        "The policy's owner has left. Once the new owner has put its secrets again and the workloads "
+                        "use them, run two commands on a signer's host: `enfilade recover export DIR`, and `enfilade "
+                        "document status --withdraw FILE` for each file in DIR with the line 'policy: %s', which "
+                        "closes the former values. The administrators then run `enfilade remove policy/%s`",
+                        policy->name, policy->name);
         return text;
     }
 

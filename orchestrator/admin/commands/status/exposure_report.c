@@ -165,11 +165,12 @@ void exposure_report_print(const struct exposure_report *x, FILE *out)
     for (size_t i = 0; i < x->count; i++)
         envelopes += print_envelopes(x, answer_of(x, i), out);
     if (envelopes > 0)
-        (void)fprintf(
-            out,
-            "the owner key alone can move an exposed envelope to a weaker template. At level %u run `enfilade "
-            "reseal`, publish, then `enfilade document status --withdraw-older`\n",
-            LEVEL_BOUND);
+        (void)fprintf(out,
+                      "the owner key alone can move an exposed envelope to a weaker template. At level %u, its owner "
+                      "runs `enfilade reseal --owner-key KEY --out DIR` where the policy lets a workload open it, and "
+                      "publishes the result. Then run `enfilade document status --withdraw-older` with a status key, "
+                      "which closes the earlier versions of all secrets\n",
+                      LEVEL_BOUND);
 
     for (size_t i = 0; i < x->count; i++)
         keys += print_keys(x, answer_of(x, i), x->names[i], out);

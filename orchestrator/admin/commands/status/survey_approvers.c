@@ -20,10 +20,12 @@ static void warn_of_approver(const struct search *s, const struct document *poli
 {
     CLEANUP(buf_done) struct buf urgent;
     buf_init(&urgent, FINDING_MAX);
-    buf_str(&urgent, "That key can still approve. If this is urgent, the signer's operator first runs `enfilade revoke "
-                     "--approver ");
+    buf_str(&urgent, "That key can still approve. If this is urgent, first run `enfilade revoke --approver ");
     note_key_text(key, &urgent);
-    buf_str(&urgent, "`");
+    buf_str(&urgent, "` on a signer's host. That cannot be undone. If too few approvers remain, it closes the "
+                     "policy's secrets ");
+    buf_str(&urgent,
+            policy_approvers_is_orphaned(&s->root->root, policy) ? "permanently" : "until the key has a successor");
 
     const char *text = buf_cstr(&urgent);
     if (text == NULL || status_revokes(s->survey->status, REVOKED_APPROVER, BYTES_OF(key->public)))

@@ -53,12 +53,12 @@ static bool was_put(const struct survey *s, const struct remote_envelopes *all, 
 static bool find_former_secrets(struct survey *s, const struct remote_envelopes *all, const struct root_owner *owner)
 {
     const struct root *root = &shelf_root(s->remote->shelf)->root;
-    struct name_list missing = {
-        s,
-        owner->prefix,
-        "only the former owner has a value for these secrets",
-        "A workload cannot open them after `enfilade enroll`, so have the new owner put them first",
-        {""}};
+    struct name_list missing = {s,
+                                owner->prefix,
+                                "only the former owner has a value for these secrets",
+                                "The new owner runs `enfilade secret put NAME` for each, because a workload that "
+                                "enrols again cannot open the former values",
+                                {""}};
     bool has_any = false;
     for (size_t i = 0; i < s->secret_count; i++) {
         const struct envelope *e = &s->secrets[i].envelope->envelope;
@@ -90,7 +90,8 @@ static void find_former_owners(struct survey *s, const struct remote_envelopes *
         struct name_list l = {s,
                               root->owners[i].prefix,
                               "these workloads still open the former owner's values",
-                              "Run `enfilade enroll` there, and restart the programs that open them",
+                              "Once the new owner has put every secret, run `enfilade enroll` there, which closes the "
+                              "former values for them. Then restart the programs that open those secrets",
                               {""}};
         struct err why = {.code = 0};
         if (remote_old_workloads_each_of_former_owner(s->remote, l.prefix, add_name, &l, &why) != 0)
