@@ -15,7 +15,7 @@ import re
 import time
 
 from setup_page import NAME, VALUE
-from world import PATIENCE, Result
+from world import PATIENCE, TOP, Result
 
 REPEATS_PROPOSAL = r"proposer runs their command again|need the command from its proposer|let (?:that|it) finish first"
 COMMAND = rf"(?m)`(enfilade [^`]+)`|^ +(enfilade .+)$|({REPEATS_PROPOSAL})"
@@ -26,6 +26,7 @@ ONLY_READS = r" (status|show|list|history|explain|--dry-run|--help)\b"
 SHOW_HASH = "enfilade node consent --show"
 SIGNERS_HOST = r"on a signer's host|on a host with a status key"
 COST = r"\bcloses\b|will close|can no longer be opened|loses? (them|it|those)\b|tolerates \d+ node failures? instead|tolerates? fewer"
+BACK_UP_DATA = re.search(r"(?m)^ExecStart=(.*)", (TOP / "deploy/systemd/enfilade-backup.service").read_text())[1]
 SETTLE_S = 15  # The signer reports at most every ten seconds.
 STEPS_MAX = 40
 
@@ -81,6 +82,9 @@ class Follower:
         self.secrets = {NAME: ("web-1", VALUE)} if secrets is None else secrets
         self.lines = {}  # People keep the lines that they were sent, also after a change was applied.
         self.proposals = {}  # Each proposer remembers their command, here by the id of the change.
+        # The machines that people choose where the advice leaves that to them.
+        self.places = {"on a workload": ["web-1"], "on a node's host": ["c1"], "on two hosts": ["c1", "n2"], "on a second host": ["n2"],
+                       "on a new host": [None]}
         self.steps = []
         self.begin()
 
@@ -94,10 +98,35 @@ class Follower:
         self.proposals |= {change: (who, command) for change in new}
         return done, new[0] if new else None
 
+    def provide_host(self, name, number):
+        host = self.net.add(name, number)
+        host.run("apt-get install enfilade-node")
+        self.places["on a new host"] = [name]
+        self.placeholders |= {"NEW": name, "ADDRESS": host.address}
+
+    def advice(self, finding, reader=None):
+        """`finding` is a pattern for lines of `network status`. It waits until one appears, and returns those lines."""
+        if not becomes_true(lambda: self.findings(finding, reader), PATIENCE * SETTLE_S):
+            raise self.failure(AssertionError, f"status lacks '{finding}'")
+        return self.findings(finding, reader)
+
+    def choose(self, finding, words):
+        """Like `clear`, for a finding that leaves a choice. The people take only the way that has these words in a command."""
+        first, advice = self.begin(), self.advice(finding)
+        ways = [way for way in ways_in(advice) if any(words in step.command for step in way)]
+        if not ways or not self.take(self.administrators[0], ways[0]):
+            raise self.failure(Stuck, f"no way with '{words}' works: {advice}")
+        if not becomes_true(lambda: not self.findings(finding), 2 * SETTLE_S):
+            raise self.failure(Stuck, f"the finding stays after the way with '{words}'")
+        return self.steps[first:]
+
     def clear(self, finding, reader=None):
-        """`finding` is a pattern for lines of `network status`. It waits until one appears, and returns the steps that it took."""
+        """Waits for the finding, follows it until it is gone, and returns the steps that this took."""
+        self.advice(finding, reader)
+        return self.clear_if_present(finding, reader)
+
+    def clear_if_present(self, finding, reader=None):
         reader, first = reader or self.administrators[0], self.begin()
-        assert becomes_true(lambda: self.findings(finding, reader), PATIENCE * SETTLE_S), f"status lacks '{finding}':\n{self.status(reader)}"
         while advice := self.findings(finding, reader):
             self.remember(f"{reader} reads", advice)
             self.follow_finding(finding, reader, advice)
@@ -146,8 +175,11 @@ class Follower:
 
     def take(self, reader, way):
         """Returns whether all steps have worked. A command that has led here is repeated afterwards, so it is left out."""
-        steps = [(who, step) for named in way for who, step in self.assign(named, reader) if step.command not in self.unfinished]
-        return bool(steps) and all(self.attempt(who, step) for who, step in steps)
+        steps = {}  # People run a command once, even if several lines name it.
+        for who, step in (pair for named in way for pair in self.assign(named, reader)):
+            if step.command not in self.unfinished:
+                steps.setdefault((who, step.command), step)
+        return bool(steps) and all(self.attempt(who, step) for (who, _), step in steps.items())
 
     def assign(self, step, reader):
         """Returns pairs of a machine and a step. A text that names no change means the last one."""
@@ -183,6 +215,10 @@ class Follower:
         return name in self.net.machines and self.net[name].process.poll() is None
 
     def machines_for(self, step, reader):
+        for words, names in self.places.items():
+            if words in step.sentence:
+                return names
+
         sentence, name = re.sub(COMMAND, "", step.sentence), rf"\b({'|'.join(map(re.escape, self.net.machines))})(?![\w-])"
         if found := re.search(rf"\b[Oo]n (?:the hosts? of |each of )?{name}(?:(?:, | and ){name})*", sentence):
             return re.findall(name, found[0])
@@ -219,6 +255,7 @@ class Follower:
         for node, key_hash in re.findall(r"([\w-]+)=([0-9a-f]{32})\b", command) if " node consent " in command else ():
             if not self.is_on(node) or key_hash not in self.net[node].run(SHOW_HASH, code=None).out:
                 return Result(3, "", f"the operator of {node} does not confirm the hash", 0)
+        command += " --yes" * command.startswith("enfilade secret rm ")  # People confirm that on their terminal.
         return self.net.notice(self.net[who].run(command, code=None, stdin=self.typed_for(command), seconds=60))
 
     def run_with_signers(self, who, command):
@@ -241,13 +278,15 @@ class Follower:
         self.steps.append((who, command))
         reader, done, read = self.run_with_signers(who, command)
         self.remember(f"{who}: {command} (exit code {done.code})", read + done.err)
+        if command == "enfilade repair" and done.code == 0:  # The signer needs a moment to remove the old nodes.
+            becomes_true(lambda: all(row["state"] != "applying" for row in self.report()["changes"]), 2 * SETTLE_S)
 
         def is_unharmed():
             now = self.tolerances()
             return all(now[name] >= tolerance for name, tolerance in before.items())
 
         was_told = re.search(COST, step.line + read)
-        if not was_told and not becomes_true(is_unharmed, 2 * SETTLE_S):
+        if not becomes_true(lambda: is_unharmed() or was_told, 2 * SETTLE_S):
             raise self.failure(Harmed, f"`{command}` has changed the tolerances from {before} to {self.tolerances()}, and nothing said so")
         return reader, done
 
@@ -255,7 +294,8 @@ class Follower:
 
     def status(self, reader):
         done = self.net[reader].run("enfilade network status", code=None, seconds=90)
-        return re.sub(r"\n {20,}", " ", done.out) + done.err  # A pending change takes two lines.
+        text = re.sub(r"\n {20,}", " ", done.out) + done.err  # A pending change takes two lines.
+        return re.sub(r"systemctl (start enfilade-backup|enable --now enfilade-backup.timer)", BACK_UP_DATA, text)  # There is no systemd.
 
     def findings(self, pattern, reader=None):
         return "\n".join(line for line in self.status(reader or self.administrators[0]).splitlines() if re.search(pattern, line))

@@ -4,42 +4,15 @@
 import re
 import unittest
 
-import follower
 import machines
 import setup_page
 import wording
+from follower import BACK_UP_DATA, Follower, becomes_true
 from status_keys import DAY_S
 from world import BIN, TOP, until
 
-BACK_UP_DATA = re.search(r"(?m)^ExecStart=(.*)", (TOP / "deploy/systemd/enfilade-backup.service").read_text())[1]
 FIVE_MINUTES_S = 310
 FRAGILE = r"secrets? tolerates? no further node failure(;|$)"
-
-
-class Follower(follower.Follower):
-    """`places` has the machines that people choose where the advice leaves that to them."""
-
-    def __init__(self, net, **more):
-        super().__init__(net, **more)
-        self.places = {"on a workload": ["web-1"], "on a node's host": ["c1"], "on two hosts": ["c1", "n2"], "on a second host": ["n2"]}
-
-    def machines_for(self, step, reader):
-        return next((names for words, names in self.places.items() if words in step.sentence), None) or super().machines_for(step, reader)
-
-    def take(self, reader, way):
-        """People run a command once, even if several lines name it. Operators compare key hashes by telephone."""
-        steps = {(step.command, *self.machines_for(step, reader)): step for step in way if step.command != "enfilade node consent --show"}
-        return super().take(reader, list(steps.values()))
-
-    def status(self, reader):
-        """The machines have no systemd, so people run the backup unit's command."""
-        return re.sub(r"systemctl (start enfilade-backup|enable --now enfilade-backup.timer)", BACK_UP_DATA, super().status(reader))
-
-    def provide_host(self, name, number):
-        host = self.net.add(name, number)
-        host.run("apt-get install enfilade-node")
-        self.places["on a new host"] = [name]
-        self.placeholders |= {"NEW": name, "ADDRESS": host.address}
 
 
 class Case(unittest.TestCase):
@@ -49,7 +22,7 @@ class Case(unittest.TestCase):
         return steps
 
     def await_true(self, condition):
-        self.assertTrue(follower.becomes_true(condition, 60), self.people.status("alice"))
+        self.assertTrue(becomes_true(condition, 60), self.people.status("alice"))
 
     def assert_recovered(self):
         self.await_true(lambda: set(self.people.tolerances().values()) == {1} and not self.people.findings("^(degraded|outage):"))
@@ -184,7 +157,7 @@ class Hosts(Case):
 
         def is_believed():
             write(FIVE_MINUTES_S)
-            return follower.becomes_true(lambda: count("c1", "signer", wording.SIGNER_ACTIVE) > active_count, 3)
+            return becomes_true(lambda: count("c1", "signer", wording.SIGNER_ACTIVE) > active_count, 3)
 
         jumps = {host: count(host, "node", "jumped") for host in setup_page.ADDRESSES}
         line_count = count("c1", "signer", "\n")

@@ -8,50 +8,15 @@ import unittest
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
-import follower
 import machines
 import setup_page
+from follower import COST, Follower, SETTLE_S, becomes_true
 from setup_page import NAME, VALUE
 from status_keys import DAY_S
 from world import PATIENCE, until
 
 SIGNERS = ("alice", "carol")
 ISSUER = "https://ci.example.net"
-
-
-class Follower(follower.Follower):
-    def advice(self, finding):
-        """Waits for the finding, and returns its lines."""
-        has_appeared = follower.becomes_true(lambda: self.findings(finding), PATIENCE * follower.SETTLE_S)
-        assert has_appeared, f"status lacks '{finding}':\n{self.status(self.administrators[0])}"
-        return self.findings(finding)
-
-    def choose(self, finding, words):
-        """Like `clear`, for a finding that leaves a choice. The people take only the way that has these words in a command."""
-        first, advice = self.begin(), self.advice(finding)
-        ways = [way for way in follower.ways_in(advice) if any(words in step.command for step in way)]
-        if not ways or not self.take(self.administrators[0], ways[0]):
-            raise self.failure(follower.Stuck, f"no way with '{words}' works: {advice}")
-        if not follower.becomes_true(lambda: not self.findings(finding), 2 * follower.SETTLE_S):
-            raise self.failure(follower.Stuck, f"the finding stays after the way with '{words}'")
-        return self.steps[first:]
-
-    def take(self, reader, way):
-        """The comparison of key hashes is a call between operators, and no step of the reader. A sentence that several lines have counts once."""
-        steps = {(step.command, step.sentence, *self.machines_for(step, reader)): step for step in way}.values()
-        return super().take(reader, [step for step in steps if step.command != "enfilade node consent --show"])
-
-    def run_with_care(self, who, step):
-        """Workloads ask for their secrets after every step. After a repair, people give the signer time to remove the old nodes."""
-        reader, done = super().run_with_care(who, step)
-        if step.command == "enfilade repair" and done.code == 0:
-            follower.becomes_true(lambda: not self.report()["changes"], PATIENCE * follower.SETTLE_S)
-        self.tolerances()
-        return reader, done
-
-    def run(self, who, command):
-        """People have a terminal, on which they confirm a removal."""
-        return super().run(who, command + " --yes" * command.startswith("enfilade secret rm "))
 
 
 def new_key_set():
@@ -85,7 +50,7 @@ class People(unittest.TestCase):
 
     def assert_all_open(self):
         """Each secret must also tolerate a node failure."""
-        if not follower.becomes_true(lambda: set(self.people.tolerances().values()) == {1}, PATIENCE * follower.SETTLE_S):
+        if not becomes_true(lambda: set(self.people.tolerances().values()) == {1}, PATIENCE * SETTLE_S):
             self.fail(f"the tolerances are {self.people.tolerances()}")
 
     # ---- workloads and policies
@@ -256,7 +221,7 @@ class People(unittest.TestCase):
             advice = people.advice("can still approve")
             people.choose("can still approve", "revoke")
             self.assertNotEqual(net.opens(name="glass/root").code, 0)
-            self.assertRegex(advice, follower.COST)
+            self.assertRegex(advice, COST)
 
         with self.subTest("an approver gets a successor"):
             self.supply(SUCCESSOR="frank")
@@ -281,7 +246,7 @@ class People(unittest.TestCase):
         self.assert_all_open()
 
         with self.subTest("only the former owner has a value"):
-            self.assertRegex(people.advice("still open the former owner's values"), follower.COST)
+            self.assertRegex(people.advice("still open the former owner's values"), COST)
             self.supply(NAME="pay/card")
             people.clear(r"pay/\* .* only the former owner has a value")
             self.assert_all_open()

@@ -20,7 +20,7 @@ class Finished(unittest.TestCase):
     def listed(self):
         with wire.Control(self.w.state("c1") / "control") as line:
             items = line.ask("ItemsGet", {"prefix": "change/", "without_finished": 1}, "Items")["items"]
-        return {item["topic"].split("/")[1] for item in items}
+        return {item["topic"].split("/")[1] for item in items} - {"lost"}  # the short notes of changes that have lost
 
     def measure(self):
         """The first run of each command also fetches the new documents."""

@@ -55,7 +55,9 @@ class EveryNode(unittest.TestCase):
         w.join(new)
         w.describe("nodes", old)
         planned = json.loads(w.plan("c1").out)
-        self.assertEqual((planned["secrets"], planned["outages"]), ([], 0))
+        self.assertEqual((len(planned["secrets"]), planned["outages"]), (1 + len(SECRETS) if how == "dead" else 0, 0))
+        for line in planned["secrets"]:
+            self.assertRegex(line, "removed and revoked at once|until a repair has rebuilt the missing share")
         self.assertIn(f"gives to the new nodes: {len(SECRETS)}.", planned["repair"][0])
         self.assertEqual("waits until the repair is done" in planned["repair"][1], how != "dead")
         if how == "living":  # its successor has the shares before it leaves
