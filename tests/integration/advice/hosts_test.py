@@ -9,7 +9,7 @@ import setup_page
 import wording
 from follower import BACK_UP_DATA, Follower, becomes_true
 from status_keys import DAY_S
-from world import BIN, TOP, until
+from world import BIN, until
 
 FIVE_MINUTES_S = 310
 FRAGILE = r"secrets? tolerates? no further node failure(;|$)"
