@@ -3,24 +3,13 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
-#include "common/base/prefix.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include <stdio.h>
-#include <string.h>
 
-#define PREFIX "change/lost/"
 #define KEPT_MS (7 * DAY_MS)
-#define NOTES_MAX 64u
-
-struct lost_change {
-    char id[CHANGE_ID_LEN + 1];
-    char names[512], signers[128];
-    uint8_t item_hash[HASH_LEN];
-};
 
 /* ---- which changes have lost? */
 
@@ -90,15 +79,6 @@ static bool has_lost(const struct change_pending *list, const struct pending_cha
 
 /* ---- the notes */
 
-/* Messages put commands between backticks. */
-static bool is_plain(struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++)
-        if ((text.p[i] < ' ' && text.p[i] != '\n') || text.p[i] > '~' || text.p[i] == '`')
-            return false;
-    return true;
-}
-
 static bool has_note(const struct change_pending *list, const char *id)
 {
     for (size_t i = 0; i < list->lost_count; i++)
@@ -107,44 +87,35 @@ static bool has_note(const struct change_pending *list, const char *id)
     return false;
 }
 
-void change_lost_read(struct change_pending *list, const struct shelf *live, const struct remote_item *item)
-{
-    if (!bytes_start_with(bytes_str(item->topic), PREFIX) || list->lost_count == NOTES_MAX)
-        return;
-    if (shelf_root(live) == NULL || !change_pending_is_from_role(shelf_root(live), item))
-        return;
-
-    struct cursor body = {item->body};
-    struct bytes names, signers;
-    if (!is_plain(item->body) || cursor_line(&body, &names) != 0 || cursor_line(&body, &signers) != 0)
-        return;
-
-    list->lost = alloc_resize(list->lost, list->lost_count + 1, sizeof(*list->lost));
-    struct lost_change *lost = &list->lost[list->lost_count++];
-    WORDS_COPY(lost->id, item->topic + strlen(PREFIX));
-    WORDS_COPY_BYTES(lost->names, names);
-    WORDS_COPY_BYTES(lost->signers, signers);
-    memcpy(lost->item_hash, item->hash, HASH_LEN);
-}
-
-int change_lost_record(struct remote *r, const struct change_pending *list, const struct pending_change *p,
-                       struct err *err)
+static int record(struct remote *r, const struct change_pending *list, const struct pending_change *p, struct err *err)
 {
     const struct lost_change own = summarize(p);
-    char topic[sizeof(PREFIX) + CHANGE_ID_LEN], body[sizeof(own)];
+    char topic[sizeof(CHANGE_LOST_PREFIX) + CHANGE_ID_LEN], body[sizeof(own)];
     for (size_t i = 0; p->progress.state == CHANGE_APPLIED && i < list->lost_count; i++) {
-        (void)snprintf(topic, sizeof(topic), PREFIX "%s", list->lost[i].id);
+        (void)snprintf(topic, sizeof(topic), CHANGE_LOST_PREFIX "%s", list->lost[i].id);
         if (str_equal(list->lost[i].names, own.names))
             TRY(remote_items_delete(r, topic, list->lost[i].item_hash, err));
     }
-    if (list->lost_count == NOTES_MAX || has_note(list, own.id) || !has_lost(list, p, r->shelf))
+    if (list->lost_count == CHANGE_LOST_MAX || has_note(list, own.id) || !has_lost(list, p, r->shelf))
         return 0;
 
-    (void)snprintf(topic, sizeof(topic), PREFIX "%s", own.id);
+    (void)snprintf(topic, sizeof(topic), CHANGE_LOST_PREFIX "%s", own.id);
     (void)snprintf(body, sizeof(body), "%s\n%s\n", own.names, own.signers);
     const struct msg_item note = {
         .topic = bytes_str(topic), .body = bytes_str(body), .expires_ms = clock_system_now_ms() + KEPT_MS};
     return remote_items_put(r, &note, err);
+}
+
+void change_lost_record_and_mark(struct remote *r, const struct change_pending *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct pending_change *p = &list->at[i];
+        struct err ignored = {.code = 0};
+        if (!change_pending_is_finished(r, p))
+            continue;
+        if (record(r, list, p, &ignored) != 0 || change_pending_mark_finished(r, p->change, &ignored) != 0)
+            return;
+    }
 }
 
 /* ---- words */

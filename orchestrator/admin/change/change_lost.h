@@ -7,12 +7,10 @@
 
 #include "orchestrator/admin/change/change_pending.h"
 
-/* For change_pending.c: adds the item to list->lost if it is such a note. */
-void change_lost_read(struct change_pending *list, const struct shelf *live, const struct remote_item *item);
-/* Posts the note for a finished change that has lost, or deletes the notes of those that an applied one has repeated.
- * It needs a status key. Errors: those of the remote library. */
-MUST_CHECK int change_lost_record(struct remote *r, const struct change_pending *list, const struct pending_change *p,
-                                  struct err *err);
+/* Marks the finished changes. It first posts the note for one that has lost, and deletes the notes of those that an
+ * applied one has repeated. It needs a status key, and a majority must have stored the current documents. A failure
+ * only means that readers go on downloading those changes. */
+void change_lost_record_and_mark(struct remote *r, const struct change_pending *list);
 
 /* Calls `visit` with sentences about each lost change that nobody has proposed again, without the last full stop.
  * `list` is from change_pending_read. */

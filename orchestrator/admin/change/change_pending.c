@@ -3,10 +3,10 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/base/prefix.h"
 #include "common/documents/delta.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/change/change_lost.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_early.h"
@@ -147,6 +147,35 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     return 0;
 }
 
+/* Messages put commands between backticks. */
+static bool is_plain(struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if ((text.p[i] < ' ' && text.p[i] != '\n') || text.p[i] > '~' || text.p[i] == '`')
+            return false;
+    return true;
+}
+
+static void read_lost(struct change_pending *list, const struct shelf *live, const struct remote_item *item)
+{
+    if (!bytes_start_with(bytes_str(item->topic), CHANGE_LOST_PREFIX) || list->lost_count == CHANGE_LOST_MAX)
+        return;
+    if (shelf_root(live) == NULL || !change_pending_is_from_role(shelf_root(live), item))
+        return;
+
+    struct cursor body = {item->body};
+    struct bytes names, signers;
+    if (!is_plain(item->body) || cursor_line(&body, &names) != 0 || cursor_line(&body, &signers) != 0)
+        return;
+
+    list->lost = alloc_resize(list->lost, list->lost_count + 1, sizeof(*list->lost));
+    struct lost_change *lost = &list->lost[list->lost_count++];
+    WORDS_COPY(lost->id, item->topic + strlen(CHANGE_LOST_PREFIX));
+    WORDS_COPY_BYTES(lost->names, names);
+    WORDS_COPY_BYTES(lost->signers, signers);
+    memcpy(lost->item_hash, item->hash, HASH_LEN);
+}
+
 static int by_age(const void *left, const void *right)
 {
     const struct change *a = ((const struct pending_change *)left)->change;
@@ -181,7 +210,7 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
 
     for (size_t i = 0; rc == 0 && i < items->count; i++) {
         const struct remote_item *item = &items->at[i];
-        change_lost_read(ret, live, item);
+        read_lost(ret, live, item);
         if (!is_named_by_hash(item))
             continue;
 
@@ -502,26 +531,19 @@ int change_pending_report(struct remote *r, const struct change_signatures *s, c
 }
 
 /* A cancelled change may still have a claim. One that starts from a newer status than `live` only seems outdated. */
-static bool is_finished(const struct pending_change *p, const struct shelf *live)
+bool change_pending_is_finished(const struct remote *r, const struct pending_change *p)
 {
+    const struct shelf *live = r->shelf;
+    if (shelf_status(live) == NULL || r->status_count > 1 || shelf_level(live) < LEVEL_SKIP_OLD)
+        return false;
+
     const enum change_state state = change_progress_of(&p->signatures, live).state;
     if (state == CHANGE_OUTDATED)
         return p->change->base_status->version < shelf_status(live)->version;
     return state == CHANGE_APPLIED;
 }
 
-void change_pending_mark_finished(struct remote *r, const struct change_pending *list)
+int change_pending_mark_finished(struct remote *r, const struct change *c, struct err *err)
 {
-    if (shelf_status(r->shelf) == NULL || r->status_count > 1 || shelf_level(r->shelf) < LEVEL_SKIP_OLD)
-        return;
-
-    for (size_t i = 0; i < list->count; i++) {
-        const struct pending_change *p = &list->at[i];
-        if (!is_finished(p, r->shelf))
-            continue;
-        if (change_lost_record(r, list, p, &(struct err){0}) != 0)
-            return;
-        if (put(r, p->change, CHANGE_FINISHED_TOPIC, (struct msg_item){.body = BYTES_NONE}, &(struct err){0}) != 0)
-            return;
-    }
+    return put(r, c, CHANGE_FINISHED_TOPIC, (struct msg_item){.body = BYTES_NONE}, err);
 }

@@ -17,6 +17,8 @@
 
 #define CHANGE_SUPERSEDED_MAX 8u
 #define CHANGE_FINISHED_TOPIC "/finished"
+#define CHANGE_LOST_PREFIX "change/lost/"
+#define CHANGE_LOST_MAX 64u
 
 struct remote;
 struct remote_item;
@@ -29,6 +31,12 @@ struct pending_change {
     bool is_cancelled;         /* also if it has become outdated since */
     bool is_from_role;         /* the nodes say that a role holder has posted it */
     bool is_as_typed;          /* `add` or `remove` has found that it matches the arguments */
+};
+
+struct lost_change {
+    char id[CHANGE_ID_LEN + 1];
+    char names[512], signers[128];
+    uint8_t item_hash[HASH_LEN];
 };
 
 struct change_pending {        /* a zeroed one is empty */
@@ -85,8 +93,8 @@ MUST_CHECK int change_pending_cancel(struct remote *r, const struct change_signa
 /* Tells those who wait for the change why it could not be applied. */
 MUST_CHECK int change_pending_report(struct remote *r, const struct change_signatures *s, const char *failure,
                                      struct err *err);
-/* Marks the changes that can never be applied again. It needs a status key, and a majority must have stored the current
- * documents. A failure only means that readers go on downloading those changes. */
-void change_pending_mark_finished(struct remote *r, const struct change_pending *list);
+/* Returns true if the change can never be applied again, and the network's level allows marking it. */
+bool change_pending_is_finished(const struct remote *r, const struct pending_change *p);
+MUST_CHECK int change_pending_mark_finished(struct remote *r, const struct change *c, struct err *err);
 
 #endif

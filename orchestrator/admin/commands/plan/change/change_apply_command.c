@@ -6,6 +6,7 @@
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_impact.h"
+#include "orchestrator/admin/change/change_lost.h"
 #include "orchestrator/admin/commands/plan/change/change_session.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/cli.h"
@@ -159,7 +160,7 @@ static int apply(struct change_session *s, const char *operand, uint64_t wait_ms
 
     CLEANUP(change_pending_done) struct change_pending now = {.count = 0};
     if (change_pending_read(s->loader.remote, s->loader.remote->shelf, &now, &(struct err){0}) == 0)
-        change_pending_mark_finished(s->loader.remote, &now);
+        change_lost_record_and_mark(s->loader.remote, &now);
 
     printf(given->json ? "{\"id\":\"%s\",\"state\":\"applied\"}\n" : "change %s is applied\n", a.chosen->change->id);
     return 0;

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_lost.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include <string.h>
@@ -196,7 +197,7 @@ static int propose_renewal(struct remote *r, const struct change_pending *pendin
 static int maintain(struct signer_changes *c, struct remote *r, const struct change_pending *pending, struct err *err)
 {
     if (change_apply_is_stored(r))
-        change_pending_mark_finished(r, pending);
+        change_lost_record_and_mark(r, pending);
     TRY(propose_renewal(r, pending, err));
     TRY(signer_items_delete_superseded(r, pending, err));
 
