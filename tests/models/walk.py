@@ -41,6 +41,7 @@ import owner
 import quotes
 import recovery
 import rotation
+import signatures
 import team
 import transfer
 import verified
@@ -120,7 +121,8 @@ VARIANTS = [  # name, family, changes, attack expected
     ("sealed-policy-role-stolen-no-consent", SEALED, {"ROLE": "stolen", "CONSENT": "off"}, True),
 ]
 VARIANTS += [(name, m.FLAGS, changes, attack)
-             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch, team)
+             for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch, team,
+                       signatures)
              for name, changes, attack in m.VARIANTS]
 
 
@@ -327,6 +329,7 @@ def make(name):
                     id(builds.FLAGS): builds.model,
                     id(batch.FLAGS): batch.model, id(team.FLAGS): team.model,
                     id(devices.FLAGS): devices.model, id(login.FLAGS): login.model, id(quotes.FLAGS): quotes.model,
+                    id(signatures.FLAGS): signatures.model,
                     id(hybrid.FLAGS): hybrid.model, id(transfer.FLAGS): transfer.model, id(verified.FLAGS): verified.model,
                     id(recovery.FLAGS): recovery.model, id(rotation.FLAGS): rotation.model}[id(family)](f)
     sys.exit("walk.py: no variant %s; --list names them" % name)
