@@ -57,6 +57,8 @@
  *   7   release 0.7, for connections only: Request.caller
  *   8   release 0.8, for connections only: SegmentGet.names and .former, Names, Segment.named_size;
  *       SaltsGet.author, Salts.author, Salt.holders; Health.copies
+ *   9   release 0.9, only in networks with people's hardware keys: signatures in the SSHSIG form;
+ *       a root's line `# accept-sshsig`, a change's `raise-level`
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -66,8 +68,8 @@
 
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
-#define LEVEL_NEWEST 6u /* of a network */
-#define LEVEL_NEWEST_CONNECTION 8u
+#define LEVEL_NEWEST 6u /* of a network, until a change raises it to LEVEL_SSHSIG */
+#define LEVEL_NEWEST_CONNECTION 9u
 
 /* The first level that has each feature. It is the network's level, unless the comment says "of a connection". */
 #define LEVEL_ENTRY_RELEASE 2u /* a START entry names its release */
@@ -136,6 +138,8 @@
 
 #define LEVEL_REQUEST_CALLER 7u /* of a connection: a request for approval has its evidence */
 #define LEVEL_NAMES 8u /* of a connection: nodes copy the names of entries, and the logs of nodes that have left */
+
+#define LEVEL_SSHSIG 9u /* people may sign in the SSHSIG form (common/crypto/signature.h) */
 
 /* Refuses a feature below its level. Returns 0 if the network's level `present` is at least `needed`, and otherwise
  * `code`, with a text that names both levels and says how to raise the level. `feature` is a printf format for the

@@ -16,6 +16,7 @@
 #define SEALED_MAX 72
 #define TAG_MAX 40
 #define SIGNATURE_MAX 64
+#define SSHSIG_MAX 103 /* a person's signature in any form */
 #define CERTIFICATE_MAX 4096
 #define BODY_MAX 2048  /* a link body */
 #define ENTRY_MAX 8192 /* a ledger entry */
@@ -99,7 +100,7 @@ DEFINE(link_body, S(link_body, network, WORD_MAX), B(link_body, sid, HASH_MAX), 
 DEFINE(frontier_item, S(frontier_item, node, WORD_MAX), U(frontier_item, size), B(frontier_item, root, HASH_MAX),
        B(frontier_item, note, CHECKPOINT_MAX))
 DEFINE(approver, S(approver, name, WORD_MAX), B(approver, key, KEY_MAX), B(approver, text_hash, HASH_MAX),
-       B(approver, signature, SIGNATURE_MAX))
+       B(approver, signature, SSHSIG_MAX))
 DEFINE(entry, E(entry, type), U(entry, index), U(entry, time_ms), B(entry, walk_id, ID_MAX), U(entry, code),
        B(entry, policy_hash, HASH_MAX), B(entry, evidence, HASH_MAX), B(entry, subject, HASH_MAX),
        B(entry, secret, HASH_MAX), B(entry, link_hash, HASH_MAX), B(entry, response_hash, HASH_MAX), U(entry, count),
@@ -265,7 +266,7 @@ DEFINE(exposures, L(exposures, envelopes, exposure, 1024), L(exposures, keys, ex
        B(exposures, unprotected, 256 * HASH_MAX), U(exposures, is_cut), U(exposures, token_code))
 DEFINE(pending, U(pending, until_ms), L(pending, approvals, note, 32), U(pending, again))
 DEFINE(await, B(await, sid, HASH_MAX), U(await, stage))
-DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, SIGNATURE_MAX))
+DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, SSHSIG_MAX))
 DEFINE(request, B(request, chain, 16 * 1024), U(request, stage), B(request, eid, HASH_MAX), B(request, device_key, HASH_MAX),
        B(request, client_nonce, NONCE_MAX), S(request, device, WORD_MAX), B(request, address, 16),
        S(request, from, WORD_MAX), S(request, reason, REASON_MAX), U(request, until_ms), U(request, is_guest),

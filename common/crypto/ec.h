@@ -53,12 +53,4 @@ MUST_CHECK int ed25519_sign(const struct ed25519_key *key, struct bytes data, ui
 MUST_CHECK int ed25519_verify(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data,
                               struct bytes sig); /* ERR_SIGNATURE */
 
-/* Signs with a key that may be outside this process, such as in an agent or a token. */
-struct ed25519_signer {
-    uint8_t public[ED25519_PUBLIC_LEN];
-    int (*sign)(void *holder, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN], struct err *err);
-    void *holder;
-};
-struct ed25519_signer ed25519_key_signer(const struct ed25519_key *key); /* borrows the key */
-
 #endif

@@ -110,18 +110,6 @@ int ed25519_sign(const struct ed25519_key *key, struct bytes data, uint8_t ret_s
     return good ? 0 : ERR_INTERNAL;
 }
 
-static int sign_in_memory(void *key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN], struct err *err)
-{
-    return ed25519_sign(key, data, ret_sig) == 0 ? 0 : err_set(err, ERR_INTERNAL, "the key did not sign");
-}
-
-struct ed25519_signer ed25519_key_signer(const struct ed25519_key *key)
-{
-    struct ed25519_signer signer = {.sign = sign_in_memory, .holder = (void *)key};
-    ed25519_key_public(key, signer.public);
-    return signer;
-}
-
 /* ---- verifying
  *
  * Several modules verify the same signature independently: a checkpoint is verified when it arrives, when it is stored

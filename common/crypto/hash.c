@@ -37,6 +37,11 @@ void sha256(struct bytes data, uint8_t ret[HASH_LEN])
     digest(&md256, data, ret);
 }
 
+void sha512(struct bytes data, uint8_t ret[HASH512_LEN])
+{
+    digest(&md512, data, ret);
+}
+
 void sha256_prefixed(uint8_t prefix, struct bytes data, uint8_t ret[HASH_LEN])
 {
     int once = pthread_once(&fetched, fetch);

@@ -13,6 +13,7 @@
 #define HASH512_LEN 64
 
 void sha256(struct bytes data, uint8_t ret[HASH_LEN]);
+void sha512(struct bytes data, uint8_t ret[HASH512_LEN]);
 /* SHA-256(u8 prefix ‖ data): RFC 6962's domain separation, for merkle only */
 void sha256_prefixed(uint8_t prefix, struct bytes data, uint8_t ret[HASH_LEN]);
 

@@ -3,13 +3,15 @@
  * The last empty line of a note ends the text: signature lines are never empty. Our texts are ASCII and signature lines
  * begin with a dash that is not, so that a text and a note cannot be taken for one another. */
 #include "common/crypto/note.h"
+#include "common/base/prefix.h"
 #include "common/crypto/hash.h"
 #include <assert.h>
 #include <string.h>
 
 #define DASH "\xe2\x80\x94 " /* U+2014 and a space */
 #define DASH_LEN 4
-#define KEY_ID_LEN 4
+#define DATA_LINE "enfilade:" /* begins the names of our lines that are no signatures of the text */
+#define KEY_ID_LEN NOTE_KEY_ID_LEN
 #define BLOB_MAX 12288 /* decoded bytes of one signature line, any algorithm */
 
 /* One signature line, views into the note but for the decoded blob. */
@@ -176,8 +178,37 @@ static int split(struct bytes note, struct bytes *ret_text, struct bytes *ret_li
     return 0;
 }
 
+static void id_for(const struct note_key *key, struct bytes signature, uint8_t ret_id[KEY_ID_LEN])
+{
+    note_key_id_as(key, signature_is_sshsig(signature) ? NOTE_TYPE_SSHSIG : NOTE_TYPE_ED25519, ret_id);
+}
+
+static struct bytes after_id(struct bytes blob)
+{
+    return BYTES(blob.p + KEY_ID_LEN, blob.len - KEY_ID_LEN);
+}
+
+static bool has_id(const struct note_key *key, uint8_t type, struct bytes blob)
+{
+    uint8_t id[KEY_ID_LEN];
+    note_key_id_as(key, type, id);
+    return memcmp(id, blob.p, KEY_ID_LEN) == 0;
+}
+
+struct bytes note_line_signature(const struct note_key *key, struct bytes name, struct bytes blob)
+{
+    const struct bytes signature = after_id(blob);
+    if (!bytes_is(name, key->name))
+        return BYTES_NONE;
+
+    const bool is_plain = signature.len == ED25519_SIGNATURE_LEN && has_id(key, NOTE_TYPE_ED25519, blob);
+    const bool is_sshsig = signature_is_sshsig(signature) && has_id(key, NOTE_TYPE_SSHSIG, blob);
+    return is_plain || is_sshsig ? signature : BYTES_NONE;
+}
+
 /* What a walk over the signature lines checks and collects. keys may be empty. */
 struct check {
+    enum signature_forms forms;
     const struct note_key *keys;
     bool *signed_;
     size_t key_count;
@@ -204,20 +235,31 @@ static bool is_signature_of(struct check *c, size_t key, struct bytes text, stru
     return true;
 }
 
+/* After a wrong signature, the others in this form are skipped too, so that added lines cannot multiply the work. */
+static void check_sshsig(struct check *c, size_t key, struct bytes text, struct bytes blob)
+{
+    if (c->signed_[key] || !has_id(&c->keys[key], NOTE_TYPE_SSHSIG, blob))
+        return;
+
+    c->signed_[key] = signature_verify(c->forms, c->keys[key].public, text, after_id(blob), NULL) == 0;
+    if (!c->signed_[key])
+        c->forms = SIGNATURE_PLAIN_ONLY;
+}
+
 /* Keys that share name and id (one key listed twice, or a grinder's) are all tried; when there is one, one must fit. */
 static int check_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct check *c = arg;
     bool known = false, good = false;
     for (size_t i = 0; i < c->key_count; i++) {
-        uint8_t id[KEY_ID_LEN];
         if (!bytes_is(name, c->keys[i].name))
             continue;
-        note_key_id(&c->keys[i], id);
-        if (memcmp(id, blob.p, KEY_ID_LEN) != 0)
+        if (signature_is_sshsig(after_id(blob)))
+            check_sshsig(c, i, text, blob);
+        if (!has_id(&c->keys[i], NOTE_TYPE_ED25519, blob))
             continue;
         known = true;
-        if (is_signature_of(c, i, text, BYTES(blob.p + KEY_ID_LEN, blob.len - KEY_ID_LEN)))
+        if (is_signature_of(c, i, text, after_id(blob)))
             good = c->signed_[i] = true;
     }
     if (known && !good)
@@ -253,13 +295,34 @@ int note_text(struct bytes note, struct bytes *ret_text, struct err *err)
 int note_verify(struct bytes note, const struct note_key *keys, size_t count, bool *ret_signed, struct bytes *ret_text,
                 struct err *err)
 {
-    struct check c = {.keys = keys, .signed_ = ret_signed, .key_count = count};
+    return note_verify_forms(SIGNATURE_PLAIN_ONLY, note, keys, count, ret_signed, ret_text, err);
+}
+
+int note_verify_forms(enum signature_forms forms, struct bytes note, const struct note_key *keys, size_t count,
+                      bool *ret_signed, struct bytes *ret_text, struct err *err)
+{
+    struct check c = {.forms = forms, .keys = keys, .signed_ = ret_signed, .key_count = count};
     for (size_t i = 0; i < count; i++)
         ret_signed[i] = false;
     int rc = note_each(note, check_line, &c, ret_text, err);
     for (size_t i = 0; rc != 0 && i < count; i++) /* a refused note has no signers */
         ret_signed[i] = false;
     return rc;
+}
+
+static int find_sshsig(void *is_found, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+{
+    (void)text;
+    (void)err;
+    *(bool *)is_found |= signature_is_sshsig(after_id(blob)) && !bytes_start_with(name, DATA_LINE);
+    return 0;
+}
+
+bool note_has_sshsig(struct bytes note)
+{
+    bool is_found = false;
+    struct bytes text;
+    return note_each(note, find_sshsig, &is_found, &text, NULL) == 0 && is_found;
 }
 
 size_t note_count(const struct note_key *keys, const bool *signed_, size_t count)
@@ -283,7 +346,7 @@ static int before_adding(struct bytes text_or_note, const struct note_key *key, 
     *ret_text = text_or_note;
     if (!*ret_is_note)
         return 0;
-    int rc = note_verify(text_or_note, key, 1, ret_signed, ret_text, err);
+    int rc = note_verify_forms(SIGNATURE_ANY_FORM, text_or_note, key, 1, ret_signed, ret_text, err);
     return rc == 0 ? 0
                    : err_wrap(err, rc,
                               "cannot sign: the input is neither printable ASCII text that ends with a newline nor a "
@@ -299,23 +362,29 @@ void note_line(const char *name, struct bytes blob, struct buf *out)
     buf_u8(out, '\n');
 }
 
-int note_add(struct bytes text_or_note, const struct note_key *key, const uint8_t sig[ED25519_SIGNATURE_LEN],
-             struct buf *ret_note, struct err *err)
+void note_signature_line(const struct note_key *key, struct bytes signature, struct buf *out)
+{
+    uint8_t blob[KEY_ID_LEN + SIGNATURE_MAX_LEN];
+    assert(signature.len <= SIGNATURE_MAX_LEN);
+    id_for(key, signature, blob);
+    memcpy(blob + KEY_ID_LEN, signature.p, signature.len);
+    note_line(key->name, BYTES(blob, KEY_ID_LEN + signature.len), out);
+}
+
+int note_add(struct bytes text_or_note, const struct note_key *key, struct bytes signature, struct buf *ret_note,
+             struct err *err)
 {
     struct bytes text, ignored;
     bool is_note, has_signed;
     TRY(before_adding(text_or_note, key, &text, &is_note, &has_signed, err));
-    if (ed25519_verify(key->public, text, BYTES(sig, ED25519_SIGNATURE_LEN)) != 0)
+    if (signature_verify(SIGNATURE_ANY_FORM, key->public, text, signature, NULL) != 0)
         return err_set(err, ERR_SIGNATURE, "the signature made for %s does not verify", key->name);
-    uint8_t blob[KEY_ID_LEN + ED25519_SIGNATURE_LEN];
-    note_key_id(key, blob);
-    memcpy(blob + KEY_ID_LEN, sig, ED25519_SIGNATURE_LEN);
     size_t start = ret_note->len;
     buf_put(ret_note, text_or_note);
     if (!has_signed) {
         if (!is_note)
             buf_u8(ret_note, '\n');
-        note_line(key->name, BYTES_OF(blob), ret_note);
+        note_signature_line(key, signature, ret_note);
     }
     if (!buf_ok(ret_note))
         return err_set(err, ERR_TOO_LONG, "signed note: no space for the signature of %s", key->name);
@@ -328,7 +397,7 @@ int note_add(struct bytes text_or_note, const struct note_key *key, const uint8_
 int note_sign_by(struct bytes text_or_note, const char *name, const struct ed25519_signer *signer, struct buf *ret_note,
                  struct err *err)
 {
-    uint8_t sig[ED25519_SIGNATURE_LEN];
+    struct signature signature;
     struct note_key note_key;
     struct bytes text;
     bool is_note, has_signed;
@@ -337,8 +406,8 @@ int note_sign_by(struct bytes text_or_note, const char *name, const struct ed255
         return err_set(err, rc, "a signer's name is 1 to %d printable characters without spaces and '+'",
                        NOTE_NAME_MAX);
     TRY(before_adding(text_or_note, &note_key, &text, &is_note, &has_signed, err));
-    TRY(signer->sign(signer->holder, text, sig, err));
-    return note_add(text_or_note, &note_key, sig, ret_note, err);
+    TRY(signer->sign(signer->holder, text, &signature, err));
+    return note_add(text_or_note, &note_key, signature_view(&signature), ret_note, err);
 }
 
 int note_sign(struct bytes text_or_note, const char *name, const struct ed25519_key *key, struct buf *ret_note,

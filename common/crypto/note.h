@@ -11,7 +11,7 @@
 #define ENFILADE_CRYPTO_NOTE_H
 
 #include "common/base/bytes.h"
-#include "common/crypto/ec.h"
+#include "common/crypto/signature.h"
 
 #define NOTE_MAX (1024u * 1024u + 16u * 1024u)
 #define NOTE_TEXT_MAX (1024u * 1024u)
@@ -19,6 +19,8 @@
 #define NOTE_NAME_MAX 200
 #define NOTE_TYPE_ED25519 0x01
 #define NOTE_TYPE_COSIGNATURE 0x04 /* of Ed25519; common/ledger/cosign */
+#define NOTE_TYPE_SSHSIG 0xff      /* signature.h; C2SP leaves this type to each application */
+#define NOTE_KEY_ID_LEN 4u
 
 struct note_key { /* a verification key */
     char name[NOTE_NAME_MAX + 1];
@@ -42,12 +44,21 @@ MUST_CHECK int note_text(struct bytes note, struct bytes *ret_text, struct err *
  * signature is wrong). */
 MUST_CHECK int note_verify(struct bytes note, const struct note_key *keys, size_t count, bool *ret_signed,
                            struct bytes *ret_text, struct err *err);
+/* The same for people's keys, which may sign in the SSHSIG form. Such a signature is skipped if it is wrong. */
+MUST_CHECK int note_verify_forms(enum signature_forms forms, struct bytes note, const struct note_key *keys,
+                                 size_t count, bool *ret_signed, struct bytes *ret_text, struct err *err);
 /* Every signature line in turn, of whatever type: name, and key id ‖ signature (more than 4 bytes); the views are valid
  * during the call. visit's error ends it. ERR_FORMAT, ERR_TOO_LONG, visit's. */
 typedef int (*note_visit)(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err);
 MUST_CHECK int note_each(struct bytes note, note_visit visit, void *arg, struct bytes *ret_text, struct err *err);
 /* "— name base64(blob)\n" */
 void note_line(const char *name, struct bytes blob, struct buf *out);
+/* Appends the line with a signature of this key, in either form. */
+void note_signature_line(const struct note_key *key, struct bytes signature, struct buf *out);
+/* Returns the signature in a line's blob if the line names this key, in either form, and otherwise no bytes. */
+struct bytes note_line_signature(const struct note_key *key, struct bytes name, struct bytes blob);
+/* Returns true if any line looks like a signature in the SSHSIG form. It verifies nothing. */
+bool note_has_sshsig(struct bytes note);
 /* How many distinct public keys among those that signed. */
 size_t note_count(const struct note_key *keys, const bool *signed_, size_t count);
 
@@ -60,7 +71,7 @@ MUST_CHECK int note_sign(struct bytes text_or_note, const char *name, const stru
 MUST_CHECK int note_sign_by(struct bytes text_or_note, const char *name, const struct ed25519_signer *signer,
                             struct buf *ret_note, struct err *err);
 /* The same with a signature over the text made elsewhere (a token); it is verified first: ERR_SIGNATURE. */
-MUST_CHECK int note_add(struct bytes text_or_note, const struct note_key *key, const uint8_t sig[ED25519_SIGNATURE_LEN],
+MUST_CHECK int note_add(struct bytes text_or_note, const struct note_key *key, struct bytes signature,
                         struct buf *ret_note, struct err *err);
 
 #endif

@@ -7,8 +7,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define KEY_ID_LEN 4u
-
 static const char *const type_names[] = {[APPROVAL_YES] = "approval/v1",
                                          [APPROVAL_NO] = "refusal/v1",
                                          [APPROVAL_STANDING] = "standing-approval/v1",
@@ -70,13 +68,9 @@ void approval_text(const struct approval *a, struct buf *out)
 
 void approval_note(const struct approval *a, struct buf *out)
 {
-    uint8_t blob[KEY_ID_LEN + ED25519_SIGNATURE_LEN];
-    note_key_id(&a->signer, blob);
-    memcpy(blob + KEY_ID_LEN, a->signature, ED25519_SIGNATURE_LEN);
-
     approval_text(a, out);
     buf_str(out, "\n");
-    note_line(a->signer.name, BYTES_OF(blob), out);
+    note_signature_line(&a->signer, signature_view(&a->signature), out);
 }
 
 void approval_pass(const char *network, const uint8_t tls_key_hash[HASH_LEN], uint64_t expires_ms, struct buf *out)
@@ -217,11 +211,11 @@ static int parse(struct bytes text, struct approval *a, struct err *err)
 static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct approval *a = arg;
+    const struct bytes signature = BYTES(blob.p + NOTE_KEY_ID_LEN, blob.len - NOTE_KEY_ID_LEN);
     (void)text;
-    if (a->signer.name[0] != '\0' || name.len > NAME_MAX_LEN || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
+    if (a->signer.name[0] != '\0' || name.len > NAME_MAX_LEN || !signature_copy(signature, &a->signature))
         return err_set(err, ERR_SIGNATURE, "an approval must have exactly one Ed25519 signature");
     memcpy(a->signer.name, name.p, name.len);
-    memcpy(a->signature, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
     return 0;
 }
 
@@ -239,7 +233,8 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
     TRY(split(note, &a, &text, err));
 
     memcpy(a.signer.public, key, ED25519_PUBLIC_LEN);
-    if (ed25519_verify(key, text, BYTES_OF(a.signature)) != 0 && !mutant("APPROVAL_SIGNATURE"))
+    if (signature_verify(SIGNATURE_ANY_FORM, key, text, signature_view(&a.signature), NULL) != 0 &&
+        !mutant("APPROVAL_SIGNATURE"))
         return err_set(err, ERR_SIGNATURE, "an approval's signature is wrong");
 
     TRY(parse(text, &a, err));
@@ -276,7 +271,7 @@ int approval_open_in(struct bytes note, const struct approver_set *set, struct a
 struct msg_approver approval_in_entry(const struct approval *a)
 {
     return (struct msg_approver){bytes_str(a->signer.name), BYTES_OF(a->signer.public), BYTES_OF(a->hash),
-                                 BYTES_OF(a->signature)};
+                                 signature_view(&a->signature)};
 }
 
 /* A note ends with the line after its one empty line. */
@@ -317,7 +312,7 @@ int approval_proves(struct bytes notes, const struct msg_entry *entry, size_t in
     struct approval a;
     TRY(approval_open(note, named->key.p, &a, err));
     bool is_named_note = bytes_is(named->name, a.signer.name) && bytes_equal(named->text_hash, BYTES_OF(a.hash)) &&
-                         bytes_equal(named->signature, BYTES_OF(a.signature));
+                         (bytes_equal(named->signature, signature_view(&a.signature)) || mutant("APPROVAL_EXACT"));
     if (!is_named_note || !is_about(&a, entry))
         return err_set(err, ERR_PROOF, "what %s signed is not about this entry", a.signer.name);
 

@@ -52,7 +52,7 @@ struct approval {
     /* Set once it is signed. */
     uint8_t hash[HASH_LEN]; /* of the text */
     struct note_key signer;
-    uint8_t signature[ED25519_SIGNATURE_LEN];
+    struct signature signature;
 };
 
 /* These append the text, or the text with its signature, to `out`. */

@@ -103,6 +103,8 @@ static const char *signer_problem(const struct approval_context *c, const struct
         return "is not an approver of this stage";
     if (is_revoked(status, REVOKED_APPROVER, a->signer.public))
         return "is revoked as an approver";
+    if (signature_is_sshsig(signature_view(&a->signature)) && document_forms(status) == SIGNATURE_PLAIN_ONLY)
+        return "signed with a hardware key, which needs a network at level 9";
 
     /* People cannot approve their own requests, but they can refuse them. */
     if (a->kind != APPROVAL_NO && approver_is_requester(c->terms->set, who, c->asked.device))

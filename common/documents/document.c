@@ -195,16 +195,16 @@ int document_with_note(const struct document *envelope, struct bytes note, struc
 /* ---- signatures */
 
 /* How many distinct keys of this set signed; ret_signed may be NULL. */
-static int count_signers(struct bytes note, const struct note_key *keys, size_t count, bool *ret_signed,
-                         size_t *ret_count, struct err *err)
+static int count_signers(enum signature_forms forms, struct bytes note, const struct note_key *keys, size_t count,
+                         bool *ret_signed, size_t *ret_count, struct err *err)
 {
     bool *mine = calloc(count + 1, sizeof(*mine));
     struct bytes text;
     if (mine == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = note_verify(note, keys, count, mine, &text, err);
+    int rc = note_verify_forms(forms, note, keys, count, mine, &text, err);
     if (rc == 0) {
-        *ret_count = note_count(keys, mine, count);
+        *ret_count = note_count(keys, mine, count) + (mutant("FORMS_COUNT") && count > 1 && note_has_sshsig(note));
         if (ret_signed != NULL)
             memcpy(ret_signed, mine, count * sizeof(*mine));
     }
@@ -212,11 +212,19 @@ static int count_signers(struct bytes note, const struct note_key *keys, size_t 
     return rc;
 }
 
+/* The keys of the root before it sign the root that raises the level, and a card among them may need the form. */
+static enum signature_forms forms_of_role(struct bytes note, const struct root *root, enum role role)
+{
+    if (role == ROLE_STATUS && !mutant("SSHSIG_STATUS"))
+        return SIGNATURE_PLAIN_ONLY;
+    return role == ROLE_ROOT && root->forms == SIGNATURE_PLAIN_ONLY ? root_text_forms(note) : root->forms;
+}
+
 int document_check_role(struct bytes note, const struct root *root, enum role role, struct err *err)
 {
     const struct role_keys *k = &root->role[role];
     size_t count = 0;
-    TRY(count_signers(note, k->keys, k->count, NULL, &count, err));
+    TRY(count_signers(forms_of_role(note, root, role), note, k->keys, k->count, NULL, &count, err));
     if ((k->threshold == 0 || count < k->threshold) && !mutant("THRESHOLD"))
         return err_set(err, ERR_THRESHOLD, "%zu of the %u signatures that role %s needs; have more of its holders sign",
                        count, k->threshold, role_name(role));
@@ -299,7 +307,7 @@ static bool is_in_a_team(const struct document *root, const uint8_t key[ED25519_
 static int find_member(struct opening *o, const struct signed_by *by, struct err *err)
 {
     size_t count = 0;
-    TRY(count_signers(o->note, &by->key, 1, NULL, &count, err));
+    TRY(count_signers(document_forms(o->trust.root), o->note, &by->key, 1, NULL, &count, err));
     if (count != 1)
         return err_set(err, ERR_SIGNATURE, "not signed by %s, whom it names", by->key.name);
     if (!is_in_a_team(o->trust.root, by->key.public))
@@ -323,7 +331,7 @@ static int find_owner(struct opening *o, struct err *err)
     if (signed_ == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
 
-    int rc = count_signers(o->note, p->owners, p->owner_count, signed_, &count, err);
+    int rc = count_signers(document_forms(o->trust.root), o->note, p->owners, p->owner_count, signed_, &count, err);
     if (rc == 0 && count != 1)
         rc = err_set(err, ERR_SIGNATURE, "signed by %zu owners that policy %s lists, must be exactly one", count,
                      p->name);
@@ -397,7 +405,7 @@ static int verify_record(struct opening *o, struct err *err)
     size_t count = 0;
     TRY(find_record_key(o, key, err));
     TRY(note_key_make(OWNER_RECORD_KEY_NAME, key, &o->signer));
-    TRY(count_signers(o->note, &o->signer, 1, NULL, &count, err));
+    TRY(count_signers(document_forms(o->trust.root), o->note, &o->signer, 1, NULL, &count, err));
     if (count != 1)
         return err_set(err, ERR_SIGNATURE, "the record is not signed by the secret's owner");
     return 0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 struct merging {
+    enum signature_forms forms;
     const struct role_keys *makers;
     const struct policy *policy, *offered;
     struct buf note; /* so far; at first the text alone */
@@ -12,13 +13,9 @@ struct merging {
 static const struct note_key *find_signer(const struct note_key *keys, size_t count, struct bytes name,
                                           struct bytes blob)
 {
-    uint8_t id[4];
-    for (size_t i = 0; i < count; i++) {
-        note_key_id(&keys[i], id);
-        if (bytes_is(name, keys[i].name) && blob.len == sizeof(id) + ED25519_SIGNATURE_LEN &&
-            memcmp(blob.p, id, sizeof(id)) == 0)
+    for (size_t i = 0; i < count; i++)
+        if (note_line_signature(&keys[i], name, blob).len > 0)
             return &keys[i];
-    }
     return NULL;
 }
 
@@ -35,7 +32,6 @@ static int on_line(void *arg, struct bytes text, struct bytes name, struct bytes
     struct merging *m = arg;
     struct buf next;
     const struct note_key *key = find_signer(m->makers->keys, m->makers->count, name, blob);
-    (void)text;
     if (key == NULL)
         key = find_signer(m->policy->owners, m->policy->owner_count, name, blob);
     if (key == NULL)
@@ -44,8 +40,14 @@ static int on_line(void *arg, struct bytes text, struct bytes name, struct bytes
         key = find_holder(m->offered, name, blob);
     if (key == NULL)
         return 0;
+
+    /* The notes were accepted even if a signature in the SSHSIG form does not count. */
+    const struct bytes signature = note_line_signature(key, name, blob);
+    if (signature_is_sshsig(signature) && signature_verify(m->forms, key->public, text, signature, NULL) != 0)
+        return 0;
+
     buf_init(&next, NOTE_MAX);
-    int rc = note_add(buf_view(&m->note), key, blob.p + (blob.len - ED25519_SIGNATURE_LEN), &next, err);
+    int rc = note_add(buf_view(&m->note), key, signature, &next, err);
     buf_done(&m->note);
     m->note = next;
     return rc;
@@ -54,7 +56,10 @@ static int on_line(void *arg, struct bytes text, struct bytes name, struct bytes
 int merge_policy(const struct document *held, const struct document *offered, const struct document *root,
                  struct buf *ret_note, struct err *err)
 {
-    struct merging m = {.makers = &root->root.role[ROLE_POLICY], .policy = &held->policy, .offered = &offered->policy};
+    struct merging m = {.forms = root->root.forms,
+                        .makers = &root->root.role[ROLE_POLICY],
+                        .policy = &held->policy,
+                        .offered = &offered->policy};
     struct bytes text;
     buf_init(&m.note, NOTE_MAX);
     buf_put(&m.note, held->text);

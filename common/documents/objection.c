@@ -3,8 +3,6 @@
 #include "common/documents/team.h"
 #include <string.h>
 
-#define BLOB_LEN (ED25519_PUBLIC_LEN + ED25519_SIGNATURE_LEN)
-
 static void message_of(const struct document *policy, uint8_t ret[HASH_LEN])
 {
     struct th *t = th_begin("repair-objection");
@@ -35,15 +33,22 @@ static uint64_t owners_of_key(const struct objections *o, const uint8_t key[ED25
 static int add_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct objections *o = arg;
-    const uint64_t owners = bytes_is(name, OBJECTION_LINE_NAME) && blob.len == BLOB_LEN ? owners_of_key(o, blob.p) : 0;
+    struct cursor signature = {blob};
+    struct bytes key;
     (void)text;
-    if (owners == 0)
+    if (!bytes_is(name, OBJECTION_LINE_NAME) || cursor_take(&signature, ED25519_PUBLIC_LEN, &key) != 0)
         return 0;
 
+    const uint64_t owners = owners_of_key(o, key.p);
+    const bool is_plain = signature.left.len == ED25519_SIGNATURE_LEN;
+    if (owners == 0 || (!is_plain && !signature_is_sshsig(signature.left)))
+        return 0;
+
+    /* As in any note, a wrong signature in the SSHSIG form is skipped. */
     uint8_t message[HASH_LEN];
     message_of(o->policy, message);
-    if (ed25519_verify(blob.p, BYTES_OF(message), BYTES(blob.p + ED25519_PUBLIC_LEN, ED25519_SIGNATURE_LEN)) != 0)
-        return err_set(err, ERR_SIGNATURE, "an owner's objection has a wrong signature");
+    if (signature_verify(document_forms(o->root), key.p, BYTES_OF(message), signature.left, NULL) != 0)
+        return is_plain ? err_set(err, ERR_SIGNATURE, "an owner's objection has a wrong signature") : 0;
 
     if (o->note != NULL && (owners & ~o->owners) != 0)
         note_line(OBJECTION_LINE_NAME, blob, o->note);
@@ -69,14 +74,16 @@ int objection_sign(const struct document *policy, const struct document *root, c
         return err_set(err, ERR_POLICY, "this key is not an owner in policy %s", policy->name);
     TRY(add_lines(&o, policy, err));
 
-    uint8_t message[HASH_LEN], blob[BLOB_LEN];
+    uint8_t message[HASH_LEN], blob[ED25519_PUBLIC_LEN + SIGNATURE_MAX_LEN];
+    struct signature signature;
     message_of(policy, message);
+    TRY(owner->sign(owner->holder, BYTES_OF(message), &signature, err));
     memcpy(blob, owner->public, ED25519_PUBLIC_LEN);
-    TRY(owner->sign(owner->holder, BYTES_OF(message), blob + ED25519_PUBLIC_LEN, err));
+    memcpy(blob + ED25519_PUBLIC_LEN, signature.bytes, signature.len);
 
     buf_put(note, policy->note);
     if ((owners & ~o.owners) != 0)
-        note_line(OBJECTION_LINE_NAME, BYTES_OF(blob), note);
+        note_line(OBJECTION_LINE_NAME, BYTES(blob, ED25519_PUBLIC_LEN + signature.len), note);
     if (!buf_ok(note))
         return err_set(err, ERR_TOO_LONG, "the policy's note is too long");
     return 0;

@@ -69,7 +69,7 @@ int policy_owners_verify(struct document *policy, const struct document *root, s
     struct policy *p = &policy->policy;
     const struct team_line *lines = root->root.team_lines;
     struct bytes text;
-    TRY(note_verify(policy->note, p->owners, p->owner_count, p->owner_signed, &text, err));
+    TRY(note_verify_forms(root->root.forms, policy->note, p->owners, p->owner_count, p->owner_signed, &text, err));
 
     size_t candidates = 0;
     for (size_t i = 0; i < root->root.team_line_count; i++)
@@ -83,7 +83,7 @@ int policy_owners_verify(struct document *policy, const struct document *root, s
     for (size_t i = 0; i < root->root.team_line_count; i++) {
         bool has_signed = false;
         if (is_holder_of_an_owner(policy, &lines[i]))
-            TRY(note_verify(policy->note, &lines[i].key, 1, &has_signed, &text, err));
+            TRY(note_verify_forms(root->root.forms, policy->note, &lines[i].key, 1, &has_signed, &text, err));
         if (has_signed && team_grant_is_valid(root, &lines[i]))
             p->holders[p->holder_count++] = lines[i];
     }

@@ -209,16 +209,14 @@ struct signatures {
 static int copy_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct signatures *s = arg;
-    (void)text;
     (void)err;
-    if (bytes_is(name, REPAIR_LINE_NAME) || name.len > NOTE_NAME_MAX || blob.len != SIGNATURE_LINE_BYTES)
+    if (bytes_is(name, REPAIR_LINE_NAME) || name.len > NOTE_NAME_MAX)
         return 0;
 
-    uint8_t id[4];
-    note_key_id(&s->owner, id);
-    if (!s->has_owner && bytes_is(name, s->owner.name) && memcmp(blob.p, id, sizeof(id)) == 0)
+    const struct bytes own = note_line_signature(&s->owner, name, blob);
+    if (!s->has_owner && own.len > 0 && signature_verify(SIGNATURE_ANY_FORM, s->owner.public, text, own, NULL) == 0)
         s->has_owner = true;
-    else if (s->others < OTHER_LINES_MAX)
+    else if (blob.len == SIGNATURE_LINE_BYTES && s->others < OTHER_LINES_MAX)
         s->others++;
     else
         return 0;

@@ -1,9 +1,11 @@
 /* root: the schema of the document that says who may sign what. */
 #include "common/crypto/note_keys.h"
+#include "common/documents/document.h"
 #include "common/documents/schema.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team_lines.h"
 #include "common/walk/derive.h"
+#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,12 +17,29 @@
 #define FOUNDING_LINE "# founding-root: yes"
 #define ENROLLED_KEYS_LINE "# admit-enrolled-keys"
 #define RESETS_LINE "# clock-resets: "
+#define SSHSIG_LINE "# accept-sshsig: level 9"
+#define HARDWARE_LINE "# hardware-key: "
 
 static const char *const role_names[ROLE_COUNT] = {"root", "roster", "inventory", "policy", "status"};
 
 const char *role_name(enum role role)
 {
     return (unsigned)role < ROLE_COUNT ? role_names[role] : "unknown";
+}
+
+static const char *const hardware_names[HARDWARE_KINDS] = {"", "fido2", "card-256", "card-1024"};
+
+const char *hardware_kind_name(enum hardware_kind kind)
+{
+    return hardware_names[kind];
+}
+
+enum hardware_kind hardware_kind_from(struct bytes name)
+{
+    enum hardware_kind kind = HARDWARE_KINDS - 1;
+    while (kind != HARDWARE_NONE && !bytes_is(name, hardware_names[kind]))
+        kind--;
+    return kind;
 }
 
 struct raw_role {
@@ -139,6 +158,29 @@ static int read_owners(struct reader *r, struct root *root)
     return 0;
 }
 
+/* Each line has a key in hex and its kind. Any other line may be an older root's comment. */
+static int read_hardware_keys(struct reader *r, struct root *root)
+{
+    const size_t hex_len = (size_t)2 * ED25519_PUBLIC_LEN;
+    char value[SCALAR_MAX + 1];
+    TRY(read_array(r, count_lines(r->text, HARDWARE_LINE), sizeof(*root->hardware_keys), &root->hardware_keys));
+
+    for (struct cursor c = {r->text}; next_value(&c, HARDWARE_LINE, value);) {
+        struct hardware_key *key = &root->hardware_keys[root->hardware_key_count];
+        if (strlen(value) <= hex_len || hex_decode(BYTES(value, hex_len), key->public, sizeof(key->public)) != 0)
+            continue;
+        key->kind = hardware_kind_from(bytes_str(value + hex_len + 1));
+        root->hardware_key_count += key->kind != HARDWARE_NONE;
+    }
+    return 0;
+}
+
+enum signature_forms root_text_forms(struct bytes text)
+{
+    const bool accepts = document_type_of(text) == DOCUMENT_ROOT && count_lines(text, SSHSIG_LINE) > 0;
+    return accepts ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
+}
+
 static int read_root(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_root *raw = raw_;
@@ -147,6 +189,8 @@ static int read_root(struct reader *r, const void *raw_, struct document *d)
     TRY(read_u64(r, "tag_profile", raw->tag_profile, DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX, &root->tag_profile));
     TRY(read_auditors(r, root));
     TRY(read_owners(r, root));
+    TRY(read_hardware_keys(r, root));
+    root->forms = root_text_forms(r->text);
     TRY(team_lines_read(r, d));
     root->is_founding = count_lines(r->text, FOUNDING_LINE) > 0;
     root->admits_enrolled_keys = count_lines(r->text, ENROLLED_KEYS_LINE) > 0;
@@ -175,6 +219,13 @@ static void write_comments(const struct root *root, struct buf *out)
         buf_str(out, ENROLLED_KEYS_LINE "\n");
     if (root->clock_resets > 0)
         buf_printf(out, RESETS_LINE "%u\n", root->clock_resets);
+    if (root->forms == SIGNATURE_ANY_FORM)
+        buf_str(out, SSHSIG_LINE "\n");
+    for (size_t i = 0; i < root->hardware_key_count; i++) {
+        buf_str(out, HARDWARE_LINE);
+        buf_hex(out, BYTES_OF(root->hardware_keys[i].public));
+        buf_printf(out, " %s\n", hardware_kind_name(root->hardware_keys[i].kind));
+    }
     for (size_t i = 0; i < root->auditor_count; i++) {
         buf_str(out, AUDITOR_LINE);
         note_key_text(&root->auditors[i], out);
@@ -208,6 +259,21 @@ static void write_root(const struct document *d, struct buf *out)
 }
 
 const struct schema root_schema = {&root_value, read_root, write_root};
+
+enum hardware_kind root_hardware_kind(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < root->hardware_key_count; i++)
+        if (memcmp(root->hardware_keys[i].public, key, ED25519_PUBLIC_LEN) == 0)
+            return root->hardware_keys[i].kind;
+    return HARDWARE_NONE;
+}
+
+enum signature_forms document_forms(const struct document *d)
+{
+    if (d != NULL && d->type == DOCUMENT_ROOT)
+        return d->root.forms;
+    return d == NULL || d->status.level >= LEVEL_SSHSIG ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
+}
 
 bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN])
 {

@@ -102,10 +102,19 @@ bool team_grant_is_valid(const struct document *root, const struct team_line *li
     for (; line != NULL; line = line_before(&root->root, line, line->granter)) {
         if (!line->has_grant || !team_may_grant(&root->root, line, line->granter))
             return false;
-        if (ed25519_verify(line->granter, team_grant_text(root->network, line, text), BYTES_OF(line->signature)) != 0)
+        const struct bytes grant = team_grant_text(root->network, line, text);
+        if (signature_verify(root->root.forms, line->granter, grant, signature_view(&line->signature), NULL) != 0)
             return false;
     }
     return true;
+}
+
+bool team_grant_has_sshsig(const struct root *root, const struct team_line *line)
+{
+    for (; line != NULL; line = line_before(root, line, line->granter))
+        if (signature_is_sshsig(signature_view(&line->signature)))
+            return true;
+    return false;
 }
 
 const struct team_line *team_find_grant(const struct document *root, const uint8_t team[ED25519_PUBLIC_LEN],

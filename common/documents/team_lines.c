@@ -1,16 +1,23 @@
 /* team_lines: the one spelling of each line about teams. */
 #include "common/documents/team_lines.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include <string.h>
 
-#define GRANT_LINE_NAME "enfilade:grant"
-#define GRANT_LEN (ED25519_PUBLIC_LEN + ED25519_SIGNATURE_LEN)
+#define GRANT_MAX (ED25519_PUBLIC_LEN + SIGNATURE_MAX_LEN)
 #define GRANTS_PER_LINE 80u /* release 0.1 reads signature lines of up to 12288 bytes */
 #define EMPTY_PREFIX "/"
+
+static const struct grant_form {
+    const char *line_name;
+    size_t signature_len;
+} grant_forms[] = {{"enfilade:grant", ED25519_SIGNATURE_LEN},
+                   {"enfilade:grant-card", SIGNATURE_CARD_LEN},
+                   {"enfilade:grant-fido2", SIGNATURE_FIDO2_LEN}};
 
 /* ---- words */
 
@@ -59,11 +66,16 @@ static void write_member(enum team_role role, const struct note_key *key, struct
 
 /* ---- a root */
 
-static void set_grant(struct team_line *line, const uint8_t grant[GRANT_LEN])
+/* Returns false if no grant has that length. */
+static bool set_grant(struct team_line *line, struct bytes grant)
 {
-    memcpy(line->granter, grant, ED25519_PUBLIC_LEN);
-    memcpy(line->signature, grant + ED25519_PUBLIC_LEN, ED25519_SIGNATURE_LEN);
-    line->has_grant = true;
+    struct cursor signature = {grant};
+    struct bytes granter;
+    line->has_grant =
+        cursor_take(&signature, ED25519_PUBLIC_LEN, &granter) == 0 && signature_copy(signature.left, &line->signature);
+    if (line->has_grant)
+        memcpy(line->granter, granter.p, ED25519_PUBLIC_LEN);
+    return line->has_grant;
 }
 
 static int read_prefix(struct reader *r, const char *word, char ret[SECRET_NAME_MAX + 1])
@@ -91,9 +103,11 @@ static int read_line(struct reader *r, struct bytes text, struct team_line *line
     if (line->role == TEAM_REMOVED) {
         TRY(read_hex(r, "team", next_word(&text, word), line->list_hash, HASH_LEN));
     } else if (text.len > 0) {
-        uint8_t grant[GRANT_LEN];
-        TRY(read_base64_exact(r, "team", next_word(&text, word), grant, sizeof(grant)));
-        set_grant(line, grant);
+        uint8_t grant[GRANT_MAX];
+        size_t len = 0;
+        const int rc = base64_decode(bytes_str(next_word(&text, word)), grant, sizeof(grant), &len);
+        if (rc != 0 || !set_grant(line, BYTES(grant, len)))
+            return read_fail(r, ERR_FORMAT, "team", "the grant is not a key and a signature in base64");
     }
 
     if (text.len > 0)
@@ -127,15 +141,19 @@ static int read_grants(void *arg, struct bytes text, struct bytes name, struct b
     struct bytes grant;
     (void)text;
     (void)err;
-    if (!bytes_is(name, GRANT_LINE_NAME))
+
+    size_t len = 0;
+    for (size_t i = 0; i < COUNT_OF(grant_forms); i++)
+        if (bytes_is(name, grant_forms[i].line_name))
+            len = ED25519_PUBLIC_LEN + grant_forms[i].signature_len;
+    if (len == 0 || (len > ED25519_PUBLIC_LEN + ED25519_SIGNATURE_LEN && root->forms == SIGNATURE_PLAIN_ONLY))
         return 0;
 
-    while (cursor_u32be(&in, &index) == 0 && cursor_take(&in, GRANT_LEN, &grant) == 0) {
+    while (cursor_u32be(&in, &index) == 0 && cursor_take(&in, len, &grant) == 0) {
         struct team_line *line = index < root->team_line_count ? &root->team_lines[index] : NULL;
         if (line == NULL || line->has_grant || line->role == TEAM_REMOVED)
             continue;
-        set_grant(line, grant.p);
-        line->is_grant_in_note = true;
+        line->is_grant_in_note = set_grant(line, grant);
     }
     return 0;
 }
@@ -175,32 +193,38 @@ void team_lines_write(const struct root *root, struct buf *out)
             buf_str(out, " ");
             buf_hex(out, BYTES_OF(line->list_hash));
         } else if (line->has_grant) {
-            uint8_t grant[GRANT_LEN];
+            uint8_t grant[GRANT_MAX];
             memcpy(grant, line->granter, ED25519_PUBLIC_LEN);
-            memcpy(grant + ED25519_PUBLIC_LEN, line->signature, ED25519_SIGNATURE_LEN);
+            memcpy(grant + ED25519_PUBLIC_LEN, line->signature.bytes, line->signature.len);
             buf_str(out, " ");
-            buf_base64(out, BYTES_OF(grant));
+            buf_base64(out, BYTES(grant, ED25519_PUBLIC_LEN + line->signature.len));
         }
         buf_str(out, "\n");
     }
 }
 
-void team_lines_write_grants(const struct team_line *lines, size_t count, struct buf *note)
+static void write_grants(const struct grant_form *form, const struct team_line *lines, size_t count, struct buf *note)
 {
-    const size_t line_len = (size_t)GRANTS_PER_LINE * (sizeof(uint32_t) + GRANT_LEN);
+    const size_t line_len = GRANTS_PER_LINE * (sizeof(uint32_t) + ED25519_PUBLIC_LEN + form->signature_len);
     CLEANUP(buf_done) struct buf grants;
     buf_init(&grants, NOTE_MAX);
     for (size_t i = 0; i < count; i++) {
-        if (!lines[i].is_grant_in_note)
+        if (!lines[i].is_grant_in_note || lines[i].signature.len != form->signature_len)
             continue;
         buf_u32be(&grants, (uint32_t)i);
         buf_put(&grants, BYTES_OF(lines[i].granter));
-        buf_put(&grants, BYTES_OF(lines[i].signature));
+        buf_put(&grants, signature_view(&lines[i].signature));
     }
 
     note->failed |= !buf_ok(&grants);
     for (size_t at = 0; at < grants.len; at += line_len)
-        note_line(GRANT_LINE_NAME, BYTES(grants.p + at, min_size(grants.len - at, line_len)), note);
+        note_line(form->line_name, BYTES(grants.p + at, min_size(grants.len - at, line_len)), note);
+}
+
+void team_lines_write_grants(const struct team_line *lines, size_t count, struct buf *note)
+{
+    for (size_t i = 0; i < COUNT_OF(grant_forms); i++)
+        write_grants(&grant_forms[i], lines, count, note);
 }
 
 /* ---- an envelope or a record */

@@ -9,7 +9,9 @@
  * A holder signs a grant together with the root that first lists it. That grant is therefore in the root's note, and
  * moves into the text of the next root:
  *
- *   — enfilade:grant base64(u32be line's index ‖ granter ‖ signature, for one or more grants) */
+ *   — enfilade:grant base64(u32be line's index ‖ granter ‖ signature, for one or more grants)
+ *
+ * Grants in the SSHSIG form are in lines with the names enfilade:grant-card and enfilade:grant-fido2. */
 #ifndef ENFILADE_DOCUMENTS_TEAM_LINES_H
 #define ENFILADE_DOCUMENTS_TEAM_LINES_H
 

@@ -93,13 +93,21 @@ struct team_line { /* a grant or a removal */
     struct note_key key;
 
     bool has_grant, is_grant_in_note; /* a root that is not signed yet lacks its new grants */
-    uint8_t granter[ED25519_PUBLIC_LEN], signature[ED25519_SIGNATURE_LEN];
+    uint8_t granter[ED25519_PUBLIC_LEN];
+    struct signature signature;
     uint8_t list_hash[HASH_LEN]; /* of a removal: the hash of its `removal` document */
 };
 
 struct signed_by {
     enum team_role role;
     struct note_key key; /* zero for the first key */
+};
+
+enum hardware_kind { HARDWARE_NONE, HARDWARE_FIDO2, HARDWARE_CARD_256, HARDWARE_CARD_1024, HARDWARE_KINDS };
+
+struct hardware_key { /* a person's key that cannot sign every text in the plain form */
+    uint8_t public[ED25519_PUBLIC_LEN];
+    enum hardware_kind kind;
 };
 
 struct root {
@@ -118,6 +126,10 @@ struct root {
     bool is_founding;          /* one temporary key has all roles, until the network's first change */
     bool admits_enrolled_keys; /* a workload in the inventory needs no certificate from a device CA */
     unsigned clock_resets;     /* the number of the last reset of the clock, for those who verify proofs */
+
+    enum signature_forms forms;         /* in which people may sign; any form means level 9 */
+    struct hardware_key *hardware_keys; /* they tell commands which form to sign in, and no verifier reads them */
+    size_t hardware_key_count;
 };
 
 /* ---- removal: the documents of a removed key that stay valid (shelf_team.h) */
@@ -306,6 +318,11 @@ bool status_halts(const struct document *status, struct bytes node, struct bytes
  * and the rows of revoked.h. */
 bool status_lists_policy_halt(const struct document *status, const char *policy);
 const char *role_name(enum role role);
+const char *hardware_kind_name(enum hardware_kind kind);  /* such as "fido2" */
+enum hardware_kind hardware_kind_from(struct bytes name); /* HARDWARE_NONE if the name is unknown */
+enum hardware_kind root_hardware_kind(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Returns the forms in which this root or status lets people sign. Without a document, any form is accepted. */
+enum signature_forms document_forms(const struct document *root_or_status);
 bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Both require the same threshold and the same public keys. The first also compares their names and their order. */
 bool role_keys_are_identical(const struct role_keys *a, const struct role_keys *b);

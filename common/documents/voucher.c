@@ -11,7 +11,6 @@
 #define FIRST_LINE "enfilade: voucher/v1\n"
 #define EXPIRES "expires: "
 #define TEXT_MAX 1024
-#define KEY_ID_LEN 4
 
 void voucher_text(const char *network, const struct device *d, uint64_t expires_ms, struct buf *out)
 {
@@ -27,31 +26,25 @@ void voucher_text(const char *network, const struct device *d, uint64_t expires_
 
 /* ---- one note */
 
-struct signature {
+struct signer_line {
     const struct factor *tree;
     size_t count;                  /* signature lines */
     const struct note_key *signer; /* NULL: the tree does not name the key */
-    uint8_t bytes[ED25519_SIGNATURE_LEN];
+    struct signature signature;
 };
 
 static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
-    struct signature *s = arg;
+    struct signer_line *s = arg;
     (void)text;
     s->count++;
-    if (s->count > 1 || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
+    if (s->count > 1 || !signature_copy(BYTES(blob.p + NOTE_KEY_ID_LEN, blob.len - NOTE_KEY_ID_LEN), &s->signature))
         return err_set(err, ERR_SIGNATURE, "a voucher must have exactly one Ed25519 signature");
-    memcpy(s->bytes, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
 
     /* Find the key that the signature names among those that the factors list. */
     for (size_t i = 0;; i++) {
         s->signer = vouched_signer(s->tree, i);
-        if (s->signer == NULL)
-            return 0;
-
-        uint8_t id[KEY_ID_LEN];
-        note_key_id(s->signer, id);
-        if (bytes_is(name, s->signer->name) && memcmp(id, blob.p, KEY_ID_LEN) == 0)
+        if (s->signer == NULL || note_line_signature(s->signer, name, blob).len > 0)
             return 0;
     }
 }
@@ -109,12 +102,12 @@ static int check_text(const struct voucher_check *c, struct bytes text, struct e
     return 0;
 }
 
-static int check_signed(const struct voucher_check *c, const struct signature *s, struct bytes text, struct err *err)
+static int check_signed(const struct voucher_check *c, const struct signer_line *s, struct bytes text, struct err *err)
 {
     if (c->status != NULL && status_revokes(c->status, REVOKED_APPROVER, BYTES_OF(s->signer->public)))
         return err_set(err, ERR_REVOKED, "is signed with a revoked key");
     TRY(check_text(c, text, err));
-    if (ed25519_verify(s->signer->public, text, BYTES_OF(s->bytes)) != 0)
+    if (signature_verify(document_forms(c->status), s->signer->public, text, signature_view(&s->signature), NULL) != 0)
         return err_set(err, ERR_SIGNATURE, "has a wrong signature");
     return 0;
 }
@@ -122,7 +115,7 @@ static int check_signed(const struct voucher_check *c, const struct signature *s
 /* A fault in the voucher of a named signer replaces any earlier explanation. */
 static void verify_note(const struct voucher_check *c, struct bytes note, struct vouchers *to)
 {
-    struct signature s = {.tree = c->tree};
+    struct signer_line s = {.tree = c->tree};
     struct err err = {.code = 0};
     struct bytes text;
     bool is_note = note_each(note, take_signature, &s, &text, &err) == 0;

@@ -78,7 +78,7 @@ int withdrawal_request_open(const char *network, struct bytes note, struct withd
 
     /* The key in the text must have signed, so that nobody can withdraw another owner's secret. */
     bool has_signed = false;
-    TRY(note_verify(note, &owner, 1, &has_signed, &text, err));
+    TRY(note_verify_forms(SIGNATURE_ANY_FORM, note, &owner, 1, &has_signed, &text, err));
     if (!has_signed)
         return err_set(err, ERR_SIGNATURE, "the withdrawal is not signed by the secret's owner");
 

@@ -1,6 +1,7 @@
 /* entry: which fields each type of entry must and must not have, in one table. */
 #include "common/ledger/entry.h"
 #include "common/base/yaml.h"
+#include "common/crypto/signature.h"
 #include "common/walk/context.h"
 #include <inttypes.h>
 #include <stddef.h>
@@ -103,7 +104,7 @@ static int approvers_check(const struct msg_entry *e, struct err *err)
     for (size_t i = 0; i < e->approvers.count; i++) {
         const struct msg_approver *a = &e->approvers.at[i];
         if (a->name.len == 0 || a->key.len != ED25519_PUBLIC_LEN || a->text_hash.len != HASH_LEN ||
-            a->signature.len != ED25519_SIGNATURE_LEN)
+            (a->signature.len != ED25519_SIGNATURE_LEN && !signature_is_sshsig(a->signature)))
             return err_set(err, ERR_FORMAT, "entry of type %s: approvers[%zu] is incomplete", entry_type_name(e->type),
                            i);
     }

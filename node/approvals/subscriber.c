@@ -53,7 +53,10 @@ static int check_pass(const struct approval_state *b, const uint8_t tls_key_hash
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_pass(b->node->config->network, tls_key_hash, watch->expires_ms, &text);
-    int rc = buf_ok(&text) ? ed25519_verify(watch->key.p, buf_view(&text), watch->signature) : ERR_NOMEM;
+    if (!buf_ok(&text))
+        return ERR_NOMEM;
+
+    const int rc = signature_verify(SIGNATURE_ANY_FORM, watch->key.p, buf_view(&text), watch->signature, NULL);
     if (rc != 0 && !mutant("APPROVER_PASS"))
         return rc;
     return check_watcher(b, watch->key.p, watch->expires_ms);
@@ -203,6 +206,8 @@ static int post(struct subscriber *l, struct bytes note, struct err *err)
     TRY(check_watcher(b, l->key, l->expires_ms));
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
+    if (note_has_sshsig(note) && document_forms(shelf_root(b->node->shelf)) == SIGNATURE_PLAIN_ONLY)
+        return err_set(err, ERR_VERSION, "a hardware key needs level 9; an administrator must add your marked line");
     TRY(check_note(l, &a, now_ms, err));
 
     const struct approval *added = NULL;

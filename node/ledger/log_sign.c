@@ -34,8 +34,8 @@ static int check_signature(struct node_log *l, const struct message *reply, stru
     memcpy(c.root, l->ask_root, HASH_LEN);
     buf_init(&text, CHECKPOINT_MAX);
     checkpoint_text(&c, &text);
-    int rc = buf_ok(&text) ? note_add(buf_view(&text), &l->key, reply->token_signature.signature.p, ret_note, err)
-                           : ERR_NOMEM;
+    int rc =
+        buf_ok(&text) ? note_add(buf_view(&text), &l->key, reply->token_signature.signature, ret_note, err) : ERR_NOMEM;
     buf_done(&text);
     if (rc != 0 || !buf_ok(ret_note))
         return err_set(err, ERR_NOMEM, "no memory for a checkpoint");

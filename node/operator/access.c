@@ -194,7 +194,7 @@ static int verify_login(const struct node *n, const struct msg_login *login, str
         TRY(verify_node_leaf(n, login, text, a));
     } else {
         if (!mutant("LOGIN_SIGNATURE"))
-            TRY(ed25519_verify(login->key.p, text, login->signature));
+            TRY(signature_verify(SIGNATURE_ANY_FORM, login->key.p, text, login->signature, NULL));
         a->proof = ACCESS_KEY;
         memcpy(a->id, login->key.p, ED25519_PUBLIC_LEN);
     }

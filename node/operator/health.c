@@ -113,8 +113,9 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
 {
     struct msg_health *m = &ret->message.health;
     ret->message.type = MESSAGE_HEALTH;
-    *m = (struct msg_health){.level = LEVEL_NEWEST,
-                             .network_level = shelf_level(p->node->shelf),
+    const unsigned level = shelf_level(p->node->shelf);
+    *m = (struct msg_health){.level = level >= LEVEL_SSHSIG ? LEVEL_SSHSIG : LEVEL_NEWEST,
+                             .network_level = level,
                              .peers.at = ret->peers,
                              .left_out.at = ret->left_out,
                              .in_host.at = ret->in_host};

@@ -1,6 +1,7 @@
 /* visit_secret: compares each envelope that a workload opens with the state of its secret. */
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_records.h"
 #include "common/documents/shelf_team.h"
@@ -13,22 +14,50 @@
 /* An EntryDetails has at most 2,048 bytes. Its other fields and its framing need fewer than 512. */
 #define SUBJECT_AND_EVIDENCE_MAX 1536u
 
-/* Has a member of a team signed the current version or the record? A version that cannot be read counts as that. */
-static bool is_decided_by_member(const struct visit *v, const struct shelf_secret *secret,
-                                 const struct document *opened)
+/* Is `test` true of the current version or the record? A version that cannot be read counts as that. */
+static bool is_decided_by(bool (*test)(const struct document *root, const struct document *d), const struct visit *v,
+                          const struct shelf_secret *secret, const struct document *opened)
 {
     const struct shelf *shelf = v->node->shelf;
-    if (v->root->root.team_line_count == 0)
-        return false;
-
     shelf_load_archived(shelf, DOCUMENT_RECORD, bytes_str(opened->name), NULL);
     const struct document *record = shelf_find_record(shelf, opened->envelope.owner, opened->envelope.id);
-    if (record != NULL && record->signed_by.role != TEAM_FIRST_KEY)
+    if (record != NULL && test(v->root, record))
         return true;
 
     shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, secret->hash);
     const struct document *current = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, secret->hash);
-    return current == NULL || current->signed_by.role != TEAM_FIRST_KEY;
+    return current == NULL ? !hash_equal(secret->hash, opened->hash) || test(v->root, opened) : test(v->root, current);
+}
+
+static bool is_of_member(const struct document *root, const struct document *d)
+{
+    (void)root;
+    return d->signed_by.role != TEAM_FIRST_KEY;
+}
+
+static bool needs_sshsig(const struct document *root, const struct document *d)
+{
+    const struct team_signature s = team_signature_of(d);
+    return note_has_sshsig(d->note) ||
+           team_grant_has_sshsig(&root->root, team_find_grant(root, s.team, s.name, s.key, s.role));
+}
+
+/* A workload before level 9 ignores what it cannot verify. That may include a root, and so a new member or owner. */
+static int check_older_workload(struct visit *v, const struct shelf_secret *secret, const struct document *opened)
+{
+    if (v->peer.level >= LEVEL_SSHSIG || v->root->root.forms == SIGNATURE_PLAIN_ONLY || mutant("OLDER_WORKLOAD"))
+        return 0;
+
+    const struct envelope *e = &opened->envelope;
+    const struct root_owner *owner = root_owner_of(&v->root->root, e->secret_name);
+    const bool is_of_former_owner =
+        owner != NULL && e->secret_name[0] != '\0' && memcmp(owner->key.public, e->owner, sizeof(e->owner)) != 0;
+    const bool is_current = shelf_secret_has_current(secret) && secret_version_of(opened).origin == secret->best.origin;
+    if (is_current && !is_of_former_owner && !is_decided_by(needs_sshsig, v, secret, opened))
+        return 0;
+    return err_set(&v->err, ERR_REVOKED,
+                   "the workload runs release 0.%u, which cannot verify what hardware keys sign; upgrade it",
+                   v->peer.level);
 }
 
 /* A workload that does not know records takes the highest generation that it has seen, and would ignore the name of a
@@ -38,7 +67,8 @@ static bool can_find_current(const struct visit *v, const struct shelf_secret *s
 {
     if (!shelf_secret_has_current(secret))
         return false;
-    if (v->peer.level < LEVEL_TEAMS && is_decided_by_member(v, secret, opened))
+    const bool ignores_members = v->peer.level < LEVEL_TEAMS && v->root->root.team_line_count > 0;
+    if (ignores_members && is_decided_by(is_of_member, v, secret, opened))
         return false;
     return v->peer.level >= LEVEL_OWNER_RECORDS || secret->best.generation > opened->version;
 }
@@ -78,6 +108,7 @@ static int check_version(struct visit *v, const struct document *envelope, struc
     s->current_generation = secret.best.generation;
     memcpy(s->current_hash, secret.hash, HASH_LEN);
 
+    TRY(check_older_workload(v, &secret, envelope));
     if (mutant("REMOVED_VERSION"))
         return 0;
     if (secret_state_is_closed(&secret.state, opened))
