@@ -120,15 +120,14 @@ static int check_signature(void *arg, struct bytes text, struct bytes name, stru
 {
     struct signer_search *s = arg;
     struct note_key key;
-    uint8_t id[4];
     (void)err;
 
     WORDS_COPY_BYTES(key.name, name);
     memcpy(key.public, s->public, sizeof(key.public));
-    note_key_id(&key, id);
 
-    if (!s->has_signed && blob.len == sizeof(id) + ED25519_SIGNATURE_LEN && memcmp(id, blob.p, sizeof(id)) == 0)
-        s->has_signed = ed25519_verify(key.public, text, BYTES(blob.p + sizeof(id), ED25519_SIGNATURE_LEN)) == 0;
+    const struct bytes signature = note_line_signature(&key, name, blob);
+    if (!s->has_signed && signature.len > 0)
+        s->has_signed = signature_verify(SIGNATURE_ANY_FORM, key.public, text, signature, NULL) == 0;
     return 0;
 }
 

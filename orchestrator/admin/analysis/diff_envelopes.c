@@ -14,7 +14,7 @@ static bool has_signed(struct bytes file, const struct note_key *owner)
 {
     struct bytes text;
     bool has = false;
-    return note_verify(file, owner, 1, &has, &text, NULL) == 0 && has;
+    return note_verify_forms(SIGNATURE_ANY_FORM, file, owner, 1, &has, &text, NULL) == 0 && has;
 }
 
 static int check_stage(const struct policy_context *s, const struct policy_stage *wanted,

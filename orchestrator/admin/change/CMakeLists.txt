@@ -13,6 +13,7 @@ target_sources(enf_admin PRIVATE
   change_leaver.c
   change_leaving.c
   change_halts.c
+  change_hardware.c
   change_lift.c
   change_lines.c
   change_lost.c
@@ -21,6 +22,7 @@ target_sources(enf_admin PRIVATE
   change_pending.c
   change_progress.c
   change_record.c
+  change_releases.c
   change_repair.c
   change_rows.c
   change_signatures.c
@@ -35,6 +37,7 @@ target_sources(enf_admin PRIVATE
   describe_certificates.c
   describe_evidence.c
   describe_former.c
+  describe_hardware.c
   describe_in_force.c
   describe_key.c
   describe_leaver.c

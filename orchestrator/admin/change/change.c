@@ -15,6 +15,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_drop.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -499,7 +500,9 @@ static void read_attestations(struct change *c, struct cursor *in)
 
 static int read_all(struct change *c, struct cursor *in, const struct shelf *live, struct err *err)
 {
+    uint64_t raised_level = 0;
     TRY(read_head(c, in, err));
+    (void)change_lines_number(in, CHANGE_RAISE_KEY, &raised_level);
     TRY(read_base(c, in, live, err));
 
     c->steps = in->left;
@@ -523,7 +526,7 @@ static int read_all(struct change *c, struct cursor *in, const struct shelf *liv
     char end[8];
     if (c->phase_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || !str_equal(end, "change"))
         return err_set(err, ERR_FORMAT, "the change is truncated or was edited");
-    return 0;
+    return change_hardware_check_roots(c, raised_level, err);
 }
 
 static int parse_into(struct change *c, struct bytes input, const struct shelf *live, struct bytes *ret_rest,

@@ -4,6 +4,7 @@
  *   network: example.net
  *   created: 2026-11-24T19:00:00Z
  *   restore-since: TIME      only in a restore; see below
+ *   raise-level: 9           only if its root is the first to accept the SSHSIG form (change_hardware.h)
  *   base: LENGTH             a signed note: the roots, then the newest roster, inventory, policies and status,
  *                            and the baseline if the change keeps it
  *   base-part: LENGTH        an index or part of that inventory or status which the change needs

@@ -10,6 +10,7 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/next_version.h"
 #include "proto/level.h"
@@ -68,6 +69,7 @@ void change_draft_document(struct change_draft *d, struct bytes text)
 {
     open_phase(d);
     write_block("document", text, &d->phases);
+    d->raises_level |= root_text_forms(text) > document_forms(shelf_root(d->base));
 
     /* A new root changes which signatures of each policy count. */
     d->has_whole_base |= bytes_start_with(text, "enfilade: root/");
@@ -261,6 +263,8 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
         clock_text(d->restore_since_ms, since);
         buf_printf(&text, "restore-since: %s\n", since);
     }
+    if (d->raises_level)
+        buf_printf(&text, CHANGE_RAISE_KEY ": %u\n", LEVEL_SSHSIG);
 
     buf_put(&text, buf_view(&d->older_roots));
     if (d->has_whole_base)

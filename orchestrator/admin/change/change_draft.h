@@ -11,7 +11,7 @@ struct change_draft {         /* failures are sticky, and change_draft_finish re
     struct buf names; /* that its policies and edits have, each between two line ends */
     bool has_whole_base;
     size_t phase_count, renewed_policy_count, edit_count; /* edit_count: of the open phase */
-    bool has_open_phase, keeps_baseline;
+    bool has_open_phase, keeps_baseline, raises_level;
     uint64_t restore_since_ms; /* the caller sets it for a restore */
 };
 

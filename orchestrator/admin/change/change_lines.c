@@ -43,6 +43,21 @@ bool change_lines_hex(struct cursor *in, const char *key, uint8_t *ret, size_t l
     return true;
 }
 
+bool change_lines_signature(struct cursor *in, const char *key, struct signature *ret)
+{
+    struct cursor ahead = *in;
+    char value[2 * SIGNATURE_MAX_LEN + 1];
+    uint8_t bytes[SIGNATURE_MAX_LEN];
+    if (!change_lines_text(&ahead, key, value, sizeof(value)))
+        return false;
+
+    const size_t len = strlen(value) / 2;
+    if (hex_decode(bytes_str(value), bytes, len) != 0 || !signature_copy(BYTES(bytes, len), ret))
+        return false;
+    *in = ahead;
+    return true;
+}
+
 bool change_lines_block(struct cursor *in, const char *key, struct bytes *ret)
 {
     struct cursor ahead = *in;

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include <stdio.h>
@@ -116,9 +117,21 @@ static void compare_team(const struct listing *k, const char *prefix, const stru
     }
 }
 
+static void compare_marks(const struct listing *k, const struct root *before, const struct root *after)
+{
+    for (size_t i = 0; i < after->hardware_key_count; i++) {
+        const struct hardware_key *mark = &after->hardware_keys[i];
+        const struct note_key *key = change_hardware_find_key(after, mark->public);
+        const struct place place = {mark->kind == HARDWARE_FIDO2 ? "FIDO2 keys" : "Smart cards", "hardware keys", ""};
+        if (key != NULL && root_hardware_kind(before, mark->public) != mark->kind)
+            visit_person(k, place, "mark the key of", key);
+    }
+}
+
 static void compare_people(const struct listing *k, const struct root *before, const struct root *after)
 {
     compare_roles(k, before, after);
+    compare_marks(k, before, after);
     for (size_t i = 0; i < after->owner_count; i++)
         compare_team(k, after->owners[i].prefix, before, after);
     for (size_t i = 0; i < before->owner_count; i++)

@@ -60,13 +60,13 @@ struct merging {
 
 static bool add_signature(struct merging *m, const struct note_key *key, struct bytes name, struct bytes blob)
 {
-    const size_t id_len = 4;
-    if (!bytes_is(name, key->name) || blob.len != id_len + ED25519_SIGNATURE_LEN)
+    const struct bytes signature = note_line_signature(key, name, blob);
+    if (signature.len == 0)
         return false;
 
     struct buf longer;
     buf_init(&longer, OWNER_RECORD_APPROVED_MAX);
-    if (note_add(buf_view(&m->note), key, blob.p + id_len, &longer, NULL) != 0) {
+    if (note_add(buf_view(&m->note), key, signature, &longer, NULL) != 0) {
         buf_done(&longer);
         return false;
     }

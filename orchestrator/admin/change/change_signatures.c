@@ -11,15 +11,17 @@
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_team.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define NEEDS_MAX (CHANGE_SIGNERS_MAX + 32u)
-#define RECORD_MAX (512u + 140u * (CHANGE_DOCUMENTS_MAX + ROOT_TEAM_LINES_MAX))
+#define RECORD_MAX (640u + 220u * (CHANGE_DOCUMENTS_MAX + ROOT_TEAM_LINES_MAX))
 #define STATEMENT_MAX 256u
 #define OPTIONAL_NEED "optional, for their own secrets"
 #define NO_DOCUMENT CHANGE_DOCUMENTS_MAX
@@ -221,6 +223,17 @@ static int add_granters(struct change_signatures *s, const struct change_documen
     return 0;
 }
 
+static int add_successors(struct change_signatures *s, const struct change_document *d, struct err *err)
+{
+    const struct root *next = &d->next->root;
+    for (size_t i = 0; i < next->hardware_key_count; i++) {
+        const struct note_key *key = change_hardware_successor(&d->before->root, next, &next->hardware_keys[i]);
+        if (key != NULL)
+            TRY(add_need(s, "new key", &(struct role_keys){1, (struct note_key *)(uintptr_t)key, 1}, NO_DOCUMENT, err));
+    }
+    return 0;
+}
+
 /* Some versions may follow the one before only if the root role signs them too. */
 static int add_override(struct change_signatures *s, const struct change_phase *phase, size_t number, struct err *err)
 {
@@ -251,6 +264,7 @@ static int add_needs_of(struct change_signatures *s, const struct change_phase *
     case DOCUMENT_ROOT:
         TRY(add_role(s, d->before, ROLE_ROOT, number, err));
         TRY(add_role(s, d->next, ROLE_ROOT, number, err));
+        TRY(add_successors(s, d, err));
         return add_granters(s, d, err);
     case DOCUMENT_ROSTER:
     case DOCUMENT_INVENTORY:
@@ -344,34 +358,39 @@ static void write_hex(const char *key, struct bytes value, struct buf *out)
 static int write_signature(const char *line, struct bytes text, const struct ed25519_signer *key, struct buf *out,
                            struct err *err)
 {
-    uint8_t signature[ED25519_SIGNATURE_LEN];
-    TRY(key->sign(key->holder, text, signature, err));
-    write_hex(line, BYTES_OF(signature), out);
+    struct signature signature;
+    TRY(key->sign(key->holder, text, &signature, err));
+    write_hex(line, signature_view(&signature), out);
     return 0;
 }
 
-static bool read_signature(struct cursor *in, const char *line, struct bytes text, const uint8_t *key,
-                           uint8_t ret[ED25519_SIGNATURE_LEN])
+static const struct document *last_root(const struct change *c)
 {
-    return change_lines_hex(in, line, ret, ED25519_SIGNATURE_LEN) &&
-           ed25519_verify(key, text, BYTES(ret, ED25519_SIGNATURE_LEN)) == 0;
+    return c->phases[c->phase_count - 1].root;
+}
+
+static bool read_signature(const struct change *c, struct cursor *in, const char *line, struct bytes text,
+                           const uint8_t *key, struct signature *ret)
+{
+    return change_lines_signature(in, line, ret) &&
+           signature_verify(document_forms(last_root(c)), key, text, signature_view(ret), NULL) == 0;
 }
 
 static int read_signatures(const struct change_signatures *s, struct cursor *in, const struct note_key *key,
-                           uint8_t (*ret)[ED25519_SIGNATURE_LEN], struct err *err)
+                           struct signature *ret, struct err *err)
 {
     const struct change *c = s->change;
     char text[STATEMENT_MAX], grant[TEAM_GRANT_TEXT_MAX], end[16];
-    uint8_t approval[ED25519_SIGNATURE_LEN];
+    struct signature approval;
 
     /* The approval covers the whole change, so that a signature of a document cannot be moved into another change. */
-    bool is_right = read_signature(in, "approval", statement(c, "approval", text), key->public, approval);
+    bool is_right = read_signature(c, in, "approval", statement(c, "approval", text), key->public, &approval);
     for (size_t i = 0; is_right && i < c->document_count; i++)
         is_right = !must_sign(s, key->public, i) ||
-                   read_signature(in, "document", c->documents[i].next->text, key->public, ret[i]);
+                   read_signature(c, in, "document", c->documents[i].next->text, key->public, &ret[i]);
     for (size_t i = 0; is_right && i < new_line_count(s); i++)
         is_right = !must_grant(s, key->public, i) ||
-                   read_signature(in, "grant", grant_text(s, i, grant), key->public, ret[c->document_count + i]);
+                   read_signature(c, in, "grant", grant_text(s, i, grant), key->public, &ret[c->document_count + i]);
 
     if (!is_right || !change_lines_text(in, "end", end, sizeof(end)) || !str_equal(end, "signature"))
         return err_set(err, ERR_SIGNATURE, "the signature of %s is wrong or incomplete", key->name);
@@ -395,8 +414,7 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
     if (signer == NULL)
         return err_set(err, ERR_SIGNATURE, "a signature was made with a key that the change does not need");
 
-    uint8_t(*signatures)[ED25519_SIGNATURE_LEN] =
-        alloc_zeroed(s->change->document_count + new_line_count(s) + 1, sizeof(*signatures));
+    struct signature *signatures = alloc_zeroed(s->change->document_count + new_line_count(s) + 1, sizeof(*signatures));
     if (signatures == NULL)
         return err_nomem(err);
     int rc = read_signatures(s, in, signer->key, signatures, err);
@@ -442,6 +460,16 @@ static int write_record(const struct change_signatures *s, const struct ed25519_
     return 0;
 }
 
+static size_t count_texts(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    size_t count = 1; /* the approval */
+    for (size_t i = 0; i < s->change->document_count; i++)
+        count += must_sign(s, key, i);
+    for (size_t i = 0; i < new_line_count(s); i++)
+        count += must_grant(s, key, i);
+    return count;
+}
+
 int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err)
 {
     if (find_signer(s, key->public) == NULL)
@@ -449,7 +477,11 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
 
     CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_MAX);
-    TRY(write_record(s, key, &record, err));
+    hardware_key_follow(last_root(s->change));
+    hardware_key_announce(key, "this change", count_texts(s, key->public));
+    const int rc = write_record(s, key, &record, err);
+    hardware_key_follow(s->change->base_root);
+    TRY(rc);
     return change_signatures_add(s, buf_view(&record), err);
 }
 
@@ -510,7 +542,8 @@ static void write_missing(const struct change_signatures *s, bool has_roles, str
         for (size_t i = 0; i < n->count; i++) {
             if (change_signatures_has(s, n->keys[i].public))
                 continue;
-            buf_printf(out, "%s%s", between_keys, change_key_name(s->change->network, &n->keys[i]));
+            buf_printf(out, "%s%s%s", between_keys, change_key_name(s->change->network, &n->keys[i]),
+                       change_hardware_which_key(s->change, &n->keys[i]));
             between_keys = ", ";
         }
 
@@ -580,7 +613,7 @@ const char *change_key_name(const char *network, const struct note_key *key)
 static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     const struct change *c = s->change;
-    const struct root *before = &c->base_root->root, *after = &c->phases[c->phase_count - 1].root->root;
+    const struct root *before = &c->base_root->root, *after = &last_root(c)->root;
     if (change_team_removes(before, after, key))
         return false;
 
@@ -618,25 +651,29 @@ int change_signatures_cancel(const struct change_signatures *s, const struct ed2
 
     char text[STATEMENT_MAX];
     write_hex("key", BYTES_OF(key->public), out);
-    return write_signature("cancellation", statement(s->change, "cancellation", text), key, out, err);
+    hardware_key_follow(last_root(s->change));
+    const int rc = write_signature("cancellation", statement(s->change, "cancellation", text), key, out, err);
+    hardware_key_follow(s->change->base_root);
+    return rc;
 }
 
 bool change_signatures_is_cancellation(const struct change_signatures *s, struct bytes body)
 {
     struct cursor in = {body};
-    uint8_t key[ED25519_PUBLIC_LEN], signature[ED25519_SIGNATURE_LEN];
+    uint8_t key[ED25519_PUBLIC_LEN];
+    struct signature signature;
     char text[STATEMENT_MAX];
     return change_lines_hex(&in, "key", key, sizeof(key)) && (may_cancel(s, key) || mutant("CHANGE_CANCELLER")) &&
-           read_signature(&in, "cancellation", statement(s->change, "cancellation", text), key, signature);
+           read_signature(s->change, &in, "cancellation", statement(s->change, "cancellation", text), key, &signature);
 }
 
 /* ---- notes */
 
-static int add_to_note(struct buf *note, const struct note_key *key, const uint8_t *signature, struct err *err)
+static int add_to_note(struct buf *note, const struct note_key *key, const struct signature *signature, struct err *err)
 {
     struct buf longer;
     buf_init(&longer, NOTE_MAX);
-    int rc = note_add(buf_view(note), key, signature, &longer, err);
+    int rc = note_add(buf_view(note), key, signature_view(signature), &longer, err);
     buf_done(note);
     *note = longer;
     return rc;
@@ -653,7 +690,7 @@ static int add_grants(const struct change_signatures *s, struct buf *note, struc
                 continue;
             line->is_grant_in_note = true;
             memcpy(line->granter, by->key->public, sizeof(line->granter));
-            memcpy(line->signature, by->signatures[s->change->document_count + i], sizeof(line->signature));
+            line->signature = by->signatures[s->change->document_count + i];
         }
 
     team_lines_write_grants(lines, s->root->next->root.team_line_count, note);
@@ -680,7 +717,7 @@ int change_signatures_note(const struct change_signatures *s, const struct chang
         for (size_t i = 0; i < n->count; i++) {
             const struct change_signer *signer = find_signer(s, n->keys[i].public);
             if (signer != NULL && signer->signatures != NULL)
-                TRY(add_to_note(ret_note, &n->keys[i], signer->signatures[number], err));
+                TRY(add_to_note(ret_note, &n->keys[i], &signer->signatures[number], err));
         }
     }
 

@@ -27,9 +27,8 @@ struct change_need { /* `threshold` of these keys must sign; borrowed from the c
 
 struct change_signer {
     const struct note_key *key;
-    struct buf record; /* empty until this key has signed */
-    uint8_t (
-        *signatures)[ED25519_SIGNATURE_LEN]; /* for each document of the change, and then for each new line of `root` */
+    struct buf record;            /* empty until this key has signed */
+    struct signature *signatures; /* for each document of the change, and then for each new line of `root` */
 };
 
 struct change_signatures {       /* a zeroed one is empty */

@@ -41,7 +41,7 @@ bool change_team_exists(const struct root *root, const struct team_line *line)
 static bool has_same_grant(const struct team_line *a, const struct team_line *b)
 {
     return a->has_grant == b->has_grant && memcmp(a->granter, b->granter, sizeof(a->granter)) == 0 &&
-           memcmp(a->signature, b->signature, sizeof(a->signature)) == 0;
+           bytes_equal(signature_view(&a->signature), signature_view(&b->signature));
 }
 
 static bool keeps_lines(const struct root *before, const struct root *next)

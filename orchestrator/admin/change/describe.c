@@ -481,5 +481,6 @@ int describe_change(const struct change *c, const struct shelf *live, struct rem
     describe_lasting(c, CHANGE_REVOKE_NODE, "revocation of node", w);
     describe_lasting(c, CHANGE_HALT_POLICY, "halt of policy", w);
     describe_signers(c, w);
+    describe_hardware(c, w);
     return describe_access(c, live, r, w, err);
 }

@@ -27,7 +27,8 @@ static bool has_signed(const struct note_key *key, const struct document *d)
 {
     bool is_signed = false;
     struct bytes text;
-    return key != NULL && d != NULL && note_verify(d->note, key, 1, &is_signed, &text, NULL) == 0 && is_signed;
+    return key != NULL && d != NULL &&
+           note_verify_forms(SIGNATURE_ANY_FORM, d->note, key, 1, &is_signed, &text, NULL) == 0 && is_signed;
 }
 
 static bool is_needed(const struct in_force_request *q, const struct status *status)

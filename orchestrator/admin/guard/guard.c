@@ -235,7 +235,8 @@ static int verify_envelope(void *arg, const struct indexed_envelope *e, struct e
         return 0; /* the active version may list this owner */
     if (owner != NULL && e->document->signed_by.role != TEAM_FIRST_KEY)
         owner = find_member(arg, e->document);
-    if (owner != NULL && note_verify(e->note, owner, 1, &is_signed, &text, NULL) == 0 && is_signed)
+    if (owner != NULL && note_verify_forms(SIGNATURE_ANY_FORM, e->note, owner, 1, &is_signed, &text, NULL) == 0 &&
+        is_signed)
         return 0;
     return err_set(err, ERR_SIGNATURE, "%s: no owner of its policy has signed it", e->path);
 }

@@ -9,6 +9,7 @@
 
 #define PUNCTUATION "{}:,+/=._-"
 #define VALUE_SIZE 400
+#define MARK ",hardware:"
 
 struct label {
     char text[NAME_MAX_LEN + 32];
@@ -30,19 +31,32 @@ static bool is_valid(const char *field, const char *value)
     return str_equal(field, "fingerprint") && hex_decode(bytes_str(value), hash, sizeof(hash)) == 0;
 }
 
-static int add_line(const char *line, json_t *lines, struct err *err)
+static int add_value(const char *field, const char *name, const char *value, json_t *lines, struct err *err)
 {
-    char name[NAME_MAX_LEN + 2] = "", field[12], value[VALUE_SIZE], end = '\0';
-    (void)sscanf(line, "{name:%64[^,],%11[^:]:%399[^{}]%c", name, field, value, &end);
-    if (end != '}' || !name_ok(bytes_str(name)) || !is_valid(field, value))
-        return err_set(err, ERR_USAGE, "the line that begins with `%.30s` is damaged; copy it again from its sender",
-                       line);
-
     const struct label label = label_of(field, name);
     const char *earlier = json_string_value(json_object_get(lines, label.text));
     if (earlier != NULL && !str_equal(earlier, value))
         return err_set(err, ERR_USAGE, "two lines differ in the %s; ask its sender which one is right", label.text);
     return json_object_set_new(lines, label.text, json_string(value)) == 0 ? 0 : err_nomem(err);
+}
+
+static int add_line(const char *line, json_t *lines, struct err *err)
+{
+    char name[NAME_MAX_LEN + 2] = "", field[12] = "", value[VALUE_SIZE] = "", end = '\0';
+    (void)sscanf(line, "{name:%64[^,],%11[^:]:%399[^{}]%c", name, field, value, &end);
+
+    char *mark = str_equal(field, "key") ? strstr(value, MARK) : NULL;
+    const char *kind = mark != NULL ? mark + strlen(MARK) : NULL;
+    if (mark != NULL)
+        *mark = '\0';
+
+    const bool is_kind_valid = kind == NULL || hardware_kind_from(bytes_str(kind)) != HARDWARE_NONE;
+    if (end != '}' || !name_ok(bytes_str(name)) || !is_valid(field, value) || !is_kind_valid)
+        return err_set(err, ERR_USAGE, "the line that begins with `%.30s` is damaged; copy it again from its sender",
+                       line);
+
+    TRY(add_value(field, name, value, lines, err));
+    return kind != NULL ? add_value("hardware", name, kind, lines, err) : 0;
 }
 
 int join_lines_parse(struct bytes text, json_t *lines, struct err *err)

@@ -10,6 +10,7 @@ struct token_session {
     CK_SESSION_HANDLE session;
     CK_OBJECT_HANDLE key; /* the private key */
     CK_BBOOL always_asks; /* the key's CKA_ALWAYS_AUTHENTICATE */
+    bool has_refused_pin; /* for one use of the key */
     struct secret *pin;   /* kept only if the key needs it for each use; NULL with a PIN pad */
 };
 

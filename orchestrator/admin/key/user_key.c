@@ -207,10 +207,7 @@ void user_key_close(struct user_key *p)
     p->signer.holder = NULL;
 }
 
-int user_key_sign(const struct user_key *p, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN], struct err *err)
+int user_key_sign(const struct user_key *p, struct bytes text, struct signature *ret, struct err *err)
 {
-    TRY(p->signer.sign(p->signer.holder, text, ret, err));
-    if (ed25519_verify(p->signer.public, text, BYTES(ret, ED25519_SIGNATURE_LEN)) != 0)
-        return err_set(err, ERR_SIGNATURE, "the new signature does not match the public key");
-    return 0;
+    return p->signer.sign(p->signer.holder, text, ret, err);
 }

@@ -2,12 +2,13 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_KEY_USER_KEY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_KEY_USER_KEY_H
 
-#include "common/crypto/ec.h"
+#include "common/crypto/signature.h"
 
 /* For the `.notes` of a command that takes a KEY. */
 #define USER_KEY_HELP                                                                                                  \
     "A KEY is an Ed25519 key in a PEM or OpenSSH file, with or without a passphrase; an SSH public key file whose "    \
-    "key is in ssh-agent; or a key in a token, as in pkcs11:token=LABEL;object=LABEL?module-path=LIBRARY."
+    "key is in ssh-agent, also a FIDO2 key; or a key in a token, as in "                                               \
+    "pkcs11:token=LABEL;object=LABEL?module-path=LIBRARY."
 
 struct user_key_source { /* the command-line options; each may be NULL */
     const char *key;
@@ -17,6 +18,7 @@ struct user_key_source { /* the command-line options; each may be NULL */
 struct user_key {
     struct ed25519_signer signer;
     void (*close)(void *holder);
+    bool is_fido2; /* set by a backend */
 };
 
 /* Opens a KEY. It may ask for a passphrase or PIN on the terminal. ERR_USAGE, ERR_CONFIG, ERR_NOT_FOUND, ERR_TOKEN,
@@ -28,9 +30,8 @@ MUST_CHECK int user_key_open_shared(const char *key, struct user_key *ret, struc
 /* The same for the commands that also have --module and its options. */
 MUST_CHECK int user_key_open_source(const struct user_key_source *source, struct user_key *ret, struct err *err);
 void user_key_close(struct user_key *p); /* a zeroed one is fine */
-/* Signs, and verifies the signature against the public key. */
-MUST_CHECK int user_key_sign(const struct user_key *p, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN],
-                             struct err *err);
+/* Signs in the form that the key needs (hardware_key.h). */
+MUST_CHECK int user_key_sign(const struct user_key *p, struct bytes text, struct signature *ret, struct err *err);
 
 /* Asks twice for the passphrase of a new file. ERR_USAGE. */
 MUST_CHECK int user_key_new_passphrase(const char *path, struct secret **ret, struct err *err);

@@ -1,13 +1,14 @@
-/* user_key_ssh: signs through an ssh-agent (draft-miller-ssh-agent; keys and signatures as in RFC 8709).
+/* user_key_ssh: signs through an ssh-agent (draft-miller-ssh-agent; keys and signatures as in RFC 8709, and in
+ * OpenSSH's PROTOCOL.u2f).
  *
  * This code never reads a private key file. ssh-add asks for the passphrase and loads the key into an agent that
- * only this process can reach. Every signed text begins with "enfilade: ", so it cannot be mistaken for an SSH
- * message. */
+ * only this process can reach. No signed text can be mistaken for an SSH login; proto/PROTOCOL.md says why. */
 #include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/base/subprocess.h"
 #include "common/base/yaml.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/user_key.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -19,17 +20,19 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define KEY_TYPE "ssh-ed25519"
-#define BLOB_LEN (4 + sizeof(KEY_TYPE) - 1 + 4 + ED25519_PUBLIC_LEN)
+#define BLOB_MAX 512u
 #define MESSAGE_MAX 8192u
 #define REQUEST_MAX (256u * 1024u) /* OpenSSH's agent closes the connection on a longer request */
-#define NOT_ED25519 "%s is not a plain Ed25519 key; create one with `ssh-keygen -t ed25519`"
+#define NOT_ED25519                                                                                                    \
+    "%s is not an Ed25519 key; create one with `ssh-keygen -t ed25519`, or with `-t ed25519-sk` for FIDO2"
 
 enum { REQUEST_IDENTITIES = 11, IDENTITIES_ANSWER = 12, SIGN_REQUEST = 13, SIGN_RESPONSE = 14 };
 
 struct agent {
     int socket;
-    uint8_t blob[BLOB_LEN]; /* the public key in SSH's wire format */
+    uint8_t blob[BLOB_MAX]; /* the public key in SSH's wire format */
+    size_t blob_len;
+    bool is_fido2;
     /* Both are empty for the user's agent. Our own agent lives as long as its child `keeper`, which exits when its
      * input is closed. */
     pid_t own;
@@ -52,18 +55,37 @@ static int take_string(struct cursor *c, struct bytes *ret)
     return cursor_take(c, len, ret);
 }
 
-/* Extracts the raw bytes from an SSH key or signature. */
-static int unwrap(struct bytes blob, uint8_t *ret, size_t len)
+/* Takes the public key from a->blob. */
+static int read_blob(struct agent *a, const char *path, struct user_key *ret, struct err *err)
+{
+    struct cursor c = {BYTES(a->blob, a->blob_len)};
+    struct bytes type = BYTES_NONE, key = BYTES_NONE, application = BYTES_NONE;
+    bool is_valid = take_string(&c, &type) == 0 && take_string(&c, &key) == 0 && key.len == ED25519_PUBLIC_LEN;
+    a->is_fido2 = bytes_is(type, SSH_FIDO2_ED25519);
+    is_valid = is_valid && (a->is_fido2 ? take_string(&c, &application) == 0 : bytes_is(type, SSH_ED25519));
+    if (!is_valid || c.left.len != 0)
+        return err_set(err, ERR_CONFIG, NOT_ED25519, path);
+    if (a->is_fido2 && !bytes_is(application, SSH_FIDO2_APPLICATION))
+        return err_set(err, ERR_CONFIG,
+                       "%s is a FIDO2 key for another application than `" SSH_FIDO2_APPLICATION
+                       "`; create one with `ssh-keygen -t ed25519-sk`, and without -O application",
+                       path);
+
+    memcpy(ret->signer.public, key.p, ED25519_PUBLIC_LEN);
+    ret->is_fido2 = a->is_fido2;
+    return hardware_key_wrap(ret, err);
+}
+
+/* A FIDO2 signature is kept as it is, and any other is reduced to its 64 bytes. */
+static bool read_signature(const struct agent *a, struct bytes blob, struct signature *ret)
 {
     struct cursor c = {blob};
     struct bytes type, value;
-    TRY(take_string(&c, &type));
-    TRY(take_string(&c, &value));
+    if (a->is_fido2)
+        return blob.len == SIGNATURE_FIDO2_LEN && signature_copy(blob, ret);
 
-    if (!bytes_is(type, KEY_TYPE) || value.len != len || c.left.len != 0)
-        return ERR_FORMAT;
-    memcpy(ret, value.p, len);
-    return 0;
+    const bool is_whole = take_string(&c, &type) == 0 && take_string(&c, &value) == 0 && c.left.len == 0;
+    return is_whole && bytes_is(type, SSH_ED25519) && value.len == ED25519_SIGNATURE_LEN && signature_copy(value, ret);
 }
 
 /* There is no deadline, because an agent may ask its user first. Errors: ERR_IO, and ERR_FORMAT if the answer is not
@@ -91,7 +113,7 @@ static int ask(struct agent *a, struct bytes question, uint8_t type, struct curs
     return a->answer[0] == type ? 0 : ERR_FORMAT;
 }
 
-static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN], struct err *err)
+static int agent_sign(void *holder, struct bytes text, struct signature *ret, struct err *err)
 {
     struct agent *a = holder;
     struct buf question;
@@ -100,7 +122,7 @@ static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
 
     buf_init(&question, REQUEST_MAX);
     buf_u8(&question, SIGN_REQUEST);
-    put_string(&question, BYTES_OF(a->blob));
+    put_string(&question, BYTES(a->blob, a->blob_len));
     put_string(&question, text);
     buf_u32be(&question, 0); /* flags */
 
@@ -114,18 +136,28 @@ static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
                        REQUEST_MAX / 1024, text.len / 1024);
     if (rc == ERR_IO)
         return err_set(err, ERR_IO, "ssh-agent does not answer");
-    if (rc != 0 || take_string(&answer, &signature) != 0 || unwrap(signature, ret, ED25519_SIGNATURE_LEN) != 0)
-        return err_set(err, ERR_CONFIG, "ssh-agent does not sign with this key: does `ssh-add -l` list it?");
+    if (rc != 0 || take_string(&answer, &signature) != 0 || !read_signature(a, signature, ret))
+        return err_set(
+            err, ERR_CONFIG,
+            "ssh-agent does not sign with this key: does `ssh-add -l` list it? %s is not plugged in, was not "
+            "touched in time, or got no PIN or a wrong one. The agent asks for a PIN through SSH_ASKPASS",
+            a->is_fido2 ? "If so, the device" : "If it is in a card, perhaps the device");
     return 0;
 }
 
 /* ---- opening and closing */
 
+static void disconnect(struct agent *a)
+{
+    if (a->socket >= 0)
+        (void)close(a->socket);
+    a->socket = -1;
+}
+
 static void agent_close(void *holder)
 {
     struct agent *a = holder;
-    if (a->socket >= 0)
-        (void)close(a->socket);
+    disconnect(a);
     if (a->own > 0)
         (void)kill(a->own, SIGTERM);
     (void)subprocess_wait(&a->keeper);
@@ -147,25 +179,28 @@ static int agent_connect(struct agent *a, const char *path, struct err *err)
     WORDS_COPY(to.sun_path, path);
 
     a->socket = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (a->socket < 0 || connect(a->socket, (const struct sockaddr *)&to, sizeof(to)) != 0)
-        return err_set(err, ERR_CONFIG, "no ssh-agent at %s: %s", path, strerror(errno));
-    return 0;
+    if (a->socket >= 0 && connect(a->socket, (const struct sockaddr *)&to, sizeof(to)) == 0)
+        return 0;
+
+    (void)err_set(err, ERR_CONFIG, "no ssh-agent at %s: %s", path, strerror(errno));
+    disconnect(a);
+    return ERR_CONFIG;
 }
 
-/* "ssh-ed25519 BASE64 comment" */
+/* "TYPE BASE64 comment" */
 static int read_public(struct bytes file, struct agent *a)
 {
-    size_t from = strlen(KEY_TYPE " "), to = from, len = 0;
-    if (!bytes_start_with(file, KEY_TYPE " "))
+    if (!bytes_take_prefix(&file, SSH_ED25519 " ") && !bytes_take_prefix(&file, SSH_FIDO2_ED25519 " "))
         return ERR_FORMAT;
 
-    while (to < file.len && file.p[to] > ' ')
-        to++;
-    return base64_decode(BYTES(file.p + from, to - from), a->blob, sizeof(a->blob), &len);
+    size_t len = 0;
+    while (len < file.len && file.p[len] > ' ')
+        len++;
+    return base64_decode(BYTES(file.p, len), a->blob, sizeof(a->blob), &a->blob_len);
 }
 
 /* Connects to the agent on first use, because printing the public key does not need one. */
-static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN], struct err *err)
+static int users_agent_sign(void *holder, struct bytes text, struct signature *ret, struct err *err)
 {
     struct agent *a = holder;
     const char *path = getenv("SSH_AUTH_SOCK");
@@ -176,7 +211,12 @@ static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519
 
     if (a->socket < 0)
         TRY(agent_connect(a, path, err));
-    return agent_sign(a, text, ret, err);
+
+    /* Some agents close the connection after a text that is too long. */
+    const int rc = agent_sign(a, text, ret, err);
+    if (rc == ERR_IO)
+        disconnect(a);
+    return rc;
 }
 
 int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err *err)
@@ -190,10 +230,9 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
     TRY(file_read(path, MESSAGE_MAX, &file, err));
 
     CLEANUP(buf_done) struct buf text = {.p = NULL};
-    if (normalize_text(buf_view(&file), &text, NULL, NULL) != 0 || read_public(buf_view(&text), a) != 0 ||
-        unwrap(BYTES_OF(a->blob), ret->signer.public, ED25519_PUBLIC_LEN) != 0)
+    if (normalize_text(buf_view(&file), &text, NULL, NULL) != 0 || read_public(buf_view(&text), a) != 0)
         return err_set(err, ERR_CONFIG, NOT_ED25519, path);
-    return 0;
+    return read_blob(a, path, ret, err);
 }
 
 /* ---- an agent of our own */
@@ -222,7 +261,7 @@ static int add_key(const char *socket_path, const char *key_path, struct err *er
     return 0;
 }
 
-static int find_key(struct agent *a, uint8_t ret[ED25519_PUBLIC_LEN])
+static int find_key(struct agent *a)
 {
     static const uint8_t question[] = {REQUEST_IDENTITIES};
     struct cursor answer;
@@ -232,8 +271,11 @@ static int find_key(struct agent *a, uint8_t ret[ED25519_PUBLIC_LEN])
     TRY(ask(a, BYTES_OF(question), IDENTITIES_ANSWER, &answer));
     TRY(cursor_u32be(&answer, &count));
     TRY(take_string(&answer, &blob));
-    TRY(unwrap(blob, ret, ED25519_PUBLIC_LEN));
-    memcpy(a->blob, blob.p, sizeof(a->blob));
+    if (blob.len > sizeof(a->blob))
+        return ERR_TOO_LONG;
+
+    memcpy(a->blob, blob.p, blob.len);
+    a->blob_len = blob.len;
     return 0;
 }
 
@@ -254,7 +296,8 @@ int user_key_open_ssh_private(const char *path, struct user_key *ret, struct err
     (void)unlink(socket_path); /* so that no other process can connect */
     (void)rmdir(folder);
 
-    if (rc == 0 && find_key(a, ret->signer.public) != 0)
-        rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
-    return rc;
+    TRY(rc);
+    if (find_key(a) != 0)
+        return err_set(err, ERR_CONFIG, NOT_ED25519, path);
+    return read_blob(a, path, ret, err);
 }

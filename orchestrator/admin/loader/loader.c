@@ -9,6 +9,7 @@
 #include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/loader/host_node.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -528,6 +529,7 @@ int loader_refresh(struct loader *l, bool syncs, struct err *err)
 int loader_key(struct loader *l, const struct user_key **ret, struct err *err)
 {
     const char *name = l->source.key == NULL && l->config != NULL ? l->config->key : l->source.key;
+    hardware_key_follow(l->shelf != NULL ? shelf_root(l->shelf) : NULL);
     if (l->remote != NULL && l->remote->key != NULL) {
         *ret = l->remote->key;
         return 0;

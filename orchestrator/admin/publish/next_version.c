@@ -322,7 +322,7 @@ static int add_holders(const struct required_signers *who, struct bytes note, bo
     for (const struct team_line *line; (line = next_version_holder(who, &position)) != NULL;) {
         struct bytes text;
         bool has_signed = false;
-        TRY(note_verify(note, &line->key, 1, &has_signed, &text, err));
+        TRY(note_verify_forms(SIGNATURE_ANY_FORM, note, &line->key, 1, &has_signed, &text, err));
         owner_signed[find_team(who, line)] |= has_signed;
     }
     return 0;
@@ -335,9 +335,9 @@ static int put_missing(const struct required_signers *who, struct bytes note, bo
     bool *owner_signed = signed_ + who->count;
     if (is_signed(note)) {
         struct bytes text;
-        TRY(note_verify(note, who->keys, who->count, signed_, &text, err));
+        TRY(note_verify_forms(SIGNATURE_ANY_FORM, note, who->keys, who->count, signed_, &text, err));
         if (who->owner_count > 0)
-            TRY(note_verify(note, who->owners, who->owner_count, owner_signed, &text, err));
+            TRY(note_verify_forms(SIGNATURE_ANY_FORM, note, who->owners, who->owner_count, owner_signed, &text, err));
         TRY(add_holders(who, note, owner_signed, err));
     }
 

@@ -782,6 +782,8 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
     const bool is_unknown_level = d->status.level > LEVEL_NEWEST; /* a stolen key may have named it */
     if (c->lift_revocations && is_unknown_level && c->level >= LEVEL_FLOOR)
         d->status.level = c->level;
+    if (shelf_root(l->shelf) != NULL && shelf_root(l->shelf)->root.forms == SIGNATURE_ANY_FORM)
+        d->status.level = higher(d->status.level, LEVEL_SSHSIG);
 
     if (last != NULL) {
         if (cannot_wait(c))

@@ -73,9 +73,10 @@ static int sign_login(struct remote *r, const uint8_t key_hash[HASH_LEN], struct
     struct remote_private *p = r->private;
     char text[LOGIN_TEXT_MAX];
     uint64_t expires_ms = now_ms() + REMOTE_LOGIN_MS;
-    TRY(user_key_sign(r->key, login_text(r->network, key_hash, expires_ms, text), p->login_signature, err));
-    p->login.login = (struct msg_login){
-        .key = BYTES_OF(r->key->signer.public), .expires_ms = expires_ms, .signature = BYTES_OF(p->login_signature)};
+    TRY(user_key_sign(r->key, login_text(r->network, key_hash, expires_ms, text), &p->login_signature, err));
+    p->login.login = (struct msg_login){.key = BYTES_OF(r->key->signer.public),
+                                        .expires_ms = expires_ms,
+                                        .signature = signature_view(&p->login_signature)};
     return 0;
 }
 

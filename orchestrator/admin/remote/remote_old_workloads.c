@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define NOT_ENROLLED "a workload that is not enrolled"
+
 struct row { /* of Health.users */
     uint8_t key_hash[HASH_LEN], time[8], level;
 };
@@ -21,7 +23,7 @@ static int compare_descending(const void *a, const void *b)
 static void visit_name(const struct shelf *s, const struct row *row, remote_old_workloads_visit visit, void *arg)
 {
     if (bytes_is_zero(BYTES_OF(row->key_hash))) {
-        visit(arg, "a workload that is not enrolled");
+        visit(arg, NOT_ENROLLED);
         return;
     }
 
@@ -51,8 +53,9 @@ static int read_rows(struct remote *r, const char *policy, struct buf *all, stru
     return 0;
 }
 
-/* Visits the workloads whose last grant has a level below LEVEL_TEAMS. */
-static void each_old(const struct remote *r, struct buf *all, remote_old_workloads_visit visit, void *arg)
+/* Visits the workloads whose last grant has a level below this one. */
+static void each_old(const struct remote *r, struct buf *all, unsigned level, remote_old_workloads_visit visit,
+                     void *arg)
 {
     struct row *rows = (struct row *)all->p;
     const size_t count = all->len / sizeof(*rows);
@@ -61,7 +64,7 @@ static void each_old(const struct remote *r, struct buf *all, remote_old_workloa
 
     for (size_t i = 0; i < count; i++) {
         const bool is_last_grant = i == 0 || !hash_equal(rows[i].key_hash, rows[i - 1].key_hash);
-        if (is_last_grant && rows[i].level < LEVEL_TEAMS)
+        if (is_last_grant && rows[i].level < level)
             visit_name(r->shelf, &rows[i], visit, arg);
     }
 }
@@ -77,7 +80,23 @@ int remote_old_workloads(struct remote *r, const char *policy, struct descriptio
     buf_init(&all, r->count * NOTE_MAX);
     *ret = (struct description){""};
     TRY(read_rows(r, policy, &all, err));
-    each_old(r, &all, add_name, ret);
+    each_old(r, &all, LEVEL_TEAMS, add_name, ret);
+    return 0;
+}
+
+static void add_enrolled_name(void *names, const char *name)
+{
+    if (!str_equal(name, NOT_ENROLLED))
+        add_name(names, name);
+}
+
+int remote_old_workloads_enrolled(struct remote *r, unsigned level, struct description *ret, struct err *err)
+{
+    CLEANUP(buf_done) struct buf all;
+    buf_init(&all, r->count * NOTE_MAX);
+    *ret = (struct description){""};
+    TRY(read_rows(r, "*", &all, err));
+    each_old(r, &all, level, add_enrolled_name, ret);
     return 0;
 }
 
@@ -98,7 +117,7 @@ int remote_old_workloads_each_of_former_owner(struct remote *r, const char *pref
 
     team_users_name(prefix, true, name);
     TRY(read_rows(r, name, &all, err));
-    each_old(r, &all, visit, arg);
+    each_old(r, &all, LEVEL_TEAMS, visit, arg);
     return 0;
 }
 

@@ -19,6 +19,10 @@ MUST_CHECK int remote_old_workloads_check(struct remote *r, const char *policy, 
  */
 MUST_CHECK int remote_old_workloads_check_all(struct remote *r, const char *what, bool allows_outage, struct err *err);
 
+/* Sets *ret to the names of the enrolled workloads whose last grant was at a connection below this level, or to "". */
+MUST_CHECK int remote_old_workloads_enrolled(struct remote *r, unsigned level, struct description *ret,
+                                             struct err *err);
+
 typedef void (*remote_old_workloads_visit)(void *arg, const char *name);
 /* Visits the workloads whose last secret of this prefix was a former owner's. Nodes before release 0.6 know of none.
  * Errors: ERR_VERSION, and those of remote_old_workloads. */

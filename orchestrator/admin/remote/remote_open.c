@@ -1,5 +1,6 @@
 /* remote_open: opens a remote from a configuration or an invitation, and closes it. */
 #include "common/net/identity.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_busy.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
@@ -171,11 +172,14 @@ int remote_open(const struct remote_source *source, struct remote **ret, struct 
     }
 
     int rc = open_any(r, source, err);
-    if (rc == 0)
-        *ret = r;
-    else
+    if (rc != 0) {
         remote_close(r);
-    return rc;
+        return rc;
+    }
+
+    hardware_key_follow(shelf_root(r->shelf));
+    *ret = r;
+    return 0;
 }
 
 void remote_close(struct remote *r)

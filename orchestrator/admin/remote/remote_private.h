@@ -50,7 +50,7 @@ struct remote_private {
     uint8_t root_hash[HASH_LEN]; /* the pinned one */
 
     struct message login; /* expires_ms is 0 until there is one; it points into the next two members */
-    uint8_t login_signature[ED25519_SIGNATURE_LEN];
+    struct signature login_signature;
     struct message *node_login;
 
     struct document *roster;        /* the nodes' entries point into it */

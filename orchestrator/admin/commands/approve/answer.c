@@ -36,7 +36,7 @@ static int sign(const struct user_key *user_key, const struct approver *me, stru
     a->signer = me->key;
     if (!buf_ok(&text))
         return err_nomem(err);
-    return user_key_sign(user_key, buf_view(&text), a->signature, err);
+    return user_key_sign(user_key, buf_view(&text), &a->signature, err);
 }
 
 /* One member is enough for a yes, because the workload shows it to the others. A no must reach so many members that

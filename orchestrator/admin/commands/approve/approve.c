@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/approve/answer.h"
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/admin/commands/approve/standing.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/loop.h"
@@ -26,6 +27,7 @@ static bool is_interactive(const struct approve_run *d)
 static int refresh(struct approve_run *d, bool respects_backoff, struct err *err)
 {
     TRY(board_client_update(&d->client, respects_backoff, err));
+    hardware_key_follow(shelf_root(depot_shelf(d->client.depot)));
     return inbox_fill(&d->inbox, &d->client, err);
 }
 
@@ -336,9 +338,11 @@ static int do_watch(struct approve_run *d, struct err *err)
     struct err failure = {0};
     warnings_flush();
     (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
+    hardware_key_warn_unattended(&d->user_key.signer, d->reports_changes ? "twice every hour" : "every 12 hours");
 
     while (may_watch(d, failure.code)) {
         change_watch_poll(&d->changes, d->as_json);
+        TRY(hardware_key_check(&d->user_key.signer, err));
         if (ferror(stdout) != 0)
             return 0;
 
@@ -377,28 +381,27 @@ static int open_remote(const struct approve_run *d, struct remote **ret, struct 
     return remote_open(&source, ret, err);
 }
 
-/* The cached roster may be so old that it lacks the HSM nodes. After a failure, those that it has may still answer. */
-static void update_cache(const struct approve_run *d, struct err *ret_failure)
+/* The cached roster may be so old that it lacks the HSM nodes. After a failure, those that it has may still answer.
+ * Returns false if it has left the cache as it is, to spare a hardware key the touch for a login. */
+static bool update_cache(const struct approve_run *d, bool is_needed, struct err *ret_failure)
 {
     struct remote *r = NULL;
-    if (open_remote(d, &r, ret_failure) == 0 && remote_sync(r, ret_failure) == 0)
+    const int rc = open_remote(d, &r, ret_failure);
+    const bool updates = is_needed || hardware_key_kind(&d->user_key.signer) == HARDWARE_NONE;
+    if (rc == 0 && (!updates || remote_sync(r, ret_failure) == 0))
         ret_failure->code = 0;
     remote_close(r);
+    return updates;
 }
 
-static int open_inbox(struct approve_run *d, struct err *err)
+/* *ret_is_updated says whether the cache was updated first. */
+static int open_inbox(struct approve_run *d, bool needs_update, bool *ret_is_updated, struct err *err)
 {
     struct board_client *r = &d->client;
-    TRY(read_options(d, err));
-    TRY(config_load(cli_config(d->config_path), &d->config, err));
-
-    if (d->key_source.key == NULL && d->key_source.module == NULL)
-        d->key_source.key = d->config->key;
-    TRY(user_key_open_source(&d->key_source, &d->user_key, err));
-
     struct err failure = {0};
+    *ret_is_updated = true;
     if (d->config->is_connected) {
-        update_cache(d, &failure);
+        *ret_is_updated = update_cache(d, needs_update, &failure);
         config_free(d->config); /* it may pin another root now */
         d->config = NULL;
         TRY(config_load(cli_config(d->config_path), &d->config, err));
@@ -420,19 +423,48 @@ static int open_inbox(struct approve_run *d, struct err *err)
     return rc;
 }
 
-static int with_inbox(struct approve_run *d, struct operands operands, action act, struct err *err)
+static void close_inbox(struct approve_run *d)
 {
-    d->id = operands.at[0];
-    int rc = open_inbox(d, err);
-    if (rc == 0)
-        rc = act(d, err);
-
     remote_close(d->changes.remote);
     inbox_done(&d->inbox);
     board_client_close(&d->client);
     if (d->client.depot != NULL)
         depot_close(d->client.depot);
     loop_free(d->client.loop, CLOSE_MS);
+
+    d->changes.remote = NULL;
+    memset(&d->inbox, 0, sizeof(d->inbox));
+    memset(&d->client, 0, sizeof(d->client));
+}
+
+static int start(struct approve_run *d, struct err *err)
+{
+    TRY(read_options(d, err));
+    TRY(config_load(cli_config(d->config_path), &d->config, err));
+
+    if (d->key_source.key == NULL && d->key_source.module == NULL)
+        d->key_source.key = d->config->key;
+    TRY(user_key_open_source(&d->key_source, &d->user_key, err));
+
+    bool is_updated = false;
+    const int rc = open_inbox(d, false, &is_updated, err);
+    if (rc == 0 || is_updated || d->config == NULL)
+        return rc;
+
+    TRY(hardware_key_check(&d->user_key.signer, err));
+    close_inbox(d);
+    *err = (struct err){0};
+    return open_inbox(d, true, &is_updated, err);
+}
+
+static int with_inbox(struct approve_run *d, struct operands operands, action act, struct err *err)
+{
+    d->id = operands.at[0];
+    int rc = start(d, err);
+    if (rc == 0)
+        rc = act(d, err);
+
+    close_inbox(d);
     config_free(d->config);
     user_key_close(&d->user_key);
     return rc;

@@ -56,8 +56,9 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 {
     struct board_node *s = arg;
     const struct board_client *r = s->client;
-    const struct message m = {.type = MESSAGE_WATCH,
-                              .watch = {BYTES_OF(r->user_key->signer.public), r->pass_ends_ms, BYTES_OF(r->pass)}};
+    const struct message m = {
+        .type = MESSAGE_WATCH,
+        .watch = {BYTES_OF(r->user_key->signer.public), r->pass_ends_ms, signature_view(&r->pass)}};
     struct err err = {0};
     (void)peer;
     if (tls_level(conn_tls(conn)) >= LEVEL_APPROVALS) {
@@ -176,7 +177,7 @@ static int renew_pass(struct board_client *r, struct tls_context *tls, struct er
     r->pass_ends_ms = 0;
     if (!buf_ok(&text))
         return err_nomem(err);
-    TRY(user_key_sign(r->user_key, buf_view(&text), r->pass, err));
+    TRY(user_key_sign(r->user_key, buf_view(&text), &r->pass, err));
     r->pass_ends_ms = ends_ms;
     return 0;
 }

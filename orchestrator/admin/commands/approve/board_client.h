@@ -35,7 +35,7 @@ struct board_client {
     size_t count;
 
     /* private to board_client.c */
-    uint8_t pass[ED25519_SIGNATURE_LEN];
+    struct signature pass;
     uint64_t pass_ends_ms;
     bool is_asking, is_quiet;
 };

@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
@@ -145,7 +146,7 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
         return NULL;
 
     for (size_t i = 0; i < d->note_count; i++)
-        if (memcmp(d->notes[i]->signature, a.signature, sizeof(a.signature)) == 0)
+        if (hash_equal(d->notes[i]->hash, a.hash) && note_keys_find(&d->notes[i]->signer, 1, a.signer.public) != NULL)
             return d->notes[i];
 
     if (d->note_count == INBOX_NOTES_MAX)

@@ -13,6 +13,7 @@
 #include "orchestrator/admin/base/alloc_exit.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "proto/level.h"
@@ -371,6 +372,8 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
     TRY(remote_open(&source, &d->remote, err));
     remote_voters_include_revoked(d->remote, true); /* whoever can revoke a node must not be able to hide its log */
     f->network = d->remote->network;
+    if (d->remote->key != NULL && until_ms == UINT64_MAX)
+        hardware_key_warn_unattended(&d->remote->key->signer, "twice every hour");
     if (g->cursor != NULL) {
         TRY(follow_cursor_read(f, g->cursor, err));
         TRY(follow_changes_open(f, g->cursor, err));
@@ -386,6 +389,8 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
     for (;;) {
         const bool is_last = clock_system_now_ms() - SIGNED_MS >= until_ms;
         TRY(run_round(d, err));
+        if (d->remote->key != NULL)
+            TRY(hardware_key_check(&d->remote->key->signer, err));
         print_heartbeat_if_due(d);
         if (f->has_more)
             continue;

@@ -69,7 +69,8 @@ static void add_if_signed(const struct document *d, const struct note_key *key, 
 {
     bool has_signed = false;
     struct bytes text;
-    if (can_add(to, key) && note_verify(d->note, key, 1, &has_signed, &text, NULL) == 0 && has_signed)
+    if (can_add(to, key) && note_verify_forms(SIGNATURE_ANY_FORM, d->note, key, 1, &has_signed, &text, NULL) == 0 &&
+        has_signed)
         to->names[to->count++] = key->name;
 }
 

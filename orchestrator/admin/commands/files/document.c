@@ -17,6 +17,7 @@
 #include "orchestrator/admin/commands/files/connected_signing.h"
 #include "orchestrator/admin/commands/files/parts_diff.h"
 #include "orchestrator/admin/guard/guard_report.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/publish/document_files.h"
@@ -446,8 +447,10 @@ static int sign_by(struct signing *g, const struct ed25519_signer *signer, const
     const struct document *d = g->document;
     struct note_key vkey;
     TRY(make_vkey(signer, name, &vkey, err)); /* says what is wrong with the name */
-    if (d->type == DOCUMENT_ROOT)
+    if (d->type == DOCUMENT_ROOT) {
         TRY(say_in_force(g, &vkey, err));
+        hardware_key_follow(d);
+    }
     TRY(note_sign_by(buf_view(&g->file), name, signer, &g->note, err));
 
     if (d->type == DOCUMENT_POLICY)

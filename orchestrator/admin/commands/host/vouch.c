@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/voucher.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/device_table.h"
 #include "orchestrator/cli/cli.h"
@@ -30,12 +31,12 @@ static int write_voucher(const struct signing *s, const struct device *d, struct
     if (!buf_ok(&text))
         return err_nomem(err);
 
-    uint8_t signature[ED25519_SIGNATURE_LEN];
-    TRY(user_key_sign(&s->user_key, buf_view(&text), signature, err));
+    struct signature signature;
+    TRY(user_key_sign(&s->user_key, buf_view(&text), &signature, err));
 
     CLEANUP(buf_done) struct buf note;
     buf_init(&note, VOUCHERS_LEN_MAX);
-    TRY(note_add(buf_view(&text), &s->signer, signature, &note, err));
+    TRY(note_add(buf_view(&text), &s->signer, signature_view(&signature), &note, err));
     TRY(file_write(path, buf_view(&note), 0644, err));
 
     if (puts(path) < 0 || fflush(stdout) != 0)
@@ -57,6 +58,7 @@ static int prepare(struct signing *s, struct err *err)
     TRY(user_key_open_source(&s->key_source, &s->user_key, err));
     if (note_key_make(s->name, s->user_key.signer.public, &s->signer) != 0)
         return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or spaces");
+    hardware_key_announce(&s->user_key.signer, "vouching", count);
     return file_make_folder(s->out, 0755, err);
 }
 

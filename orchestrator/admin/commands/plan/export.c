@@ -304,7 +304,8 @@ static int write_file(struct exporting *e, bool has_directory, struct buf *out, 
             (void)snprintf(key.name, sizeof(key.name), "%s/%s", e->root->network, e->holders[i].name);
         buf_printf(out, "  - {name: %s, key: ", e->holders[i].name);
         note_key_text(&key, out);
-        buf_str(out, "}\n");
+        const enum hardware_kind kind = root_hardware_kind(&e->root->root, key.public);
+        buf_printf(out, "%s%s}\n", kind != HARDWARE_NONE ? ", hardware: " : "", hardware_kind_name(kind));
     }
 
     buf_put(out, buf_view(&e->body));

@@ -28,7 +28,7 @@
 
 static const cyaml_schema_value_t name_item = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, 1024)};
 static const cyaml_schema_field_t holder_fields[] = {NEEDED(name, file_holder), NEEDED(key, file_holder),
-                                                     CYAML_FIELD_END};
+                                                     OPTIONAL(hardware, file_holder), CYAML_FIELD_END};
 static const cyaml_schema_field_t role_fields[] = {
     OPTIONAL(threshold, file_role), LIST(holders, file_role, name_item, NETWORK_FILE_ROLE_MAX), CYAML_FIELD_END};
 static const cyaml_schema_field_t roles_fields[] = {ROLE("root", ROLE_ROOT),           ROLE("roster", ROLE_ROSTER),
@@ -69,12 +69,18 @@ static const cyaml_schema_field_t fields[] = {
     CYAML_FIELD_END};
 static const cyaml_schema_value_t schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct network_file, fields)};
 
-const struct note_key *network_file_key(const struct network_file *f, const char *holder)
+const struct file_holder *network_file_holder(const struct network_file *f, const char *name)
 {
     for (size_t i = 0; i < f->holders_count; i++)
-        if (str_equal(f->holders[i].name, holder))
-            return &f->holders[i].parsed;
+        if (str_equal(f->holders[i].name, name))
+            return &f->holders[i];
     return NULL;
+}
+
+const struct note_key *network_file_key(const struct network_file *f, const char *holder)
+{
+    const struct file_holder *h = network_file_holder(f, holder);
+    return h != NULL ? &h->parsed : NULL;
 }
 
 bool network_file_is_same_owner(const struct file_owner *a, const struct file_owner *b)
@@ -222,6 +228,11 @@ static int check_holder(struct network_file *f, size_t i, struct err *err)
         if (memcmp(f->holders[k].parsed.public, h->parsed.public, ED25519_PUBLIC_LEN) == 0)
             return err_set(err, ERR_CONFIG, "%s: %s has the same key; list each key once",
                            field_of("holders", i, ".key", field), f->holders[k].name);
+
+    h->parsed_hardware = hardware_kind_from(bytes_str(h->hardware));
+    if (h->hardware != NULL && h->parsed_hardware == HARDWARE_NONE)
+        return err_set(err, ERR_CONFIG, "%s: must be fido2, card-256 or card-1024, as `enfilade connect` prints it",
+                       field_of("holders", i, ".hardware", field));
 
     (void)snprintf(h->parsed.name, sizeof(h->parsed.name), "%.64s/%.64s", f->network, h->name);
     return 0;

@@ -16,8 +16,9 @@
 
 /* The counts are unsigned and the names end in _count because libcyaml fills these structs. */
 struct file_holder {
-    char *name, *key;
-    struct note_key parsed; /* named NETWORK/NAME */
+    char *name, *key, *hardware; /* the last may be NULL */
+    struct note_key parsed;      /* named NETWORK/NAME */
+    enum hardware_kind parsed_hardware;
 };
 struct file_role {
     char *threshold, **holders;
@@ -86,8 +87,9 @@ struct network_file { /* all names are valid and distinct, and every holder that
 
 /* Errors: ERR_CONFIG ("SOURCE: line N: FIELD: …"), ERR_NOMEM. */
 MUST_CHECK int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err);
-void network_file_free(struct network_file *f);                                            /* NULL is fine */
-const struct note_key *network_file_key(const struct network_file *f, const char *holder); /* NULL if unknown */
+void network_file_free(struct network_file *f);                                                /* NULL is fine */
+const struct file_holder *network_file_holder(const struct network_file *f, const char *name); /* NULL if unknown */
+const struct note_key *network_file_key(const struct network_file *f, const char *holder);     /* NULL if unknown */
 /* Returns the position of the first name in sorted_workloads that is not before this one, or their count. */
 size_t network_file_seek_workload(const struct network_file *f, const char *name);
 bool network_file_has_workload(const struct network_file *f, const char *name);

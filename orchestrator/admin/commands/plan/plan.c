@@ -59,6 +59,7 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_leave(p, err));
     }
 
+    TRY(plan_hardware_level(p, err));
     TRY(plan_check_removals(p, err));
     plan_workload_owners(p);
     plan_name_differences(p);
@@ -342,6 +343,7 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
 static void planning_done(struct planning *p)
 {
     document_unref(p->root);
+    document_unref(p->unraised_root);
     for (size_t i = 0; i < p->removal_count; i++)
         buf_done(&p->removals[i]);
     for (size_t i = 0; i < p->roster_count; i++)

@@ -23,7 +23,8 @@ struct planning { /* all documents are references */
 
     /* The next versions. Each is NULL, or its count is 0, if the current one stays. */
     struct document *root;
-    struct buf *removals; /* the texts of the lists that its new removals name */
+    struct document *unraised_root; /* what `root` was before plan_hardware_level; others may borrow from it */
+    struct buf *removals;           /* the texts of the lists that its new removals name */
     size_t removal_count;
     struct document *rosters[CHANGE_PHASES_MAX];
     size_t roster_count;
@@ -75,7 +76,10 @@ MUST_CHECK int plan_fit(struct planning *p, struct err *err);
 MUST_CHECK int plan_approvers(struct planning *p, struct err *err);
 MUST_CHECK int plan_enter(struct planning *p, struct err *err);
 MUST_CHECK int plan_leave(struct planning *p, struct err *err);
+MUST_CHECK int plan_hardware_level(struct planning *p, struct err *err);
 
+/* For plan_root, after plan_teams: fills in the marks, and sets *differs if one is new. */
+MUST_CHECK int plan_hardware_keys(struct planning *p, struct root *next, bool *differs, struct err *err);
 /* For plan_root: fills in the owners and the lines about teams, and sets *differs if those change. */
 MUST_CHECK int plan_teams(struct planning *p, struct root *next, bool *differs, struct err *err);
 

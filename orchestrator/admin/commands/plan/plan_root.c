@@ -181,6 +181,7 @@ int plan_root(struct planning *p, struct err *err)
     b.differs |= b.next.admits_enrolled_keys != b.before->admits_enrolled_keys;
 
     TRY(plan_teams(p, &b.next, &b.differs, err));
+    TRY(plan_hardware_keys(p, &b.next, &b.differs, err));
     TRY(check_founding_key(&b, err));
     if (!b.differs)
         return 0;

@@ -12,6 +12,7 @@
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "proto/level.h"
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,12 +56,30 @@ static int append(struct building *b, const struct root_owner *o, enum team_role
 
 /* ---- first keys */
 
+/* A holder who moves to a hardware key hands the prefix over with the old key. If that is lost, `add` also names the
+ * prefix under --team. */
+static bool moves_to_hardware(const struct building *b, const struct root_owner *old, const char *name)
+{
+    const struct plan_access *access = b->plan->options->access;
+    const struct file_holder *h = network_file_holder(b->plan->file, name);
+    if (h->parsed_hardware == HARDWARE_NONE || (access != NULL && json_object_get(access->teams, old->prefix) != NULL))
+        return false;
+
+    const struct note_key *holders[TEAM_MEMBERS_MAX];
+    const size_t count = team_members(b->before, old, TEAM_HOLDER, holders);
+    for (size_t i = 0; i < count; i++)
+        if (str_equal(change_key_name(b->plan->file->network, holders[i]), name))
+            return true;
+    return false;
+}
+
 /* A prefix keeps its first key as long as one of its holders stays. Otherwise a new owner takes it over. */
 static const struct note_key *find_kept_key(const struct building *b, const struct file_owner *wanted)
 {
     const struct root_owner *old = root_find_prefix(b->before, wanted->parsed_prefix);
     for (size_t i = 0; old != NULL && i < wanted->member_count; i++)
-        if (is_member(b->before, old, TEAM_HOLDER, network_file_key(b->plan->file, wanted->members[i])->public))
+        if (is_member(b->before, old, TEAM_HOLDER, network_file_key(b->plan->file, wanted->members[i])->public) ||
+            moves_to_hardware(b, old, wanted->members[i]))
             return &old->key;
     return NULL;
 }

@@ -90,7 +90,7 @@ void health_report_print(const struct health_report *sum)
 
     if (sum->network_level > 0)
         printf("the network is at level %" PRIu64 "; this release supports up to %u\n", sum->network_level,
-               LEVEL_NEWEST);
+               sum->network_level >= LEVEL_SSHSIG ? LEVEL_SSHSIG : LEVEL_NEWEST);
     if (sum->older.len > 0)
         printf("an older release runs on%.*s %s\n", PRINTF_BYTES(sum->older),
                health_report_is_ok(sum) ? "so the level cannot be raised" : "below the network's level: upgrade now");

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_take.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
@@ -146,6 +147,9 @@ static int report(struct remote *r, const struct survey_options *o, struct err *
 /* A watch outlasts an unavailable network, so it prints that error itself. */
 static int watch(struct remote *r, const struct survey_options *o)
 {
+    if (r->key != NULL)
+        hardware_key_warn_unattended(&r->key->signer, "twice every hour");
+
     for (;; (void)sleep(WATCH_PAUSE_S)) {
         struct err err = {0};
         int result = report(r, o, &err);

@@ -274,7 +274,8 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(s->now_ms, time);
     buf_printf(out, "%s at %s", s->remote->network, time);
-    if (shelf_level(s->remote->shelf) < LEVEL_NEWEST) /* The level matters only until an upgrade is complete. */
+    if (shelf_level(s->remote->shelf) !=
+        LEVEL_NEWEST) /* It matters during an upgrade, and for going back from level 9. */
         buf_printf(out, ", level %u", shelf_level(s->remote->shelf));
     buf_str(out, "\n\n");
 

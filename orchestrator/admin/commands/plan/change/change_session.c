@@ -10,6 +10,7 @@
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_rows.h"
@@ -147,6 +148,15 @@ int change_session_check_new(const struct change_session *s, struct err *err)
     const struct pending_change *same = change_pending_find(&s->pending, s->chosen->change->id);
     if (same != NULL && !change_pending_is_open(same))
         return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
+    return change_session_check_releases(s, err);
+}
+
+/* The nodes may not list workloads for a newcomer. The signer service checks again before it applies the change. */
+int change_session_check_releases(const struct change_session *s, struct err *err)
+{
+    struct err why = {0};
+    if (change_hardware_check_releases(s->loader.remote, s->chosen->change, &why) == ERR_VERSION)
+        return err_set(err, ERR_VERSION, "nothing was signed, because %s", why.text);
     return 0;
 }
 
@@ -332,6 +342,7 @@ static void write_signers(const struct change_signatures *s, struct buf *out)
         for (size_t i = 0; i < n->count; i++) {
             buf_str(out, i > 0 ? ", " : "");
             buf_printable(out, bytes_str(change_key_name(s->change->network, &n->keys[i])));
+            buf_str(out, change_hardware_which_key(s->change, &n->keys[i]));
             buf_str(out, change_signatures_has(s, n->keys[i].public) ? " (signed)" : "");
         }
         buf_str(out, "\n");

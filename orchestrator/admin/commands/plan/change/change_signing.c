@@ -333,6 +333,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
+    TRY(change_session_check_releases(s, err));
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
     TRY(enrol_devices(s, o, is_named, signer->key, err));
 

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/join/join_ca.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_config.h"
@@ -35,6 +36,7 @@ struct connecting {
     bool is_encrypted; /* the new key */
     bool is_changed;   /* a key was created, or the configuration is new or names another key */
     struct user_key key;
+    enum hardware_kind hardware;
     name_text name;
     struct buf vkey;
     uint64_t rights;
@@ -242,6 +244,19 @@ static int describe_key(struct connecting *c, struct err *err)
     return 0;
 }
 
+static int try_key(struct connecting *c, struct err *err)
+{
+    const int rc = hardware_key_try(&c->key.signer, &c->hardware, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "nothing was changed, because your key has not signed a trial text");
+
+    if (c->hardware != HARDWARE_NONE && c->hardware != HARDWARE_FIDO2)
+        (void)fputs("enfilade: your card has signed only short texts, so its line is marked. If you have only missed a "
+                    "touch, run this command again\n",
+                    stderr);
+    return 0;
+}
+
 /* ---- the whole command */
 
 /* A key without a role cannot log in yet, which is the normal case for a newcomer. */
@@ -313,6 +328,7 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     if (c->name[0] == '\0')
         TRY(take_name_of_key(c, err));
     TRY(describe_key(c, err));
+    TRY(try_key(c, err));
 
     if (c->replaces)
         TRY(set_cache_aside(c, err));
@@ -320,6 +336,12 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
         .path = c->config, .shelf = c->remote->shelf, .key = key_setting, .existing = c->existing};
     TRY(remote_config_write(&config, err));
     c->is_changed = c->new_key != NULL || c->existing == NULL || names_another_key(c->existing, key_setting);
+
+    if (c->existing != NULL && c->existing->key != NULL && names_another_key(c->existing, key_setting))
+        (void)fprintf(stderr,
+                      "enfilade: the configuration now names the new key. Until a change has replaced your old one, "
+                      "keep it, and use it with --key %s\n",
+                      c->existing->key);
 
     if (c->makes_ca)
         TRY(post_ca(c, err));
@@ -342,6 +364,8 @@ static void put_json(const struct connecting *c, struct buf *out)
     json_text(&j, "config", c->config);
     json_text(&j, "name", c->name);
     json_bytes(&j, "key", buf_view(&c->vkey));
+    if (c->hardware != HARDWARE_NONE)
+        json_text(&j, "hardware", hardware_kind_name(c->hardware));
 
     if (c->makes_ca)
         json_text(&j, "device_ca", c->ca_fingerprint);
@@ -373,7 +397,8 @@ static int report(const struct connecting *c)
                                                 "sign, who give it to `enfilade add`:\n",
                 stderr);
 
-    buf_printf(&out, "holders:\n  - {name: %s, key: %.*s}\n", c->name, PRINTF_BYTES(c->vkey));
+    buf_printf(&out, "holders:\n  - {name: %s, key: %.*s%s%s}\n", c->name, PRINTF_BYTES(c->vkey),
+               c->hardware != HARDWARE_NONE ? ", hardware: " : "", hardware_kind_name(c->hardware));
     if (c->makes_ca)
         buf_printf(&out, "device_cas:\n  - {fingerprint: %s}\n", c->ca_fingerprint);
     return cli_print(&out);
@@ -423,6 +448,9 @@ static const struct command_option options[] = {
 static const char description[] =
     "The command prints a line with your public key. Your key gets a role when those who sign have given that "
     "line to `enfilade add`. Anybody who has a role can print an invitation with `enfilade invite`.\n"
+    "\n"
+    "A key in ssh-agent or a token first signs trial texts. The line of a FIDO2 key is marked with `hardware`, and so "
+    "is that of a card that signs only short texts. Pass it on with that mark.\n"
     "\n"
     "Running the command again is safe. It keeps your key and any lines that you added to the configuration.";
 

@@ -41,11 +41,12 @@ struct adding {
 static const struct command_option options[] = {
     [NODES] = OPTION_LIST(struct adding, given[NODES], "nodes", "NODE=OPERATOR,...",
                           "Add these nodes, or update them after a restore or a rotation."),
-    [REPLACE] = OPTION_LIST(struct adding, given[REPLACE], "replace", "OLD=NEW,...",
-                            "Give a person's places as an administrator, auditor, owner and writer to another, or a "
-                            "node's shares to one of --nodes, and remove "
-                            "OLD. For a lost or stolen key, give the same name twice. The approvers of policies stay. "
-                            "To replace one, in all policies or those of --for, write approver/OLD=NEW."),
+    [REPLACE] = OPTION_LIST(
+        struct adding, given[REPLACE], "replace", "OLD=NEW,...",
+        "Give a person's places as an administrator, auditor, owner and writer to another, or a "
+        "node's shares to one of --nodes, and remove "
+        "OLD. For a new key, also after a loss or theft, give the same name twice. The approvers of policies stay. "
+        "To replace one, in all policies or those of --for, write approver/OLD=NEW."),
     [ADMINS] = OPTION_LIST(struct adding, given[ADMINS], "admins", "NAME,...", "Add these administrators."),
     [ONLY_SIGNERS] = OPTION_LIST(struct adding, given[ONLY_SIGNERS], "only-signers", "NAME,...",
                                  "Give the status role to these keys, and take it from all others."),
@@ -282,17 +283,31 @@ static bool is_same_key(const json_t *a, const json_t *b)
            change_keys_include(&x, 1, y.public);
 }
 
+/* Copies the mark of this name's line into its row. Returns true if the row had another one, or none. */
+static bool use_mark(struct adding *a, const char *name)
+{
+    json_t *holder = network_edit_find(a->edit.file, "holders", name);
+    json_auto_t *mark = join_lines_take(a->lines, "hardware", name);
+    if (mark == NULL || json_equal(mark, json_object_get(holder, "hardware")))
+        return false;
+
+    (void)json_object_set(holder, "hardware", mark);
+    return true;
+}
+
 /* A known holder needs no line, so an inserted one must not replace the key. */
 static int add_holder(struct adding *a, const char *name, struct err *err)
 {
     const json_t *known = json_object_get(network_edit_find(a->edit.file, "holders", name), "key");
     if (known == NULL)
-        return use_line(a, "holders", "key", name, err);
+        TRY(use_line(a, "holders", "key", name, err));
 
     json_auto_t *line = join_lines_take(a->lines, "key", name);
     if (line != NULL && !is_same_key(line, known))
         return err_set(err, ERR_USAGE, "the network knows %s with another key; to replace it, give --replace %s=%s",
                        name, name, name);
+
+    (void)use_mark(a, name);
     return 0;
 }
 
@@ -300,10 +315,14 @@ static int add_holder(struct adding *a, const char *name, struct err *err)
 
 static int replace_key(struct adding *a, const char *name, struct err *err)
 {
-    const json_t *holder = network_edit_find(a->edit.file, "holders", name);
+    json_t *holder = network_edit_find(a->edit.file, "holders", name);
     json_auto_t *old = json_incref(json_object_get(holder, "key"));
     TRY(use_line(a, "holders", "key", name, err));
-    if (is_same_key(old, json_object_get(holder, "key")))
+
+    const bool is_in_force = is_same_key(old, json_object_get(holder, "key"));
+    if (!is_in_force)
+        (void)json_object_del(holder, "hardware");
+    if (!use_mark(a, name) && is_in_force)
         return err_set(
             err, ERR_USAGE,
             "the line of %s has the key that is in force. Either it is the old line, or the key was replaced already",
@@ -476,8 +495,11 @@ static void skip_keys_in_force(struct adding *a)
         const json_t *holder = json_array_get(holders, i);
         const char *name = json_string_value(json_object_get(holder, "name"));
         const json_t *line = join_lines_find(a->lines, "key", name);
-        if (line != NULL && is_same_key(line, json_object_get(holder, "key")))
-            json_decref(join_lines_take(a->lines, "key", name));
+        if (line == NULL || !is_same_key(line, json_object_get(holder, "key")))
+            continue;
+
+        json_decref(join_lines_take(a->lines, "key", name));
+        json_decref(join_lines_take(a->lines, "hardware", name));
     }
 }
 

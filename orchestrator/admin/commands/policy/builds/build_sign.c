@@ -91,15 +91,13 @@ static void warn_without_policies(const struct build_statement *b)
 
 static int write_note(struct signing *s, const struct user_key *key, struct err *err)
 {
-    uint8_t signature[ED25519_SIGNATURE_LEN];
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, BUILD_STATEMENT_MAX);
     build_statement_write(&s->statement, &text);
     if (!buf_ok(&text))
         return err_set(err, ERR_USAGE, "the values do not fit into one statement");
 
-    TRY(user_key_sign(key, buf_view(&text), signature, err));
-    return note_add(buf_view(&text), &s->statement.signer, signature, &s->note, err);
+    return note_sign_by(buf_view(&text), s->statement.signer.name, &key->signer, &s->note, err);
 }
 
 static int sign(struct signing *s, struct err *err)

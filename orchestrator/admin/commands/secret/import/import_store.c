@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "proto/level.h"
@@ -370,6 +371,7 @@ static int store_group(struct import *im, struct group *g, struct err *err)
 int import_store_all(struct import *im, struct err *err)
 {
     TRY(inherited_confirm(&im->needs_answer, err));
+    hardware_key_announce(&im->settings.remote->key->signer, "the import", im->total);
 
     struct import_item *const end = im->items + im->entries->count;
     for (struct import_item *next = im->items; next < end;) {

@@ -114,9 +114,7 @@ static int match_key_id(void *arg, struct bytes text, struct bytes name, struct 
     if (note_key_make(label, owner->public, &named) != 0)
         return 0;
 
-    uint8_t id[4];
-    note_key_id(&named, id);
-    if (memcmp(id, blob.p, sizeof(id)) == 0)
+    if (note_line_signature(&named, name, blob).len > 0)
         *owner = named;
     return 0;
 }
@@ -130,7 +128,7 @@ int recovery_request_find_owner(struct bytes note, const struct document *d, str
 
     TRY(note_each(note, match_key_id, ret, &text, err));
     if (ret->name[0] != '\0')
-        TRY(note_verify(note, ret, 1, &has_signed, &text, err));
+        TRY(note_verify_forms(SIGNATURE_ANY_FORM, note, ret, 1, &has_signed, &text, err));
     if (!has_signed)
         return err_set(err, ERR_SIGNATURE, "the envelope is not signed by the owner that it names");
     return 0;

@@ -430,12 +430,10 @@ static int make(struct making *m, struct bytes note, struct err *err)
 static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct note_key *owner = arg, named = *owner;
-    uint8_t id[4];
     (void)text;
     (void)err;
     WORDS_COPY_BYTES(named.name, name);
-    note_key_id(&named, id);
-    if (memcmp(id, blob.p, sizeof(id)) == 0)
+    if (note_line_signature(&named, name, blob).len > 0)
         *owner = named;
     return 0;
 }

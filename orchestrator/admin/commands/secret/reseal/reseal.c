@@ -4,6 +4,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/reseal/next_generation.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -287,12 +288,14 @@ static int on_job(void *arg, const struct indexed_envelope *job, struct err *err
     }
 
     run_job(b, job);
-    return 0;
+    return hardware_key_check(&b->owner.signer, err);
 }
 
 static int reseal_all(struct batch *b, struct err *err)
 {
     TRY(prepare(b, err));
+    hardware_key_follow(b->root);
+    hardware_key_announce(&b->owner.signer, "resealing every secret", b->terms.dry_run ? 0 : b->count);
     b->envelopes.is_quiet = true; /* each envelope prints its own line */
     TRY(envelope_index_each(&b->envelopes, NULL, is_own, on_job, b, err));
 

@@ -1,0 +1,88 @@
+/* change_hardware: compares the marks and the accepted forms of a change's first and last root. */
+#include "orchestrator/admin/change/change_hardware.h"
+#include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/change_team.h"
+#include "proto/level.h"
+#include <string.h>
+
+static const struct root *last_root(const struct change *c)
+{
+    return &c->phases[c->phase_count - 1].root->root;
+}
+
+bool change_hardware_raises(const struct change *c)
+{
+    return last_root(c)->forms != c->base_root->root.forms;
+}
+
+int change_hardware_check_roots(const struct change *c, uint64_t raised_level, struct err *err)
+{
+    for (size_t i = 0; i < c->document_count; i++) {
+        const struct change_document *d = &c->documents[i];
+        if (d->next->type == DOCUMENT_ROOT && d->next->root.forms < d->before->root.forms)
+            return err_set(err, ERR_FORMAT, "its root would lower the network's level; plan it with release 0.9");
+    }
+
+    if (raised_level != (change_hardware_raises(c) ? LEVEL_SSHSIG : 0))
+        return err_set(err, ERR_FORMAT, CHANGE_RAISE_KEY " does not fit its root");
+    return 0;
+}
+
+/* ---- keys */
+
+const struct note_key *change_hardware_find_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const struct note_key *found = note_keys_find(root->auditors, root->auditor_count, key);
+    for (enum role role = 0; found == NULL && role < ROLE_COUNT; role++)
+        found = note_keys_find(root->role[role].keys, root->role[role].count, key);
+    for (size_t i = 0; found == NULL && i < root->owner_count; i++)
+        found = note_keys_find(&root->owners[i].key, 1, key);
+    for (size_t i = 0; found == NULL && i < root->team_line_count; i++)
+        found = note_keys_find(&root->team_lines[i].key, 1, key);
+    return found;
+}
+
+static bool lacks_any(const struct note_key *keys, size_t count, const struct note_key *next, size_t next_count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (note_keys_find(next, next_count, keys[i].public) == NULL)
+            return true;
+    return false;
+}
+
+static bool removes_person(const struct root *before, const struct root *next)
+{
+    for (enum role role = 0; role < ROLE_STATUS; role++)
+        if (lacks_any(before->role[role].keys, before->role[role].count, next->role[role].keys, next->role[role].count))
+            return true;
+    return lacks_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count) ||
+           change_team_removes(before, next, NULL);
+}
+
+const struct note_key *change_hardware_successor(const struct root *before, const struct root *next,
+                                                 const struct hardware_key *mark)
+{
+    const bool is_new = !before->is_founding && change_hardware_find_key(before, mark->public) == NULL;
+    if (!is_new || !removes_person(before, next) || mutant("HARDWARE_SUCCESSOR"))
+        return NULL;
+    return change_hardware_find_key(next, mark->public);
+}
+
+const char *change_hardware_which_key(const struct change *c, const struct note_key *key)
+{
+    const struct root *next = last_root(c);
+    for (size_t i = 0; i < next->hardware_key_count; i++) {
+        const struct note_key *successor =
+            change_hardware_successor(&c->base_root->root, next, &next->hardware_keys[i]);
+        if (successor != NULL && str_equal(successor->name, key->name))
+            return change_keys_include(successor, 1, key->public) ? " with the new key" : " with the old key";
+    }
+    return "";
+}
+
+const char *change_hardware_words(enum hardware_kind kind)
+{
+    return kind == HARDWARE_FIDO2 ? "a FIDO2 key" : "a smart card";
+}

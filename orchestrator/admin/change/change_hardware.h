@@ -1,0 +1,34 @@
+/* change_hardware: the rules for a change that marks people's hardware keys, or raises the network to level 9 for them.
+ *
+ * The root has the marks, and a line by which nodes accept the SSHSIG form. The change whose root first has that line
+ * also says `raise-level: 9`, which earlier releases cannot read, so that none of them signs or applies it. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_HARDWARE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_HARDWARE_H
+
+#include "orchestrator/admin/change/change_types.h"
+
+struct remote;
+
+#define CHANGE_RAISE_KEY "raise-level"
+
+/* ERR_FORMAT unless `raised_level`, which is 0 without such a line, fits the roots, and no root lowers the level. */
+MUST_CHECK int change_hardware_check_roots(const struct change *c, uint64_t raised_level, struct err *err);
+bool change_hardware_raises(const struct change *c);
+
+/* Returns the key with its name if the root has or had a place for it, or NULL. */
+const struct note_key *change_hardware_find_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Returns the key of this mark in `next` if it is new, and `next` removes a person's key. It must then sign too. Else
+ * NULL. */
+const struct note_key *change_hardware_successor(const struct root *before, const struct root *next,
+                                                 const struct hardware_key *mark);
+/* Returns " with the new key" or " with the old key" for a person who moves to a hardware key, and otherwise "". */
+const char *change_hardware_which_key(const struct change *c, const struct note_key *key);
+const char *change_hardware_words(enum hardware_kind kind); /* such as "a FIDO2 key" */
+
+/* ---- change_releases.c */
+
+/* If the change raises the level, this returns ERR_VERSION with the nodes, signer services and enrolled workloads that
+ * are known to run an earlier release. It also has the errors of remote_old_workloads. `r` may be NULL. */
+MUST_CHECK int change_hardware_check_releases(struct remote *r, const struct change *c, struct err *err);
+
+#endif

@@ -1,0 +1,93 @@
+/* plan_hardware: marks people's hardware keys in the next root, and raises the level if one of them needs that. */
+#include "common/documents/approval_check.h"
+#include "common/documents/team.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_hardware.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- the marks */
+
+static int compare_keys(const void *a, const void *b)
+{
+    return memcmp(a, b, ED25519_PUBLIC_LEN);
+}
+
+/* A key keeps its mark if the file has none, because that may be older than the mark. */
+int plan_hardware_keys(struct planning *p, struct root *next, bool *differs, struct err *err)
+{
+    const struct root *before = &plan_current(p, DOCUMENT_ROOT)->root;
+    next->forms = before->forms;
+    next->hardware_keys = alloc_in(&p->memory, p->file->holders_count + 1u, sizeof(*next->hardware_keys));
+
+    for (size_t i = 0; i < p->file->holders_count; i++) {
+        const struct file_holder *h = &p->file->holders[i];
+        const enum hardware_kind old = root_hardware_kind(before, h->parsed.public);
+        struct hardware_key mark = {.kind = h->parsed_hardware != HARDWARE_NONE ? h->parsed_hardware : old};
+        if (mark.kind == HARDWARE_NONE || plan_root_find(next, h->parsed.public) == NULL)
+            continue;
+        if (mark.kind != old && role_keys_include(&next->role[ROLE_STATUS], h->parsed.public))
+            return err_set(err, ERR_CONFIG,
+                           "the key of %s is %s, which cannot sign the status; give that role to a key from `enfilade "
+                           "node join --status-key`",
+                           h->name, change_hardware_words(mark.kind));
+
+        memcpy(mark.public, h->parsed.public, sizeof(mark.public));
+        next->hardware_keys[next->hardware_key_count++] = mark;
+        *differs |= mark.kind != old;
+    }
+
+    qsort(next->hardware_keys, next->hardware_key_count, sizeof(*next->hardware_keys), compare_keys);
+    return 0;
+}
+
+/* ---- the level */
+
+static bool signs_documents(const struct root *root, const uint8_t *key)
+{
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (role_keys_include(&root->role[role], key))
+            return true;
+    return team_has_member(root, NULL, key, TEAM_HOLDER) || team_has_member(root, NULL, key, TEAM_WRITER);
+}
+
+static bool approves(const struct planning *p, const uint8_t *key)
+{
+    for (size_t i = 0; i < p->policy_count; i++)
+        if (approval_find_approver(p->policies[i].document, key) != NULL)
+            return true;
+
+    const struct status *status = &p->status->status;
+    for (size_t i = 0; p->policies == NULL && i < status->document_count; i++)
+        if (approval_find_approver(change_draft_policy(p->live->shelf, &status->documents[i]), key) != NULL)
+            return true;
+    return false;
+}
+
+/* Every card signs a login in the plain form, and one of 1,024 bytes an approval too. */
+static bool needs_sshsig(const struct planning *p, const struct root *root, const struct hardware_key *mark)
+{
+    if (mark->kind == HARDWARE_FIDO2 || signs_documents(root, mark->public))
+        return true;
+    return mark->kind == HARDWARE_CARD_256 && approves(p, mark->public);
+}
+
+int plan_hardware_level(struct planning *p, struct err *err)
+{
+    struct root next = plan_final_root(p)->root;
+    bool is_needed = false;
+    for (size_t i = 0; i < next.hardware_key_count; i++)
+        is_needed |= needs_sshsig(p, &next, &next.hardware_keys[i]);
+    if (!is_needed || next.forms == SIGNATURE_ANY_FORM)
+        return 0;
+    TRY(level_require(shelf_level(p->live->shelf), LEVEL_NEWEST, err, ERR_VERSION, "adding a hardware key"));
+
+    next.forms = SIGNATURE_ANY_FORM;
+    p->unraised_root = p->root;
+    p->root = NULL;
+    return plan_next_version(p, plan_current(p, DOCUMENT_ROOT), (struct document){.root = next}, &p->root, err);
+}
