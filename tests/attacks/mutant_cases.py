@@ -15,6 +15,7 @@ EXIT_0 = r": exit 0: "
 OPENED = r"\(0, 'open sesame'\) != \(3, ''\)"
 NOT_REVOKED = r"\[\] != \['web-1'\]"
 ACCEPTED = r"^'ok' != "
+STORED = r"\('ok', 'LoggedIn'\) != "
 
 # The group NAME is the test attack.NAME.mutants. Its file is below tests/.
 GROUPS = {
@@ -83,6 +84,22 @@ GROUPS = {
     "evidence": ("integration/evidence/pitfalls_test.py", [
         Row("Snp.test_the_measurement_does_not_cover", "EVIDENCE_CAVEATS", 'self.gives(reason, policy=""', "^'ok' != 'debug'"),
         Row("Snp.test_rollback_below_the_floor_entrysign", "CLAIM_RULES", 'self.gives("tcb"', "^'ok' != 'tcb'")]),
+    "forms": ("attacks/attack_forms.py", [
+        Row("Forms.step_1", "SSHSIG_FORMS", '["signature"] * 2', r"\['ok', 'ok'\] != "),
+        Row("Forms.step_2"),
+        Row("Forms.step_3", "FIDO2_PRESENCE", "self.assert_refused(", STORED),
+        Row("Forms.step_4", "SSHSIG_NAMESPACE", "self.assert_refused(", STORED),
+        Row("Forms.step_5", "FIDO2_APPLICATION", "self.assert_refused(", STORED),
+        Row("Forms.step_6", "SSHSIG_MESSAGE", "self.assert_refused(", STORED),
+        Row("Forms.step_9", "HARDWARE_SUCCESSOR", "Still to sign: dave", "is applied"),
+        Row("Forms.step_7", "FORMS_COUNT", "line.publish(alone)", r"\['ok'\] != \['threshold'\]"),
+        Row("Forms.step_a", "SSHSIG_STATUS", "key, card))", r"\['ok'\] != \['threshold'\]")]),
+    "older_release": ("integration/hardware/older_test.py", [
+        Row("Older.step_1", "OLDER_RELEASES", 'w.plan("alice"', EXIT_0)]),
+    "older_workload": ("integration/hardware/older_test.py", [
+        Row("Older.step_1"),
+        Row("Older.step_2"),
+        Row("Older.step_3", "OLDER_WORKLOAD", "NAMES[1:]", "'old'")]),
     "holders": ("attacks/attack_holders.py", [
         Row("Holders.step_1", "ROW_COMMITMENTS", "OPENINGS)", r"\('pay/key', 'web-9'\)"),
         Row("Holders.step_2", "READER_NEXT_HOLDER", "OPENINGS)", r"\[\('\?', '\?'\), \('\?', '\?'\)\] !="),

@@ -20,7 +20,7 @@ from world import TOP, until
 
 ADDRESSES = {"c1": 10, "n1": 11, "n2": 12, "n3": 13, "n4": 14}
 NAME, VALUE = "shop/db", "open sesame"
-ROW = r"(?m)^ *- \{name: ([\w-]+), (key|fingerprint): \S+\}$"
+ROW = r"(?m)^ *- \{name: ([\w-]+), (key|fingerprint): \S+(?: hardware: \S+)?\}$"
 PAGE = (TOP / "deploy/manual/setup.md").read_text()
 FOR_FIVE = dict(re.findall(r"(?m)^-(.*)\n\+(.*)$", PAGE))  # the page's diff
 FIVE_PEOPLE = "\n".join(FOR_FIVE.get(line, line) for line in PAGE.split("\n"))

@@ -44,7 +44,7 @@ struct team_line team_network_grant(const struct network *n, const char *prefix,
     const struct ed25519_signer signer = ed25519_key_signer(n->key[granter]);
     struct team_line line = line_of(n, prefix, role, key);
     char text[TEAM_GRANT_TEXT_MAX];
-    must(signer.sign(signer.holder, team_grant_text(NETWORK_NAME, &line, text), line.signature, NULL) == 0);
+    must(signer.sign(signer.holder, team_grant_text(NETWORK_NAME, &line, text), &line.signature, NULL) == 0);
     memcpy(line.granter, signer.public, sizeof(line.granter));
     line.has_grant = true;
     return line;

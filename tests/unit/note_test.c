@@ -178,11 +178,11 @@ static void test_made_elsewhere(void **state)
     buf_init(&out, 4096);
     buf_init(&want, 4096);
     assert_int_equal(ed25519_sign(keys[2], bytes_str(TEXT), sig), 0);
-    assert_int_equal(note_add(buf_view(&note), &public[2], sig, &out, &err), 0);
+    assert_int_equal(note_add(buf_view(&note), &public[2], BYTES_OF(sig), &out, &err), 0);
     assert_int_equal(note_sign(buf_view(&note), "carol", keys[2], &want, &err), 0);
     assert_true(bytes_equal(buf_view(&out), buf_view(&want)));
     sig[5] ^= 1;
-    assert_int_equal(note_add(buf_view(&note), &public[2], sig, &out, &err), ERR_SIGNATURE);
+    assert_int_equal(note_add(buf_view(&note), &public[2], BYTES_OF(sig), &out, &err), ERR_SIGNATURE);
     assert_int_equal(out.len, want.len);
     buf_done(&out);
     buf_done(&want);

@@ -163,9 +163,9 @@ static void a_root_is_refused_without_the_grants_in_its_note(void **state)
     assert_int_equal(append(line), ERR_SIGNATURE);
 
     lines[2].is_grant_in_note = true;
-    lines[2].signature[0] ^= 1;
+    lines[2].signature.bytes[0] ^= 1;
     assert_int_equal(offer_root(), ERR_SIGNATURE);
-    lines[2].signature[0] ^= 1;
+    lines[2].signature.bytes[0] ^= 1;
     assert_int_equal(offer_root(), 0);
     assert_int_equal(put("shop/db", 1, TEAM_HOLDER, MALLORY), 0);
 }

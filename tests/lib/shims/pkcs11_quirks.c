@@ -22,6 +22,7 @@
 #define KEY_LEN 32
 #define POINT_LEN 65
 #define SHORT_PIN_MAX 32
+#define SHORT_TEXT_MAX 256
 #define CHECK(call)                                                                                                    \
     do {                                                                                                               \
         CK_RV said = (call);                                                                                           \
@@ -391,6 +392,8 @@ static CK_RV sign_init(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE ke
 static CK_RV sign(CK_SESSION_HANDLE s, CK_BYTE *data, CK_ULONG len, CK_BYTE *ret, CK_ULONG *ret_len)
 {
     CHECK(inner->C_Sign(s, data, len, ret, ret_len));
+    if (len > SHORT_TEXT_MAX && has("short-texts"))
+        return CKR_DATA_LEN_RANGE;
     if (ret != NULL && has("faulty-signatures"))
         ret[*ret_len - 1] ^= 1;
     return CKR_OK;

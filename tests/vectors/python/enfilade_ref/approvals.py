@@ -60,7 +60,7 @@ def asked(chain, policy, envelope, stage, terms, sid, device, reason):
 
 def verify(note, keys):
     """A note with one signature, by one of these keys. -> (kind, fields, key)"""
-    text, signed = notes.verify(note, keys)
+    text, signed = notes.verify(note, keys, accepts_sshsig=True)
     need(len(signed) == 1 and note[len(text):].count(b"\n") == 2, "signature", "an approval has one signature, by an approver")
     kind = text.split(b"\n")[0].decode("ascii").removeprefix("enfilade: ").removesuffix("/v1")
     need(kind in ORDER, "format", "not a text that approvers sign")

@@ -538,10 +538,14 @@ def role_keys(root, role):
     return found["keys"], found["threshold"]
 
 
-def threshold(note, root, role, what):
+def signers(note, keys, root):
+    return notes.verify(note, keys, team.accepts_sshsig(root))[1]
+
+
+def threshold(note, root, role, what, next_root=None):
     """Refuse unless enough distinct keys of that role signed; returns those that did."""
     keys, least = role_keys(root, role)
-    _, signed = notes.verify(note, keys)
+    _, signed = notes.verify(note, keys, role != "status" and team.accepts_sshsig(next_root or root))
     need(notes.count(signed) >= least, "threshold", f"{what}: {notes.count(signed)} of {least} signers of role {role}")
     return signed
 
@@ -555,7 +559,7 @@ def verify_root(note, pinned_hash=None, previous=None):
     need(document.type == "root", "format", "not a root")
     document.note, document.signed = note, threshold(note, document, "root", "root")
     if previous is not None:
-        threshold(note, previous, "root", "root, by the keys before it")
+        threshold(note, previous, "root", "root, by the keys before it", document)
         need(document["version"] > previous["version"] and document["network"] == previous["network"], "stale",
              "root: does not follow the one before it")
     return document
@@ -575,24 +579,24 @@ def verify(note, root, policies=()):
     need(document["network"] == root["network"], "format", f"{kind}: of another network")
     document.note, document.signed = note, signed
     if kind == "policy":
-        document.signed = signed + notes.verify(note, document["owners"])[1]
+        document.signed = signed + signers(note, document["owners"], root)
         document.team_consents = {(owner.public, prefix) for owner in document["owners"] for prefix, role, key in team.members(root, owner.public)
-                                  if role == "holder" and notes.verify(note, [key])[1]}
+                                  if role == "holder" and signers(note, [key], root)}
     if kind == "envelope" and document.comments("signed-by"):
         document.signed = [envelope_member(note, document, root)]
     elif kind == "envelope":
-        document.signed = [envelope_owner(note, document, policies)]
+        document.signed = [envelope_owner(note, document, policies, root)]
     if kind == "record":
         document.signed = [record_signer(note, document, root)]
     return document
 
 
-def envelope_owner(note, envelope, policies):
+def envelope_owner(note, envelope, policies, root):
     """The one owner, named by the envelope and by its policy, whose signature verifies."""
     named = [policy for policy in policies if policy["name"] == envelope["policy"]]
     need(named, "documents", f"envelope: policy {envelope['policy']} is missing")
     owners = {key for policy in named for key in policy["owners"]}
-    _, signed = notes.verify(note, sorted(owners))
+    signed = signers(note, sorted(owners), root)
     need(notes.count(signed) == 1, "threshold", f"envelope: signed by {notes.count(signed)} owners")
     need(signed[0].public == envelope["owner"], "signature", "envelope: signed by another owner than it names")
     return signed[0]
@@ -611,14 +615,14 @@ def record_signer(note, record, root):
     need(role != "new-owner" or team.is_new_owner(root, record), "documents", "record: its signer has not taken the name over")
 
     key = notes.Key("owner", public)
-    need(notes.verify(note, [key])[1], "signature", "record: not signed by the key that it names")
+    need(signers(note, [key], root), "signature", "record: not signed by the key that it names")
     return key
 
 
 def envelope_member(note, envelope, root):
     granted = granted_keys(envelope, root)
     need(granted, "documents", "envelope: its signer is not in the team")
-    need(notes.verify(note, granted)[1], "signature", "envelope: not signed by the member that it names")
+    need(signers(note, granted, root), "signature", "envelope: not signed by the member that it names")
     return granted[0]
 
 

@@ -11,10 +11,12 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
+from enfilade_ref import sshsig
 from enfilade_ref.refuse import Refused, need
 
 TYPE_ED25519 = 0x01
 TYPE_COSIGNATURE = 0x04  # of Ed25519; cosign.py
+TYPE_SSHSIG = 0xFF
 NAME_MAX = 200
 SIGNATURES_MAX = 100
 TEXT_MAX = 1024 * 1024
@@ -99,12 +101,14 @@ def check_signature(public, signature, text):
     Ed25519PublicKey.from_public_bytes(public).verify(signature, text)
 
 
-def verify(note, keys):
-    """-> (text, the keys of `keys` that signed). A wrong signature of a known key refuses the note."""
+def verify(note, keys, accepts_sshsig=False):
+    """-> (text, the keys of `keys` that signed). A wrong signature of a known key refuses the note, unless it has the SSHSIG form."""
     text, signatures = parse(note)
     signed = []
     for name, identity, signature in signatures:
         for key in keys:
+            if accepts_sshsig and key not in signed and (key.name, key_id(key, TYPE_SSHSIG)) == (name, identity):
+                signed += [key] * sshsig.is_valid(key.public, bytes(signature), bytes(text))
             if key.name != name or key_id(key) != identity:
                 continue
             try:

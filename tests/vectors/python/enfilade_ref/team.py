@@ -5,22 +5,29 @@ import struct
 from cryptography.exceptions import InvalidSignature
 
 from enfilade_ref import note as notes
+from enfilade_ref import sshsig
 from enfilade_ref.refuse import need
 
-GRANT_LEN = 96
+GRANT_LENGTHS = {"enfilade:grant": 96, "enfilade:grant-card": 115, "enfilade:grant-fido2": 135}
 
 Line = collections.namedtuple("Line", "team prefix role key value is_in_note")
 
 
+def accepts_sshsig(root):
+    return root.comments("accept-sshsig") == ["level 9"]
+
+
 def grants_in_note(note):
     """{index of the line: granter ‖ signature}"""
-    blobs = [bytes(identity) + bytes(rest) for name, identity, rest in notes.parse(note)[1] if name == "enfilade:grant"]
-    return {index: grant for blob in blobs for index, grant in struct.iter_unpack(f">I{GRANT_LEN}s", blob)}
+    blobs = [(GRANT_LENGTHS[name], bytes(identity) + bytes(rest)) for name, identity, rest in notes.parse(note)[1] if name in GRANT_LENGTHS]
+    return {index: grant for length, blob in blobs for index, grant in struct.iter_unpack(f">I{length}s", blob)}
 
 
-def is_signed(line, network):
-    text = (f'enfilade: grant/v1\nnetwork: {network}\nteam: {line.team.hex()}\nprefix: "{line.prefix}"\n'
+def is_signed(line, root):
+    text = (f'enfilade: grant/v1\nnetwork: {root["network"]}\nteam: {line.team.hex()}\nprefix: "{line.prefix}"\n'
             f'key: {line.key.public.hex()}\nrole: {line.role}\n')
+    if len(line.value[32:]) in sshsig.LENGTHS:
+        return accepts_sshsig(root) and sshsig.is_valid(line.value[:32], line.value[32:], text.encode())
     try:
         notes.check_signature(line.value[:32], line.value[32:], text.encode())
     except InvalidSignature:
@@ -46,7 +53,7 @@ def members(root, team):
     found, may_grant = [], {}
     for line in (line for line in lines(root) if line.team == team):
         holders = may_grant.setdefault(line.prefix, {team})
-        is_valid = line.role != "removed" and line.value[:32] in holders and is_signed(line, root["network"])
+        is_valid = line.role != "removed" and line.value[:32] in holders and is_signed(line, root)
 
         holders.discard(line.key.public)
         if is_valid:
