@@ -98,7 +98,7 @@ GROUPS = {
         Row("Older.step_1", "OLDER_RELEASES", 'w.plan("alice"', EXIT_0)]),
     "older_workload": ("integration/hardware/older_test.py", [
         Row("Older.step_1"),
-        Row("Older.step_2"),
+        Row("Older.step_2_it"),
         Row("Older.step_3", "OLDER_WORKLOAD", "NAMES[1:]", "'old'")]),
     "holders": ("attacks/attack_holders.py", [
         Row("Holders.step_1", "ROW_COMMITMENTS", "OPENINGS)", r"\('pay/key', 'web-9'\)"),

@@ -314,7 +314,7 @@ int change_apply(struct remote *r, const struct change_signatures *s, uint64_t s
                        "step %zu needs one of the status keys in root %llu; run the signer with that key", a.phase + 1,
                        (unsigned long long)change_root_for(s->change, a.phase, shelf_root(r->shelf))->version);
 
-    TRY(change_hardware_check_releases(r, s->change, err));
+    TRY(change_hardware_check_releases(r, s->change, true, err));
     if (a.phase > 0)
         TRY(check_previous_phase(r, s->change, a.phase, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)

@@ -28,7 +28,9 @@ const char *change_hardware_words(enum hardware_kind kind); /* such as "a FIDO2 
 /* ---- change_releases.c */
 
 /* If the change raises the level, this returns ERR_VERSION with the nodes, signer services and enrolled workloads that
- * are known to run an earlier release. It also has the errors of remote_old_workloads. `r` may be NULL. */
-MUST_CHECK int change_hardware_check_releases(struct remote *r, const struct change *c, struct err *err);
+ * are known to run an earlier release, or ERR_UNAVAILABLE with the nodes that do not answer. With needs_workloads, it
+ * also fails if the nodes do not list their workloads. `r` may be NULL. */
+MUST_CHECK int change_hardware_check_releases(struct remote *r, const struct change *c, bool needs_workloads,
+                                              struct err *err);
 
 #endif

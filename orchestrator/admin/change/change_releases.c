@@ -5,16 +5,27 @@
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "proto/level.h"
+#include <stdio.h>
 
-static struct description list_older_nodes(const struct remote *r)
+static bool is_halted(const struct remote *r, const struct remote_node *n)
 {
-    struct description names = {""};
+    char halt[NAME_MAX_LEN + 8];
+    (void)snprintf(halt, sizeof(halt), "node/%.64s", n->name);
+    return change_has_halt(shelf_last_status(r->shelf), halt);
+}
+
+/* A node that does not answer may come back with any release, unless it is revoked or halted. */
+static void list_nodes(const struct remote *r, struct description *older, struct description *silent)
+{
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *n = r->nodes[i];
-        if (n->level > 0 && n->level < LEVEL_SSHSIG && !remote_voters_is_revoked(r, n))
-            description_add(&names, ", ", "%s", n->name);
+        if (n->level >= LEVEL_SSHSIG || remote_voters_is_revoked(r, n))
+            continue;
+        if (n->level > 0)
+            description_add(older, ", ", "%s", n->name);
+        else if (!is_halted(r, n))
+            description_add(silent, ", ", "%s", n->name);
     }
-    return names;
 }
 
 /* An older node sees no level above its own, so only the others can tell. */
@@ -37,27 +48,30 @@ static struct description list_older_signers(const struct remote *r)
     return names;
 }
 
-int change_hardware_check_releases(struct remote *r, const struct change *c, struct err *err)
+int change_hardware_check_releases(struct remote *r, const struct change *c, bool needs_workloads, struct err *err)
 {
     if (r == NULL || !change_hardware_raises(c) || shelf_root(r->shelf)->root.forms == SIGNATURE_ANY_FORM)
         return 0;
 
     /* This asks every node, and so also learns the level of each. */
-    struct description workloads = {""};
-    const int rc = remote_old_workloads_enrolled(r, LEVEL_SSHSIG, &workloads, err);
-    const struct description nodes = list_older_nodes(r), signers = list_older_signers(r);
+    struct description workloads = {""}, nodes = {""}, silent = {""};
+    const int rc = remote_old_workloads_enrolled(r, LEVEL_SSHSIG, &workloads, needs_workloads ? err : &(struct err){0});
+    const struct description signers = list_older_signers(r);
+    list_nodes(r, &nodes, &silent);
 
     struct description steps = {""};
     if (nodes.text[0] != '\0')
-        description_add(&steps, " ", "Upgrade these nodes: %.200s.", nodes.text);
+        description_add(&steps, " ", "Upgrade these nodes: %.150s.", nodes.text);
     if (signers.text[0] != '\0')
-        description_add(&steps, " ", "Upgrade these signer services, and restart them: %.100s.", signers.text);
+        description_add(&steps, " ", "Upgrade these signer services, and restart them: %.60s.", signers.text);
     if (workloads.text[0] != '\0')
-        description_add(&steps, " ", "Upgrade these workloads and let each open a secret%s, or remove them: %.250s.",
+        description_add(&steps, " ", "Upgrade these workloads and let each open a secret%s, or remove them: %.200s.",
                         nodes.text[0] != '\0' ? " afterwards" : "", workloads.text);
+    const int code = steps.text[0] != '\0' ? ERR_VERSION : ERR_UNAVAILABLE;
+    if (silent.text[0] != '\0')
+        description_add(&steps, " ", "These nodes do not answer, so start, replace or halt them: %.100s.", silent.text);
 
     if (steps.text[0] == '\0' || mutant("OLDER_RELEASES"))
-        return rc;
-    return err_set(err, ERR_VERSION, "a hardware key needs level 9, at which release 0.8 cannot run. %.740s",
-                   steps.text);
+        return needs_workloads ? rc : 0;
+    return err_set(err, code, "a hardware key needs level 9, at which release 0.8 cannot run. %.740s", steps.text);
 }

@@ -9,11 +9,10 @@ static void describe_raise(struct change_words *w)
 {
     change_words_add(w, WORDS_WARNINGS,
                      "The network rises to level 9, which cannot be undone. Release 0.8 can then no longer run here.");
-    change_words_add(
-        w, WORDS_WARNINGS,
-        "The network knows the release only of running nodes and signers, and of enrolled workloads that "
-        "have opened a secret. Upgrade all else first: pods' images, CI jobs, initrds, programs that embed "
-        "the library, hosts that are down or joining, and people's machines.");
+    change_words_add(w, WORDS_WARNINGS,
+                     "The network knows the release only of its running nodes and signers, and of enrolled workloads "
+                     "that have opened a secret. Upgrade everything else first: pods' images, CI jobs, initrds, "
+                     "programs that embed the library, hosts that are about to join, and people's machines.");
 }
 
 /* Returns true if none of the prefix's owners stays with the same key. */

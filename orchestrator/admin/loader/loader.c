@@ -436,7 +436,7 @@ static int update_from_host_node(const struct loader *l, struct err *err)
     return 0;
 }
 
-static int load(struct loader *l, bool syncs, struct err *err)
+static int load_from_source(struct loader *l, bool syncs, struct err *err)
 {
     const struct loader_source *source = &l->source;
     const char *config = source->remote != NULL ? source->remote->config_path : source->config;
@@ -463,6 +463,13 @@ static int load(struct loader *l, bool syncs, struct err *err)
     if (l->config != NULL && !source->is_offline)
         TRY(update_from_host_node(l, err));
     return load_documents(l, source, err);
+}
+
+static int load(struct loader *l, bool syncs, struct err *err)
+{
+    TRY(load_from_source(l, syncs, err));
+    hardware_key_follow(shelf_root(l->shelf));
+    return 0;
 }
 
 int loader_open(const struct loader_source *source, struct loader *ret, struct err *err)
@@ -529,7 +536,6 @@ int loader_refresh(struct loader *l, bool syncs, struct err *err)
 int loader_key(struct loader *l, const struct user_key **ret, struct err *err)
 {
     const char *name = l->source.key == NULL && l->config != NULL ? l->config->key : l->source.key;
-    hardware_key_follow(l->shelf != NULL ? shelf_root(l->shelf) : NULL);
     if (l->remote != NULL && l->remote->key != NULL) {
         *ret = l->remote->key;
         return 0;

@@ -193,10 +193,13 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     c->is_ready = true;
     c->silent_until_ms = 0;
     c->node->level = tls_level(conn_tls(conn));
-    if (c->node->level >= LEVEL_ONLINE)
+    const bool is_fido2 = signature_is_sshsig(signature_view(&c->remote->private->login_signature));
+    if (c->node->level >= (is_fido2 ? LEVEL_SSHSIG : LEVEL_ONLINE))
         return;
 
-    fail(c, ERR_VERSION, "it runs an older release: " RAISE_LEVEL);
+    fail(c, ERR_VERSION,
+         is_fido2 ? "it runs a release before 0.9, which accepts no FIDO2 key; upgrade it"
+                  : "it runs an older release: " RAISE_LEVEL);
     disconnect(c);
 }
 

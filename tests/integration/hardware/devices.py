@@ -66,6 +66,11 @@ def allow_touches(machine, count):
     machine.run(f"rm -f {AGENT}/touches" if count is None else f"echo {requests(machine) + count} >{AGENT}/touches")
 
 
+def await_request(net, approver):
+    [request] = until(lambda: [row["id"] for row in json.loads(net.do(approver, "approve --json").out) if row["waits_for_you"]], 30, "a request waits")
+    return request
+
+
 def level(net, person="alice"):
     return json.loads(net.do(person, "network status --json", code=None, seconds=90).out)["network_level"]
 

@@ -13,7 +13,6 @@ import setup_page
 import world
 from setup_page import ADDRESSES, NAME, VALUE, Opening
 from story import story
-from world import until
 
 OLD, OLD_KEY = "/usr/local/old/enfilade", "--key ~/.config/enfilade/key.pem"
 
@@ -49,6 +48,7 @@ class Moving(unittest.TestCase):
         renewing.restart(net, "n1", "n3")
         net.add("erin", 120)
         self.connect("erin", devices.fido2(net["erin"]))
+        self.assertIn("before 0.9, which accepts no FIDO2 key", net.do("erin", "secret list", code=None).err)
 
         refusal = self.add("alice", "--auditors erin", code=None)
         self.assertRegex(refusal.err, r"nothing was signed.*nodes: c1, n2, n4\..*signer services, and restart them: c1, n2\..*workloads.*: web-1\.")
@@ -78,7 +78,7 @@ class Moving(unittest.TestCase):
 
     def approved(self, program):
         job = self.net["web-1"].start(f"{program} secret get glass/root --reason 'a test'")
-        [request] = until(lambda: [row["id"] for row in json.loads(self.net.do("large", "approve --json").out)], 30, "the request waits")
+        request = devices.await_request(self.net, "large")
         for person in ("large", "carol"):
             self.net.do(person, f"approve yes {request}")
         return job.wait().out
@@ -87,6 +87,11 @@ class Moving(unittest.TestCase):
         net = self.net
         self.assertEqual(net.opens().out, VALUE)
         self.assertIn("use it with --key", self.connect("alice", devices.fido2(net["alice"])).err)
+
+        net["n4"].run("enfilade node stop")
+        self.assertIn("start, replace or halt them: n4.", self.add("bob", "--replace alice=alice", code=4).err)
+        net["n4"].run("enfilade node start", seconds=120)
+        net.await_agreement("bob")
 
         with Opening(net, ("alone",), name="solo/key"):
             self.assertRegex(self.add("bob", "--replace alice=alice").out, "To keep the secrets of solo/.*--key and the old key")
@@ -130,6 +135,16 @@ class Moving(unittest.TestCase):
         net.do("alice", "secret put solo/key", stdin=b"put again")
         net.do("web-1", "enroll")
         self.assertEqual(net.opens(name="solo/key").out, "put again")
+
+    def step_7_a_node_that_goes_back_does_not_serve_and_loses_nothing(self):
+        net = self.net
+        setup_page.replace_programs(net.programs, releases.programs("0.8"))
+        net["n4"].run("enfilade node stop; enfilade node start", code=None, seconds=240)
+        setup_page.replace_programs(net.programs, world.BIN)
+        self.assertNotEqual(renewing.states(net)["n4"], "serving")
+
+        renewing.restart(net, "n4")
+        self.assertEqual(net.opens().out, VALUE)
 
 
 if __name__ == "__main__":

@@ -38,7 +38,7 @@ class People:
 
     def approved(self, name):
         job = self.net["web-1"].start(f"enfilade secret get {name} --reason 'a test'")
-        [request] = until(lambda: [row["id"] for row in json.loads(self.net.do("carol", "approve --json").out)], 30, "the request waits")
+        request = devices.await_request(self.net, "carol")
         self.net.do("bob", f"approve yes {request}")
         self.assertEqual(self.touches(f"approve yes {request}"), 2)
         return job.wait().out
@@ -102,12 +102,12 @@ class People:
 
     def step_6_approvals(self):
         net = self.net
-        net.each(("alice", "bob", "carol"), "add --team glass/=bob,carol --workloads web-1 --for glass/ --approvers glass/=bob,carol")
+        net.each(("alice", "bob"), "add --team glass/=bob,carol --workloads web-1 --for glass/ --approvers glass/=bob,carol")
         net.do("web-1", "enroll")
         net.do("carol", "secret put glass/root", stdin=b"approved")
         self.assertEqual(self.touches("approve"), 1)
         self.assertEqual(self.approved("glass/root"), "approved")
-        self.assertRegex(net.do("alice", "audit report --secret glass/root", seconds=120).out, "bob.*carol|carol.*bob")
+        self.assertRegex(net.do("alice", "audit report --secret glass/root", seconds=120).out, "(?s)approved by example.net/bob.*approved by example.net/carol")
 
     def step_7_services_say_that_they_need_touches_and_end_without_one(self):
         net = self.net

@@ -73,6 +73,18 @@ class Older(unittest.TestCase):
         w.put("heidi", "shop/kept", "plain")
         self.assertEqual(self.old_gets("kept"), ["plain", "plain"])
 
+    def step_2_status_names_a_node_that_goes_back(self):
+        w = self.w
+        old = {"PATH": f"{releases.programs('0.8')}:{w.env['PATH']}", "ENFILADE_BIN": str(releases.programs("0.8"))}
+        w.node("n4", "stop")
+        with mock.patch.object(founded, "BIN", releases.programs("0.8")), mock.patch.dict(w.env, old):
+            w.node("n4", "start")
+        self.assertIn("n4 runs release 0.8, which cannot verify", w.on("alice", "network", "status", code=4).out)
+
+        w.node("n4", "stop")
+        w.node("n4", "start")
+        w.settle()
+
     def step_3_it_gets_no_version_once_the_form_decides(self):
         w = self.w
         self.publish(many_envelopes.with_fields(text_of(w.envelope("shop/put")), generation=2), f"{w.domain}/frank")

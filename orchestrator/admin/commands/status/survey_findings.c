@@ -125,6 +125,15 @@ static void find_counts_fault(struct survey *s, const struct survey_node *n)
             n->entry->name);
 }
 
+static void find_older_release(struct survey *s, const struct survey_node *n)
+{
+    const unsigned level = s->remote->nodes[n - s->nodes]->level;
+    if (shelf_root(s->remote->shelf)->root.forms == SIGNATURE_ANY_FORM && level > 0 && level < LEVEL_SSHSIG)
+        findings_add(s, SURVEY_DEGRADED, n,
+                     "%s runs release 0.%u, which cannot verify what hardware keys sign; upgrade it now",
+                     n->entry->name, level);
+}
+
 /* Continues the reason for which a node does not serve. A replacement comes first, because it keeps the redundancy. */
 static struct description remedy_for(const struct survey *s, const struct survey_node *n)
 {
@@ -167,6 +176,7 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     survey_clock_find(s, n);
     find_filling_store(s, n);
     find_counts_fault(s, n);
+    find_older_release(s, n);
 
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)

@@ -274,8 +274,7 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(s->now_ms, time);
     buf_printf(out, "%s at %s", s->remote->network, time);
-    if (shelf_level(s->remote->shelf) !=
-        LEVEL_NEWEST) /* It matters during an upgrade, and for going back from level 9. */
+    if (shelf_level(s->remote->shelf) != LEVEL_NEWEST) /* It matters only before an upgrade, or for going back. */
         buf_printf(out, ", level %u", shelf_level(s->remote->shelf));
     buf_str(out, "\n\n");
 

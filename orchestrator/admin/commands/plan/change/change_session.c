@@ -155,8 +155,9 @@ int change_session_check_new(const struct change_session *s, struct err *err)
 int change_session_check_releases(const struct change_session *s, struct err *err)
 {
     struct err why = {0};
-    if (change_hardware_check_releases(s->loader.remote, s->chosen->change, &why) == ERR_VERSION)
-        return err_set(err, ERR_VERSION, "nothing was signed, because %s", why.text);
+    const int rc = change_hardware_check_releases(s->loader.remote, s->chosen->change, false, &why);
+    if (rc != 0)
+        return err_set(err, rc, "nothing was signed, because %s", why.text);
     return 0;
 }
 
