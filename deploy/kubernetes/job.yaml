@@ -37,7 +37,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.8
+          image: registry.example/enfilade:0.9
           args:
             - run
             - --write-to=/run/enfilade/secrets

@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.8
+          image: registry.example/enfilade:0.9
           restartPolicy: Always
           args:
             - run
