@@ -1,5 +1,5 @@
 enf_test(hardware.keys PYTHON keys_test.py TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(hardware.fido2 PYTHON network_test.py ARGS Fido2 TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(hardware.cards PYTHON network_test.py ARGS Cards TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(hardware.network.fido2 PYTHON network_test.py ARGS Fido2 TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(hardware.network.cards PYTHON network_test.py ARGS Cards TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(hardware.moving PYTHON moving_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(hardware.older PYTHON older_test.py TIMEOUT 900)
