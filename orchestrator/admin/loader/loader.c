@@ -468,7 +468,8 @@ static int load_from_source(struct loader *l, bool syncs, struct err *err)
 static int load(struct loader *l, bool syncs, struct err *err)
 {
     TRY(load_from_source(l, syncs, err));
-    hardware_key_follow(shelf_root(l->shelf));
+    if (l->shelf != NULL)
+        hardware_key_follow(shelf_root(l->shelf));
     return 0;
 }
 

@@ -5,7 +5,7 @@ import re
 import textwrap
 import unittest
 
-import devices
+import hardware_keys
 import machines
 import ssh_forms
 from enfilade_ref import note, sshsig
@@ -34,32 +34,32 @@ class Keys(unittest.TestCase):
 
     def test_fido2_keys_that_cannot_be_used(self):
         alice = self.person()
-        key = devices.fido2(alice)
-        self.assert_refused(alice, devices.add_fido2(alice, "no-touch", "-t ed25519-sk -O no-touch-required"), "signed without a touch", code=5)
-        self.assert_refused(alice, devices.add_fido2(alice, "other", "-t ed25519-sk -O application=ssh:other"), "another application")
-        self.assert_refused(alice, devices.add_fido2(alice, "p256", "-t ecdsa-sk"), "not an Ed25519 key")
+        key = hardware_keys.fido2(alice)
+        self.assert_refused(alice, hardware_keys.add_fido2(alice, "no-touch", "-t ed25519-sk -O no-touch-required"), "signed without a touch", code=5)
+        self.assert_refused(alice, hardware_keys.add_fido2(alice, "other", "-t ed25519-sk -O application=ssh:other"), "another application")
+        self.assert_refused(alice, hardware_keys.add_fido2(alice, "p256", "-t ecdsa-sk"), "not an Ed25519 key")
 
-        before = devices.requests(alice)
-        devices.allow_touches(alice, 0)
+        before = hardware_keys.requests(alice)
+        hardware_keys.allow_touches(alice, 0)
         self.assert_refused(alice, key, "trial text.*not plugged in.*touched.*PIN")
-        self.assertEqual(devices.requests(alice), before + 1)
+        self.assertEqual(hardware_keys.requests(alice), before + 1)
 
     def test_the_mark_follows_the_length_that_a_card_signs(self):
         for limit, mark in ((256, "card-256"), (1023, "card-256"), (1024, "card-1024"), (3072, "card-1024"), (1 << 18, None)):
             machine = self.person()
-            line = self.connect(machine, devices.card_in_agent(machine, limit)).out
+            line = self.connect(machine, hardware_keys.card_in_agent(machine, limit)).out
             self.assertEqual(re.findall(r"hardware: (.*)}", line), [mark] * bool(mark), limit)
 
     def test_a_wrong_pin_is_tried_once(self):
         bob = self.person()
-        key = devices.card_in_module(bob)
+        key = hardware_keys.card_in_module(bob)
         bob.run("echo 654321 >pin")
         self.assert_refused(bob, key, "the PIN is wrong")
 
     def test_ssh_keygen_agrees(self):
         """Only a root with the line for level 9 can have the form. It marks both keys, and needs the signatures of both."""
         alice = self.person()
-        keys = {"fido2": devices.fido2(alice), "card-256": "card.pub"}
+        keys = {"fido2": hardware_keys.fido2(alice), "card-256": "card.pub"}
         alice.run("ssh-keygen -q -t ed25519 -N '' -f card; ssh-add -q card; rm card")
         vkeys = {kind: alice.run(f"enfilade document vkey --key {path} --name {kind}").out.strip() for kind, path in keys.items()}
         text = ("enfilade: root/v1\nnetwork: example.org\nversion: 1\nissued: 2026-01-01T00:00:00Z\nexpires: 2126-01-01T00:00:00Z\n"

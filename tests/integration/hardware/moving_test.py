@@ -5,7 +5,7 @@ import re
 import shutil
 import unittest
 
-import devices
+import hardware_keys
 import machines
 import releases
 import renewing
@@ -47,7 +47,7 @@ class Moving(unittest.TestCase):
         setup_page.replace_programs(net.programs, world.BIN)
         renewing.restart(net, "n1", "n3")
         net.add("erin", 120)
-        self.connect("erin", devices.fido2(net["erin"]))
+        self.connect("erin", hardware_keys.fido2(net["erin"]))
         self.assertIn("before 0.9, which accepts no FIDO2 key", net.do("erin", "secret list", code=None).err)
 
         refusal = self.add("alice", "--auditors erin", code=None)
@@ -61,24 +61,24 @@ class Moving(unittest.TestCase):
     def step_3_cards_that_work_today_raise_nothing_and_0_8_can_return(self):
         net = self.net
         for number, (person, limit) in enumerate((("small", 256), ("large", 2047)), 121):
-            said = self.connect(person, devices.card_in_agent(net.add(person, number), limit))
+            said = self.connect(person, hardware_keys.card_in_agent(net.add(person, number), limit))
             self.assertIn(f"hardware: card-{min(limit, 1024)}}}", said.out)
         net.each(("alice", "bob"), "add --auditors small,large")
         net.each(("alice", "bob"), "add --team glass/=bob --workloads web-1 --for glass/ --approvers glass/=large,carol")
         self.assertIn("level 9", self.add("alice", "--approvers glass/=small", code=None).err)
         net.do("web-1", "enroll")
         net.do("bob", "secret put glass/root", stdin=b"approved")
-        self.assertEqual((devices.level(net, "small"), self.approved(OLD)), (6, "approved"))
+        self.assertEqual((hardware_keys.level(net, "small"), self.approved(OLD)), (6, "approved"))
 
         setup_page.replace_programs(net.programs, releases.programs("0.8"))
         renewing.restart(net, *ADDRESSES)
-        self.assertEqual((devices.level(net, "small"), self.approved("enfilade")), (6, "approved"))
+        self.assertEqual((hardware_keys.level(net, "small"), self.approved("enfilade")), (6, "approved"))
         setup_page.replace_programs(net.programs, world.BIN)
         renewing.restart(net, *ADDRESSES)
 
     def approved(self, program):
         job = self.net["web-1"].start(f"{program} secret get glass/root --reason 'a test'")
-        request = devices.await_request(self.net, "large")
+        request = hardware_keys.await_request(self.net, "large")
         for person in ("large", "carol"):
             self.net.do(person, f"approve yes {request}")
         return job.wait().out
@@ -86,7 +86,7 @@ class Moving(unittest.TestCase):
     def step_4_a_sole_owner_moves_with_one_change(self):
         net = self.net
         self.assertEqual(net.opens().out, VALUE)
-        self.assertIn("use it with --key", self.connect("alice", devices.fido2(net["alice"])).err)
+        self.assertIn("use it with --key", self.connect("alice", hardware_keys.fido2(net["alice"])).err)
 
         net["n4"].run("enfilade node stop")
         self.assertIn("start, replace or halt them: n4.", self.add("bob", "--replace alice=alice", code=4).err)
@@ -97,11 +97,11 @@ class Moving(unittest.TestCase):
             self.assertRegex(self.add("bob", "--replace alice=alice").out, "To keep the secrets of solo/.*--key and the old key")
             self.assertIn("alice with the new key", self.add("carol", "--replace alice=alice").out.splitlines()[-1])
             self.assertEqual(self.add("alice", "--replace alice=alice").out.splitlines()[-1], "Still to sign: alice with the old key.")
-            self.assertEqual(devices.level(net, "bob"), 6)
+            self.assertEqual(hardware_keys.level(net, "bob"), 6)
             self.add("alice", f"--replace alice=alice {OLD_KEY}")
             net.await_agreement("alice")
 
-        self.assertEqual(devices.level(net), 9)
+        self.assertEqual(hardware_keys.level(net), 9)
         net.do("alice", f"secret list {OLD_KEY}", code=3)
         net.do("alice", "secret put solo/key", stdin=b"with the new key")
         self.assertEqual(net.opens(name="solo/key").out, "with the new key")
@@ -109,10 +109,10 @@ class Moving(unittest.TestCase):
     def step_5_the_others_move(self):
         net = self.net
         with Opening(net):
-            self.connect("carol", devices.card_in_module(net["carol"]))
+            self.connect("carol", hardware_keys.card_in_module(net["carol"]))
             net.each(("alice", "bob", "carol"), "add --replace carol=carol,approver/carol=carol")
             net.do("alice", "invite")
-            net.do("bob", f"connect {net.invitation} --key {devices.fido2(net['bob'])}")
+            net.do("bob", f"connect {net.invitation} --key {hardware_keys.fido2(net['bob'])}")
             for person in ("alice", "carol", "bob"):
                 self.add(person, "--replace bob=bob")
             self.add("bob", f"--replace bob=bob {OLD_KEY}")
@@ -126,7 +126,7 @@ class Moving(unittest.TestCase):
     def step_6_a_sole_owner_who_has_lost_the_key_follows_the_description(self):
         net = self.net
         net.do("bob", "invite")
-        net.do("alice", f"connect {net.invitation} --key {devices.add_fido2(net['alice'], '~/.ssh/second')}")
+        net.do("alice", f"connect {net.invitation} --key {hardware_keys.add_fido2(net['alice'], '~/.ssh/second')}")
         said = self.add("bob", "--replace alice=alice").out
         option = re.search(r"If that key is lost, cancel this change, and add (--team \S+) to the command", said)[1]
         net.do("bob", f"change cancel {json.loads(net.do('bob', 'change list --json').out)['changes'][0]['id']}")

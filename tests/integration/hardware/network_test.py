@@ -9,7 +9,7 @@ import time
 import unittest
 
 import cases
-import devices
+import hardware_keys
 import machines
 import renewing
 from setup_page import NAME, VALUE, blocks_of
@@ -26,26 +26,26 @@ class People:
     def setUpClass(cls):
         subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
         cls.began = time.time() - 60
-        cls.net = devices.Network(**cls.DEVICES)
+        cls.net = hardware_keys.Network(**cls.DEVICES)
 
     def touches(self, command, **how):
         """Returns how often Carol's key signs for this command, which must say each time what it is about to sign."""
-        before = devices.requests(self.net["carol"])
+        before = hardware_keys.requests(self.net["carol"])
         self.done = self.net.do("carol", command, seconds=120, **how)
-        count = devices.requests(self.net["carol"]) - before
+        count = hardware_keys.requests(self.net["carol"]) - before
         self.assertEqual(len(re.findall(self.SAYS, self.done.err)), count, self.done.err)
         return count
 
     def approved(self, name):
         job = self.net["web-1"].start(f"enfilade secret get {name} --reason 'a test'")
-        request = devices.await_request(self.net, "carol")
+        request = hardware_keys.await_request(self.net, "carol")
         self.net.do("bob", f"approve yes {request}")
         self.assertEqual(self.touches(f"approve yes {request}"), 2)
         return job.wait().out
 
     def step_1_setup_raises_the_level(self):
         net = self.net
-        self.assertEqual((net.opened, devices.level(net)), (VALUE, 9))
+        self.assertEqual((net.opened, hardware_keys.level(net)), (VALUE, 9))
         for person in self.DEVICES:
             self.assertIn(f"hardware: {self.MARK}}}", net.rows[person, "key"])
             net[person].run("grep -rl 'PRIVATE KEY' ~/.config/enfilade", code=1)
@@ -92,10 +92,10 @@ class People:
     def step_5_a_missed_touch_leaves_nothing_half_done(self):
         net = self.net
         for command, touches in ((f"secret put {NAME}", 0), (f"secret put {NAME}", 1), ("add --writers shop/=alice", 2)):
-            devices.allow_touches(net["carol"], touches)
+            hardware_keys.allow_touches(net["carol"], touches)
             self.assertEqual(self.touches(command, stdin=b"other" * ("put" in command), code=2), touches + 1)
             self.assertRegex(self.done.err, "not plugged in.*touched.*PIN")
-        devices.allow_touches(net["carol"], None)
+        hardware_keys.allow_touches(net["carol"], None)
 
         self.assertEqual((net.opens().out, json.loads(net.do("alice", "change list --json").out)["changes"]), (VALUE, []))
         net.do("carol", f"secret put {NAME}", stdin=VALUE.encode())
@@ -118,9 +118,9 @@ class People:
             os.killpg(job.process.pid, signal.SIGTERM)
             job.wait(code=None)
 
-            devices.allow_touches(net["carol"], 0)
+            hardware_keys.allow_touches(net["carol"], 0)
             self.assertEqual(self.touches(command, code=2), 1)
-            devices.allow_touches(net["carol"], None)
+            hardware_keys.allow_touches(net["carol"], None)
 
     def step_8_a_node_is_replaced(self):
         net = self.net
@@ -168,20 +168,20 @@ class People:
             net.notice(job.wait(seconds=90))
         case.follow(6)
         net.await_agreement("alice")
-        self.assertEqual((devices.level(net), self.approved("glass/root")), (9, "approved"))
+        self.assertEqual((hardware_keys.level(net), self.approved("glass/root")), (9, "approved"))
         net.do("bob", f"secret put {NAME}", stdin=b"after the restore")
         self.assertEqual(net.opens().out, "after the restore")
 
 
 @story
 class Fido2(People, unittest.TestCase):
-    DEVICES = dict.fromkeys(("alice", "bob", "carol"), devices.fido2)
+    DEVICES = dict.fromkeys(("alice", "bob", "carol"), hardware_keys.fido2)
     MARK, SAYS = "fido2", "touch your key to sign "
 
 
 @story
 class Cards(People, unittest.TestCase):
-    DEVICES = {"alice": devices.card_in_module, "bob": devices.card_in_module, "carol": devices.card_in_agent}
+    DEVICES = {"alice": hardware_keys.card_in_module, "bob": hardware_keys.card_in_module, "carol": hardware_keys.card_in_agent}
     MARK, SAYS = "card-256", "your card signs "
 
 

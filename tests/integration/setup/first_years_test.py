@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 import cases
+import hardware_keys
 import machines
 import renewing
 import setup_page
@@ -322,9 +323,39 @@ class FirstYears(unittest.TestCase):
         self.update_kernel("mail-1", UPDATE_KERNEL)
         self.check(then_days=180)
 
+    def step_08_then_two_changes_wait_at_once(self):
+        """Alice proposes both. The second is applied first, so she must propose the first again."""
+        net = self.net
+        first, second = "add --writers mail/=alice", "add --workloads billing-1 --for mail/"
+        for command in (first, second):
+            net.do("alice", command, seconds=90)
+        self.assertEqual([row["state"] for row in renewing.status(net)["changes"]], ["waiting"] * 2)
+
+        net.each(("carol",), second)
+        net.given["billing-1"].add("mail/")
+        self.assertIn("was not applied", " ".join(row["text"] for row in renewing.status(net)["findings"]))
+        net.each(("alice", "carol"), first)
+        self.check(then_days=30)
+
+    def step_08_then_an_owner_loses_his_key(self):
+        net = self.net
+        net["dave"].run("rm -r .config/enfilade")
+        net.do("dave", f"connect {net.do('alice', 'invite').out.strip()}")
+        net.each(("alice", "carol"), "add --replace dave=dave,approver/dave=dave")
+        net.do("dave", f"secret put {NAME}", stdin=net.typed_for(f"secret put {NAME}"))
+        self.check(then_days=30)
+
     def step_09_a_node_is_restored_on_a_new_host(self):
         self.net.restore("n3", 23)
         self.check(then_days=90)
+
+    def step_09_then_a_replacement_fails_and_is_given_up(self):
+        net = self.net
+        net.begin_replacing("n1", "n8", 18)
+        net["n8"].power_off()
+        net.each(("alice", "carol"), "remove n8")
+        net.operators["n1"] = net.operators.pop("n8")
+        self.check(then_days=30)
 
     def step_10_a_dead_node_is_replaced(self):
         self.net["n1"].power_off()
@@ -345,6 +376,37 @@ class FirstYears(unittest.TestCase):
         """Its key backup is from the first day, and none of the other nodes that it knows is still at its address."""
         self.net.restore("c1", 10, self.net.do("alice", "invite").out.strip())
         self.check(then_days=365)
+
+    def step_12_then_a_fifth_node_joins_and_a_policy_is_fitted(self):
+        net = self.net
+        renewing.new_host(net, "n9", 19)
+        net.perform(blocks_of("Add a node", "nodes")[0] + "# on alice, carol\nenfilade add --nodes n9=dave\n",
+                    {"n5": "n9", "10.0.0.15": "10.0.0.19", "--operator carol": "--operator dave"})
+        net.operators["n9"] = "dave"
+        renewing.await_node(net, "n9")
+        net.back_up_keys("n9")
+
+        fit, retire = blocks_of("Fit a policy to the network", "guides/policies")[:2]
+        net.perform(fit)
+        for name in [name for name in net.values if name.startswith("shop/")]:
+            version = json.loads(net.do("carol", f"secret put {name} --json", stdin=net.typed_for(f"secret put {name}")).out)["version"]
+            net.do("carol", f"secret withdraw {name} --before {version}")
+        net.perform("# on alice" + retire.partition("# on alice")[2])
+        net.policies["shop/"] = json.loads(net.do("carol", f"secret show {NAME} --json").out)["policy"]
+        self.assertEqual(len(net.stages()), 2)
+        self.check(then_days=30)
+
+    def step_12_then_two_people_move_to_fido2_keys(self):
+        """Carol is an approver, and the only owner of some prefixes."""
+        net = self.net
+        hardware_keys.move(net, "alice", ("dave", "carol"))
+        net.do("carol", f"connect {net.do('alice', 'invite').out.strip()} --key {hardware_keys.fido2(net['carol'])}")
+        command = "add --replace carol=carol,approver/carol=carol"
+        lines = net.typed_for(f"enfilade {command}")
+        for person, option in (("alice", ""), ("dave", ""), ("carol", ""), ("carol", " --key ~/.config/enfilade/key.pem")):
+            net.do(person, command + option, stdin=lines, seconds=90)
+        net.await_agreement("alice")
+        self.check(then_days=30)
 
     def step_13_a_year_later_a_prefix_is_taken_away(self):
         net = self.net

@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 import cases
+import hardware_keys
 import machines
 import setup_page
 from setup_page import PAGE, VALUE, blocks_of
@@ -126,6 +127,11 @@ class MainPath(unittest.TestCase):
         self.net.add("n6", 16).run("apt-get install enfilade-node")
         self.replace_node(self.blocks("Replace an administrator", "changes")[1], "n2", "n6")
         self.assertNotIn("former administrator", self.net.do("dave", "network status", code=None).out)
+
+    def step_07_then_alice_moves_to_a_hardware_key(self):
+        self.blocks("Move to a hardware key", "changes")
+        hardware_keys.move(self.net, "alice", ("dave", "carol"))
+        self.assertEqual((hardware_keys.level(self.net), self.net.opens().out), (9, VALUE))
 
     def step_08_the_common_emergencies(self):
         net = self.net

@@ -1,4 +1,4 @@
-# devices: gives a person on setup.md's network a FIDO2 key or a smart card.
+# hardware_keys: gives a person on setup.md's network a FIDO2 key or a smart card.
 """Each function returns the value of `--key`. The FIDO2 key is OpenSSH's test authenticator in its real ssh-agent. A card is a key in that agent
 or in SoftHSM, behind a layer that refuses long texts."""
 import json
@@ -16,10 +16,10 @@ FIDO2_KEY = re.search(r"`--key (\S+_sk\S*\.pub)`", setup_page.PAGE)[1]
 
 
 def start_agent(machine, limit=""):
-    shutil.copy(pathlib.Path(__file__).with_name("agent"), machine.site.programs / "bin")
+    shutil.copy(pathlib.Path(__file__).with_name("device-agent"), machine.site.programs / "bin")
     machine.environment["SSH_AUTH_SOCK"] = f"{AGENT}/socket"
     machine.run(f"mkdir -p ~/.ssh {AGENT}; touch {AGENT}/requests; unset LD_PRELOAD; ssh-agent -P '{AUTHENTICATOR}' -a {AGENT}/real >/dev/null; "
-                f"agent {AGENT} {limit} >{AGENT}/log 2>&1 &")
+                f"device-agent {AGENT} {limit} >{AGENT}/log 2>&1 &")
     until(lambda: machine.run(f"test -S {AGENT}/socket", code=None).code == 0, 10, "the agent listens")
 
 
@@ -64,6 +64,15 @@ def requests(machine):
 def allow_touches(machine, count):
     """The person touches the key this many more times. None: always."""
     machine.run(f"rm -f {AGENT}/touches" if count is None else f"echo {requests(machine) + count} >{AGENT}/touches")
+
+
+def move(net, person, others):
+    """Follows changes.md. `others` are two further administrators."""
+    fido2(net[person])
+    [block] = setup_page.blocks_of("Move to a hardware key", "changes")
+    said = net.follow_block(block.replace("bob, carol", "OTHERS").replace("alice", person).replace("OTHERS", ", ".join(others)))
+    net.await_agreement(others[0])
+    return said
 
 
 def await_request(net, approver):
