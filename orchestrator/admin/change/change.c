@@ -253,7 +253,7 @@ static int check_order(const struct change_phase *phase, const struct document *
 static int add_document(struct change *c, struct change_phase *phase, struct bytes text, struct err *err)
 {
     if (c->document_count == CHANGE_DOCUMENTS_MAX)
-        return err_set(err, ERR_TOO_LONG, "a change has at most %u documents", CHANGE_DOCUMENTS_MAX);
+        return err_set(err, ERR_FULL, "a change has at most %u documents", CHANGE_DOCUMENTS_MAX);
 
     struct change_document *d = &c->documents[c->document_count];
     TRY(document_parse(text, "a document", &d->next, err));
@@ -506,7 +506,7 @@ static int read_all(struct change *c, struct cursor *in, const struct shelf *liv
     uint64_t number = 0;
     while (change_lines_number(in, "step", &number)) {
         if (c->phase_count == CHANGE_PHASES_MAX)
-            return err_set(err, ERR_TOO_LONG, "a change has at most %u steps; make several", CHANGE_PHASES_MAX);
+            return err_set(err, ERR_FULL, "a change has at most %u steps; make several", CHANGE_PHASES_MAX);
         if (number != c->phase_count + 1)
             return err_set(err, ERR_FORMAT, "step %zu is missing", c->phase_count + 1);
 

@@ -32,7 +32,7 @@
 
 /* Parses a change and checks that each document is the next version of the one before it. `input` is copied. If
  * ret_rest is not NULL, it gets the input after the last line; otherwise there must be none. Errors: ERR_FORMAT,
- * ERR_TOO_LONG, ERR_NOMEM, and those of shelf_restore. */
+ * ERR_FULL, ERR_NOMEM, and those of shelf_restore. */
 MUST_CHECK int change_parse(struct bytes input, const char *source, struct change **ret, struct bytes *ret_rest,
                             struct err *err);
 /* The same, but the base shares the documents that `live` has too (shelf_sibling.h). */

@@ -2,6 +2,7 @@
  */
 #include "orchestrator/admin/change/change_base.h"
 #include "common/base/cleanup.h"
+#include "common/base/prefix.h"
 #include "common/documents/parts.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_lines.h"
@@ -68,10 +69,10 @@ void change_base_write(const struct change *c, const struct shelf *live, struct 
             write_replaced_parts(d, out);
 
     const struct status *status = &c->base_status->status;
-    if (!change_base_may_be_short(status) || c->phases[c->phase_count - 1].root != c->base_root)
-        return;
+    const bool has_one_root = !bytes_start_with(c->base_notes[1], "enfilade: root/");
+    if (has_one_root && (change_base_may_be_short(status) || shelf_roots_count(live) > 1))
+        shelf_roots_each_of_tail(live, write_note, out);
 
-    shelf_roots_each_of_tail(live, write_note, out);
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         struct document *policy = shelf_find_hash(live, DOCUMENT_POLICY, e->hash);
         if (policy != NULL && !carries(c, e->name))

@@ -1,6 +1,6 @@
 /* change_base: supplies the documents that the base of a change leaves out.
  *
- * From level 5 on, a change without a new root needs only the newest root and the policies that it replaces or halts.
+ * From level 5 on, a change needs only the newest root and the policies that it replaces, repeats or halts.
  * Its status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
  * without a network, a file has the roots and those policies between the change and its signatures:
  *

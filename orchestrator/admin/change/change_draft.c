@@ -21,11 +21,7 @@
 
 void change_draft_init(struct change_draft *d, const struct shelf *base)
 {
-    /* Only an earlier root verifies the status of a key that was replaced. */
-    const struct document *status = shelf_status(base);
-    const bool may_be_short =
-        status != NULL && status == shelf_last_status(base) && change_base_may_be_short(&status->status);
-    *d = (struct change_draft){.base = base, .has_whole_base = !may_be_short};
+    *d = (struct change_draft){.base = base};
     buf_init(&d->names, CHANGE_MAX);
     buf_init(&d->older_roots, CHANGE_MAX);
     buf_init(&d->base_parts, CHANGE_MAX);
@@ -69,8 +65,7 @@ void change_draft_document(struct change_draft *d, struct bytes text)
     open_phase(d);
     write_block("document", text, &d->phases);
 
-    /* A new root changes which signatures of each policy count. */
-    d->has_whole_base |= bytes_start_with(text, "enfilade: root/");
+    d->has_root |= bytes_start_with(text, "enfilade: root/");
     name_text name = "";
     const struct yaml_claim claim = {"name", name, sizeof(name)};
     if (bytes_start_with(text, "enfilade: policy/") && yaml_claims(text, &claim, 1, NULL) == 0)
@@ -82,12 +77,15 @@ static bool has_many_policies(const struct change_draft *d)
     return shelf_last_status(d->base)->status.document_count > SHELF_POLICIES_EARLIER_MAX + 3;
 }
 
-void change_draft_same_policy(struct change_draft *d, const struct document *policy)
+void change_draft_same_policy(struct change_draft *d, const struct document *policy, bool saves_room)
 {
-    if (d->has_whole_base && d->has_open_phase && has_many_policies(d))
-        buf_printf(&d->phases, "same-policy: %s\n", policy->name);
-    else
+    if (!saves_room && !has_many_policies(d)) {
         change_draft_document(d, policy->text);
+        return;
+    }
+
+    buf_printf(&d->phases, "same-policy: %s\n", policy->name);
+    buf_printf(&d->names, "\n%s\n", policy->name);
 }
 
 bool change_draft_may_renew_policy(const struct change_draft *d)
@@ -133,7 +131,7 @@ void change_draft_remove_policy(struct change_draft *d, const char *name)
 
 void change_draft_attestation(struct change_draft *d, struct bytes text)
 {
-    d->has_whole_base = true; /* any of them may name its root certificate */
+    d->has_attestation = true;
     write_block("key-attestation", text, &d->phases);
 }
 
@@ -179,8 +177,8 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
     if (buf_ok(&d->base_parts) && buf_ok(&d->phases) && d->base_parts.len + d->phases.len <= CHANGE_MAX)
         return 0;
 
-    TRY(level_require(shelf_level(d->base), LEVEL_CHANGE_ROWS, err, ERR_TOO_LONG, "a change with so many workloads"));
-    return err_set(err, ERR_TOO_LONG,
+    TRY(level_require(shelf_level(d->base), LEVEL_CHANGE_ROWS, err, ERR_FULL, "a change with so many workloads"));
+    return err_set(err, ERR_FULL,
                    "the change is too long with the parts of the inventory; change fewer workloads at once");
 }
 
@@ -212,31 +210,49 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
 
 /* ---- the whole text */
 
+enum base_roots { ROOTS_RECENT, ROOTS_WITH_NEW_ROLES, ROOTS_NEWEST };
+
 struct writing {
     const struct change_draft *draft;
+    enum base_roots roots;
+    bool has_all_policies;
+    const struct document *last_root; /* that was written */
     struct buf *out;
 };
 
-static void write_root(void *out, struct document *d)
+static bool has_new_roles(const struct document *before, const struct document *root)
 {
-    write_block("base", d->note, out);
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (before == NULL || !shelf_roots_have_same_role(before, root, role))
+            return true;
+    return false;
 }
 
-static bool is_left_out(const struct change_draft *draft, const struct document *d)
+static void write_earlier_root(void *arg, struct document *d)
 {
-    if (d->type != DOCUMENT_POLICY || draft->has_whole_base ||
-        d != shelf_policy_in_force(draft->base, bytes_str(d->name)))
+    struct writing *w = arg;
+    if (d == shelf_root(w->draft->base) || (w->roots == ROOTS_WITH_NEW_ROLES && !has_new_roles(w->last_root, d)))
+        return;
+
+    write_block("base", d->note, w->out);
+    w->last_root = d;
+}
+
+static bool is_left_out(const struct writing *w, const struct document *d)
+{
+    if (d->type != DOCUMENT_POLICY || w->has_all_policies ||
+        d != shelf_policy_in_force(w->draft->base, bytes_str(d->name)))
         return false;
 
     char line[sizeof(d->name) + 2];
     (void)snprintf(line, sizeof(line), "\n%s\n", d->name);
-    return !bytes_contain(buf_view(&draft->names), line);
+    return !bytes_contain(buf_view(&w->draft->names), line);
 }
 
 static void write_base(void *arg, struct document *d)
 {
     const struct writing *w = arg;
-    if (is_left_out(w->draft, d))
+    if (is_left_out(w, d))
         return;
 
     const bool is_written_apart = d->type == DOCUMENT_ROOT || d->type == DOCUMENT_STATUS;
@@ -245,39 +261,72 @@ static void write_base(void *arg, struct document *d)
         write_block("base", d->note, w->out);
 }
 
-int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct change **ret, struct err *err)
+/* Replaces the text in *out, and returns whether it fits. */
+static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_roots roots, bool has_all_policies,
+                       struct buf *out)
 {
     const struct document *status = shelf_last_status(d->base);
-    char created[CLOCK_TEXT_LEN + 1];
-    if (status == NULL)
-        return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
+    struct writing w = {.draft = d, .roots = roots, .has_all_policies = has_all_policies, .out = out};
+    char time[CLOCK_TEXT_LEN + 1];
+    buf_done(out);
+    buf_init(out, CHANGE_MAX);
 
-    clock_text(now_ms, created);
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CHANGE_MAX);
-    buf_printf(&text, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, created);
+    clock_text(now_ms, time);
+    buf_printf(out, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, time);
     if (d->restore_since_ms != 0) {
-        char since[CLOCK_TEXT_LEN + 1];
-        clock_text(d->restore_since_ms, since);
-        buf_printf(&text, "restore-since: %s\n", since);
+        clock_text(d->restore_since_ms, time);
+        buf_printf(out, "restore-since: %s\n", time);
     }
 
-    buf_put(&text, buf_view(&d->older_roots));
-    if (d->has_whole_base)
-        shelf_roots_each_of_tail(d->base, write_root, &text);
-    else
-        write_root(&text, shelf_root(d->base));
-    shelf_each(d->base, write_base, &(struct writing){d, &text});
-    write_block("base", status->note, &text);
+    if (roots == ROOTS_RECENT)
+        buf_put(out, buf_view(&d->older_roots));
+    if (roots != ROOTS_NEWEST)
+        shelf_roots_each_of_tail(d->base, write_earlier_root, &w);
+    write_block("base", shelf_root(d->base)->note, out);
+    shelf_each(d->base, write_base, &w);
+    write_block("base", status->note, out);
     if (d->keeps_baseline)
-        write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, &text);
-    buf_put(&text, buf_view(&d->base_parts));
-    buf_put(&text, buf_view(&d->phases));
-    buf_str(&text, "end: change\n");
+        write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, out);
 
-    const bool are_pieces_whole = buf_ok(&d->phases) && buf_ok(&d->base_parts) && buf_ok(&d->older_roots);
-    if (!buf_ok(&text) || !buf_ok(&d->names) || !are_pieces_whole)
-        return err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
+    buf_put(out, buf_view(&d->base_parts));
+    buf_put(out, buf_view(&d->phases));
+    buf_str(out, "end: change\n");
+    return buf_ok(out) && (roots != ROOTS_RECENT || buf_ok(&d->older_roots));
+}
+
+/* Writes the change with a base that the earliest possible release can read, and returns whether it fits. */
+static bool write_best_text(const struct change_draft *d, uint64_t now_ms, struct buf *out)
+{
+    /* Only an earlier root verifies the status of a key that was replaced, and no node can be asked in a restore. */
+    const struct document *status = shelf_last_status(d->base);
+    if (status != shelf_status(d->base) || d->restore_since_ms != 0)
+        return write_text(d, now_ms, ROOTS_RECENT, true, out) || write_text(d, now_ms, ROOTS_WITH_NEW_ROLES, true, out);
+
+    if (!change_base_may_be_short(&status->status) && write_text(d, now_ms, ROOTS_RECENT, true, out))
+        return true;
+
+    /* Any policy may name the root certificate of a key attestation. */
+    if (d->has_attestation || status->status.level < LEVEL_SHORT_BASE)
+        return write_text(d, now_ms, ROOTS_NEWEST, true, out);
+
+    /* Release 0.8 takes a new root only with all policies. Its own changes have the recent roots too, so it can make
+     * none in a network where those do not fit. */
+    const bool is_for_release_8 =
+        d->has_root && (!d->has_new_signers || write_text(d, now_ms, ROOTS_RECENT, true, out));
+    if (is_for_release_8 && write_text(d, now_ms, ROOTS_NEWEST, true, out))
+        return true;
+    return write_text(d, now_ms, ROOTS_NEWEST, false, out);
+}
+
+int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct change **ret, struct err *err)
+{
+    if (shelf_last_status(d->base) == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
+
+    CLEANUP(buf_done) struct buf text = {0};
+    const bool are_pieces_whole = buf_ok(&d->names) && buf_ok(&d->phases) && buf_ok(&d->base_parts);
+    if (!are_pieces_whole || !write_best_text(d, now_ms, &text))
+        return err_set(err, ERR_FULL, "a change may have at most %u bytes; make several", CHANGE_MAX);
     return change_parse(buf_view(&text), "the new change", ret, NULL, err);
 }
 

@@ -9,7 +9,8 @@ struct change_draft {         /* failures are sticky, and change_draft_finish re
     const struct shelf *base; /* borrowed; it should also hold expired documents */
     struct buf older_roots, base_parts, phases;
     struct buf names; /* that its policies and edits have, each between two line ends */
-    bool has_whole_base;
+    bool has_root, has_attestation;
+    bool has_new_signers; /* the caller sets it if it knows that no signer service runs release 0.8 or earlier */
     size_t phase_count, renewed_policy_count, edit_count; /* edit_count: of the open phase */
     bool has_open_phase, keeps_baseline;
     uint64_t restore_since_ms; /* the caller sets it for a restore */
@@ -29,7 +30,8 @@ void change_draft_keep_baseline(struct change_draft *d, const struct document *r
 MUST_CHECK int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err);
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name);
 void change_draft_remove_policy(struct change_draft *d, const char *name);
-void change_draft_same_policy(struct change_draft *d, const struct document *policy); /* after a new root */
+/* Repeats a policy after a new root. With very many policies, or with `saves_room`, it writes only the name. */
+void change_draft_same_policy(struct change_draft *d, const struct document *policy, bool saves_room);
 /* A large network renews its policies in several changes, because each has limited room for texts and signers. */
 bool change_draft_may_renew_policy(const struct change_draft *d);
 void change_draft_end_phase(struct change_draft *d);
@@ -44,7 +46,7 @@ MUST_CHECK int change_draft_lifts(struct change_draft *d, const struct change_ed
 MUST_CHECK int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms,
                                   uint64_t lifetime_ms, struct err *err);
 
-/* Errors: ERR_TOO_LONG, ERR_DOCUMENTS if the base is incomplete, and those of change_parse. */
+/* Errors: ERR_FULL, ERR_DOCUMENTS if the base is incomplete, and those of change_parse. */
 MUST_CHECK int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct change **ret, struct err *err);
 
 /* Returns the newest version of the policy that this entry of the status names, or NULL if the entry is of another

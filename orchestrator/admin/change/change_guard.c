@@ -137,7 +137,7 @@ int change_guard_list_attach(const struct change *c, struct buf *list, struct ch
     buf_str(&text, LAST_LINE);
 
     if (!buf_ok(&text))
-        return err_set(err, ERR_TOO_LONG, "a change may have at most %u bytes; make several", CHANGE_MAX);
+        return err_set(err, ERR_FULL, "a change may have at most %u bytes; make several", CHANGE_MAX);
     return change_parse(buf_view(&text), "the new change", ret, NULL, err);
 }
 

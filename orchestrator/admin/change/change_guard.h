@@ -19,7 +19,7 @@ MUST_CHECK int change_guard_ask(const struct change *c, size_t first, size_t end
 
 void change_guard_list_init(struct buf *list);
 void change_guard_list_add(struct buf *list, const struct document *envelope);
-/* Makes the same change with this list, which must not be empty. Errors: ERR_TOO_LONG, and those of change_parse. */
+/* Makes the same change with this list, which must not be empty. Errors: ERR_FULL, and those of change_parse. */
 MUST_CHECK int change_guard_list_attach(const struct change *c, struct buf *list, struct change **ret, struct err *err);
 size_t change_guard_list_count(const struct change *c); /* 0 for `earlier` */
 bool change_guard_allows_earlier(const struct change *c);

@@ -1,11 +1,14 @@
-/* change_leaver: fetches all versions of a team's secrets, and selects those that the leaver has signed. */
+/* change_leaver: fetches all versions of a team's secrets once, and selects those that the leaver has signed. */
 #include "orchestrator/admin/change/change_leaver.h"
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,29 +16,44 @@ struct search {
     struct remote *remote;
     const struct document *next;
     const struct team_line *removal;
+    struct leaver_team *team;
     struct leaver_documents *found;
     int rc;
     struct err *err;
 };
 
-/* Returns whether it has added the document. */
-static bool add_if_decided(struct search *s, const struct team_signature *signature, struct leaver_document d,
-                           const char *name)
+static bool counts_now(struct search *s, const struct team_signature *signature, const char *name)
 {
-    if (shelf_team_find_removal(s->next, signature) != s->removal)
-        return false;
-
     struct err why = {.code = 0};
     const int rc = shelf_team_check_signature(s->remote->shelf, signature, &why);
     if (rc == ERR_DOCUMENTS)
         s->rc = err_set(s->err, rc, "%s: %.300s", name, why.text);
-    if (rc != 0)
-        return false;
+    return rc == 0;
+}
 
-    memcpy(d.hash, signature->hash, HASH_LEN);
+static void add(struct search *s, struct leaver_document d, const uint8_t hash[HASH_LEN], const char *name)
+{
+    memcpy(d.hash, hash, HASH_LEN);
     WORDS_COPY(d.name, name);
     buf_put(&s->found->memory, BYTES(&d, sizeof(d)));
-    return true;
+}
+
+static bool is_decided(struct search *s, const struct team_signature *signature, const char *name)
+{
+    return memcmp(signature->key, s->removal->key.public, ED25519_PUBLIC_LEN) == 0 &&
+           shelf_team_find_removal(s->next, signature) == s->removal && counts_now(s, signature, name);
+}
+
+/* A signature counts for all of the signer's prefixes with one first key, so each list would have all their policies.
+ */
+static enum leaver_kind kind_of_policy(const struct search *s, const struct document *d)
+{
+    const struct policy_prefix claim = policy_prefix_of(d);
+    const bool is_of_other =
+        claim.is_claimed && json_object_get(s->team->shared_policies, d->name) == NULL &&
+        !str_starts_with(s->removal->prefix, claim.text) &&
+        team_find_removal(s->next, s->removal->team, claim.text, s->removal->key.public) != s->removal;
+    return is_of_other ? LEAVER_OTHER_POLICY : LEAVER_POLICY;
 }
 
 static void add_policy(void *arg, struct document *d)
@@ -46,27 +64,22 @@ static void add_policy(void *arg, struct document *d)
     if (d->type != DOCUMENT_POLICY || d != shelf_policy_in_force(s->remote->shelf, bytes_str(d->name)))
         return;
 
-    if (policy_owners_first_key_has_signed(d, removal->team))
-        add_if_decided(s, &signature, (struct leaver_document){.kind = LEAVER_POLICY}, d->name);
-
+    bool has_signed = policy_owners_first_key_has_signed(d, removal->team) && is_decided(s, &signature, d->name);
     signature.role = TEAM_HOLDER;
-    for (size_t i = 0; i < d->policy.holder_count; i++) {
+    for (size_t i = 0; i < d->policy.holder_count && !has_signed; i++) {
         signature.key = d->policy.holders[i].key.public;
-        if (team_line_is_of(&d->policy.holders[i], removal->team, removal->prefix))
-            add_if_decided(s, &signature, (struct leaver_document){.kind = LEAVER_POLICY}, d->name);
+        has_signed = team_line_is_of(&d->policy.holders[i], removal->team, removal->prefix) &&
+                     is_decided(s, &signature, d->name);
     }
+
+    if (has_signed)
+        add(s, (struct leaver_document){.kind = kind_of_policy(s, d)}, d->hash, d->name);
 }
 
 static const char *name_of(const struct document *d)
 {
     const char *name = team_signature_of(d).name;
     return name[0] != '\0' ? name : d->name;
-}
-
-static bool add_of_secret(struct search *s, const struct document *d, struct leaver_document found)
-{
-    const struct team_signature signature = team_signature_of(d);
-    return add_if_decided(s, &signature, found, name_of(d));
 }
 
 /* Returns the secret's newest row. The list has one owner, and is sorted by id. */
@@ -83,40 +96,87 @@ static size_t first_row(const struct remote_envelopes *list, const uint8_t id[EN
     return low;
 }
 
-static int add_envelope(void *arg, struct document *d, struct err *err)
+static int read_envelope(void *arg, struct document *d, struct err *err)
 {
     struct search *s = arg;
-    const struct remote_envelopes *list = &s->found->listed;
-    const size_t first = first_row(list, d->envelope.id);
-    size_t row = first;
-    (void)err;
+    const struct remote_envelopes *list = &s->team->listed;
+    size_t row = first_row(list, d->envelope.id);
     while (row < list->count && !hash_equal(list->at[row].hash, d->hash))
         row++;
 
-    struct leaver_version *v = &s->found->versions[row];
+    struct leaver_version *v = &s->team->versions[row];
     *v = (struct leaver_version){.issued_ms = d->issued_ms, .expires_ms = d->expires_ms};
     WORDS_COPY(v->name, name_of(d));
     WORDS_COPY(v->policy, d->envelope.policy_name);
 
-    const bool is_on_one_node = row < list->count && list->at[row].holder_count == 1;
-    const struct leaver_document found = {.kind = row == first ? LEAVER_NEWEST_VERSION : LEAVER_OLDER_VERSION,
-                                          .is_on_one_node = is_on_one_node && s->remote->voter_count > 1,
-                                          .version = v};
-    if (add_of_secret(s, d, found))
-        v->deed = d->envelope.origin == d->version ? LEAVER_PUT : LEAVER_RESEALED;
-    return 0;
+    const struct team_signature signature = team_signature_of(d);
+    const struct team_line *removal = shelf_team_find_removal(s->next, &signature);
+    if (removal != NULL && counts_now(s, &signature, v->name))
+        v->removal = removal;
+
+    const struct policy_prefix claim = policy_prefix_of(shelf_policy_in_force(s->remote->shelf, bytes_str(v->policy)));
+    if (!str_starts_with(signature.name, claim.text) &&
+        json_object_set_new(s->team->shared_policies, v->policy, json_true()) != 0)
+        return err_nomem(err);
+    return s->rc;
+}
+
+static void free_team(struct leaver_team *team)
+{
+    remote_envelopes_done(&team->listed);
+    json_decref(team->shared_policies);
+    free(team->versions);
+    free(team);
+}
+
+static int find_team(struct search *s, struct leaver_teams *teams)
+{
+    for (s->team = teams->first; s->team != NULL; s->team = s->team->next)
+        if (memcmp(s->team->key, s->removal->team, ED25519_PUBLIC_LEN) == 0)
+            return 0;
+
+    struct leaver_team *t = s->team = alloc_zeroed(1, sizeof(*t));
+    *t = (struct leaver_team){.shared_policies = json_object(), .next = teams->first};
+    memcpy(t->key, s->removal->team, sizeof(t->key));
+    int rc = remote_envelopes_list_all(s->remote, t->key, NULL, &t->listed, NULL, s->err);
+    t->versions = alloc_zeroed(t->listed.count + 1, sizeof(*t->versions));
+    if (rc == 0 && t->listed.count > 0)
+        rc = remote_batches_fetch(s->remote, t->listed.at, t->listed.count, read_envelope, s, s->err);
+
+    if (rc != 0)
+        free_team(t);
+    else
+        teams->first = t;
+    return rc;
+}
+
+static void add_version(struct search *s, size_t row)
+{
+    const struct remote_envelopes *list = &s->team->listed;
+    const struct remote_envelope *e = &list->at[row];
+    struct leaver_version *v = &s->team->versions[row];
+    v->deed = LEAVER_NOTHING;
+    if (v->removal != s->removal)
+        return;
+
+    const struct leaver_document d = {.kind =
+                                          row == first_row(list, e->id) ? LEAVER_NEWEST_VERSION : LEAVER_OLDER_VERSION,
+                                      .is_on_one_node = e->holder_count == 1 && s->remote->voter_count > 1,
+                                      .version = v};
+    add(s, d, e->hash, v->name);
+    v->deed = e->origin == e->generation ? LEAVER_PUT : LEAVER_RESEALED;
 }
 
 /* The rows from `first` up to `end` are the copies of one version. */
 static void mark_renewals(const struct search *s, size_t first, size_t end)
 {
-    struct leaver_version *v = s->found->versions;
+    struct leaver_version *v = s->team->versions;
     uint64_t issued_ms = UINT64_MAX, expires_ms = 0; /* of the other members' copies */
     for (size_t i = first; i < end; i++) {
         if (v[i].deed != LEAVER_NOTHING || v[i].name[0] == '\0')
             continue;
         issued_ms = min_u64(issued_ms, v[i].issued_ms);
-        if (s->found->listed.at[i].holder_count >= s->remote->majority)
+        if (s->team->listed.at[i].holder_count >= s->remote->majority)
             expires_ms = max_u64(expires_ms, v[i].expires_ms);
     }
 
@@ -125,12 +185,11 @@ static void mark_renewals(const struct search *s, size_t first, size_t end)
             v[i].deed = v[i].expires_ms < expires_ms ? LEAVER_SHORTENED : LEAVER_RENEWED;
 }
 
-static int add_envelopes(struct search *s)
+static void add_versions(struct search *s)
 {
-    const struct remote_envelopes *list = &s->found->listed;
-    s->found->versions = alloc_zeroed(list->count + 1, sizeof(*s->found->versions));
-    if (list->count > 0)
-        TRY(remote_batches_fetch(s->remote, list->at, list->count, add_envelope, s, s->err));
+    const struct remote_envelopes *list = &s->team->listed;
+    for (size_t i = 0; i < list->count; i++)
+        add_version(s, i);
 
     for (size_t first = 0, end = 0; first < list->count; first = end) {
         while (end < list->count && remote_batches_is_same_secret(&list->at[first], &list->at[end]) &&
@@ -138,15 +197,16 @@ static int add_envelopes(struct search *s)
             end++;
         mark_renewals(s, first, end);
     }
-    return 0;
 }
 
-static int add_records_of(struct search *s, const uint8_t team[ED25519_PUBLIC_LEN], struct remote_envelopes *ret_list)
+static void add_records(struct search *s, const struct remote_envelopes *list)
 {
-    TRY(remote_envelopes_list_all(s->remote, team, NULL, ret_list, NULL, s->err));
-    for (size_t i = 0; i < ret_list->record_count; i++)
-        add_of_secret(s, ret_list->records[i], (struct leaver_document){.kind = LEAVER_RECORD});
-    return 0;
+    for (size_t i = 0; i < list->record_count; i++) {
+        const struct document *d = list->records[i];
+        const struct team_signature signature = team_signature_of(d);
+        if (is_decided(s, &signature, name_of(d)))
+            add(s, (struct leaver_document){.kind = LEAVER_RECORD}, d->hash, name_of(d));
+    }
 }
 
 /* As a new owner, the leaver may have restored secrets of the teams that had the prefix before. */
@@ -168,20 +228,23 @@ static int compare_documents(const void *x, const void *y)
     return order != 0 ? order : memcmp(a->hash, b->hash, HASH_LEN);
 }
 
-int change_leaver_find(struct remote *r, const struct document *next, const struct team_line *removal,
-                       struct leaver_documents *ret, struct err *err)
+int change_leaver_find(struct remote *r, struct leaver_teams *teams, const struct document *next,
+                       const struct team_line *removal, struct leaver_documents *ret, struct err *err)
 {
     struct search s = {.remote = r, .next = next, .removal = removal, .found = ret, .err = err};
     *ret = (struct leaver_documents){.next = next, .removal = removal};
     buf_init(&ret->memory, REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(*ret->at));
 
+    TRY(find_team(&s, teams));
+    ret->team = s.team;
     shelf_each(r->shelf, add_policy, &s);
-    TRY(add_records_of(&s, removal->team, &ret->listed));
-    TRY(add_envelopes(&s));
+    add_records(&s, &s.team->listed);
+    add_versions(&s);
     for (const struct team_line *line = next->root.team_lines; line < removal; line++) {
         CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
         if (is_end_of_former_team(line, removal))
-            TRY(add_records_of(&s, line->team, &list));
+            TRY(remote_envelopes_list_all(r, line->team, NULL, &list, NULL, err));
+        add_records(&s, &list);
     }
     TRY(s.rc);
     if (!buf_ok(&ret->memory))
@@ -197,8 +260,15 @@ int change_leaver_find(struct remote *r, const struct document *next, const stru
 void change_leaver_done(struct leaver_documents *list)
 {
     buf_done(&list->memory);
-    remote_envelopes_done(&list->listed);
-    free(list->versions);
+}
+
+void change_leaver_teams_done(struct leaver_teams *teams)
+{
+    while (teams->first != NULL) {
+        struct leaver_team *t = teams->first;
+        teams->first = t->next;
+        free_team(t);
+    }
 }
 
 bool change_leaver_has_signed(const struct leaver_documents *found, const struct document *record)

@@ -9,6 +9,7 @@ enum leaver_kind { /* the most important first */
                    LEAVER_RECORD,
                    LEAVER_NEWEST_VERSION,
                    LEAVER_OLDER_VERSION,
+                   LEAVER_OTHER_POLICY, /* it protects only another prefix, so a list need not keep it */
 };
 
 enum leaver_deed {
@@ -24,6 +25,19 @@ struct leaver_version { /* an envelope of the team, by any member */
     uint64_t issued_ms, expires_ms;
     enum leaver_deed deed;
     name_text policy;
+    const struct team_line *removal; /* that decides about it, if it counts now */
+};
+
+struct leaver_team { /* what the nodes have under one first key, which many prefixes may share */
+    uint8_t key[ED25519_PUBLIC_LEN];
+    struct remote_envelopes listed;  /* all versions and records */
+    struct leaver_version *versions; /* one for each of those versions */
+    struct json_t *shared_policies;  /* {NAME: true}: a version outside the policy's own prefix has it */
+    struct leaver_team *next;
+};
+
+struct leaver_teams { /* those that were fetched for the removals of one root; zeroed, it is empty */
+    struct leaver_team *first;
 };
 
 struct leaver_document {
@@ -38,18 +52,18 @@ struct leaver_documents {       /* zeroed, it is empty */
     struct leaver_document *at; /* sorted by kind and name */
     size_t count;
     struct buf memory;
-    struct remote_envelopes listed;  /* all versions and records of the team */
-    struct leaver_version *versions; /* one for each of those versions */
-    const struct document *next;     /* the arguments of change_leaver_find */
+    const struct leaver_team *team; /* its deeds are those of this removal, until the next change_leaver_find */
+    const struct document *next;    /* the arguments of change_leaver_find */
     const struct team_line *removal;
 };
 
 /* Lists what the key has signed, counts now, and will count under the root `next` only if the list of `removal`, which
  * is one of its lines, keeps it. That is the union of the nodes' answers, so that the leaver's own node cannot leave
  * anything out. Call change_leaver_done in any case. Errors: ERR_DOCUMENTS, and those of remote_envelopes_list_all. */
-MUST_CHECK int change_leaver_find(struct remote *r, const struct document *next, const struct team_line *removal,
-                                  struct leaver_documents *ret, struct err *err);
+MUST_CHECK int change_leaver_find(struct remote *r, struct leaver_teams *teams, const struct document *next,
+                                  const struct team_line *removal, struct leaver_documents *ret, struct err *err);
 void change_leaver_done(struct leaver_documents *list);
+void change_leaver_teams_done(struct leaver_teams *teams);
 
 /* Returns whether the leaver has signed this record, which may be NULL. */
 bool change_leaver_has_signed(const struct leaver_documents *found, const struct document *record);

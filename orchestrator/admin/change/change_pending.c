@@ -271,6 +271,17 @@ int change_pending_read_all(struct remote *r, const struct shelf *live, struct c
     return read_list(r, live, false, list, err);
 }
 
+bool change_pending_is_alone(struct remote *r, const struct change *c)
+{
+    char topic[TOPIC_SIZE];
+    CLEANUP(remote_items_done) struct remote_items items;
+    const struct msg_items_get request = {.prefix = bytes_str(PREFIX), .without_finished = true};
+    bool is_alone = remote_items_get(r, request, &items, &(struct err){0}) == 0;
+    for (size_t i = 0; i < items.count; i++)
+        is_alone &= !is_named_by_hash(&items.at[i]) || str_equal(items.at[i].topic, topic_of(c, "", topic));
+    return is_alone;
+}
+
 void change_pending_refresh(struct remote *r, struct pending_change *p)
 {
     char prefix[TOPIC_SIZE];

@@ -55,6 +55,8 @@ void change_pending_refresh(struct remote *r, struct pending_change *p);
 struct pending_change *change_pending_find(const struct change_pending *p, const char *id); /* or NULL */
 /* Sends the request of change_pending_read ahead (remote_early.h). */
 void change_pending_ask_early(struct remote *r);
+/* Returns true if the nodes list no other change that is unfinished. It downloads no change. */
+bool change_pending_is_alone(struct remote *r, const struct change *c);
 void change_pending_done(struct change_pending *p);
 /* True if the nodes name a key that has a role in this root as the item's author. A single node can falsify the
  * author. */

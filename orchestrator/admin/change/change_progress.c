@@ -168,11 +168,10 @@ static void compare(struct comparing *k, enum document_type type, const char *na
         set_outdated(k, type, name);
 }
 
-/* The description of a new root reads the policies of the base, so that base may leave none out. */
 static void compare_entry(struct comparing *k, const struct status_entry *e)
 {
     const struct change *c = k->change;
-    if (c->phases[c->phase_count - 1].root != c->base_root || !leaves_out(c->base, e->type, e->name)) {
+    if (!leaves_out(c->base, e->type, e->name)) {
         compare(k, e->type, e->name);
         return;
     }

@@ -1,10 +1,13 @@
 /* change_words: keeps each section as lines of text, and prints them under headings or as JSON. */
 #include "orchestrator/admin/change/change_words.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define SECTION_MAX ((size_t)1 << 30) /* A removal names every secret that the leaver has changed. */
 
@@ -68,6 +71,71 @@ void change_words_add(struct change_words *w, enum words_section section, const 
     buf_str(&w->lines[section], "\n");
     free(line);
 }
+
+/* ---- folding */
+
+/* Returns the first word that is a prefix with its star, with the space before it and without the star. */
+static struct bytes find_prefix(struct bytes line)
+{
+    const uint8_t *end = memmem(line.p, line.len, "/*", 2);
+    const uint8_t *start = end != NULL ? memrchr(line.p, ' ', (size_t)(end - line.p)) : NULL;
+    return start != NULL ? BYTES(start, (size_t)(end + 1 - start)) : BYTES_NONE;
+}
+
+/* `groups` is {PATTERN: [FIRST LINE, PREFIX...]}. A pattern has a tab for the first place of the prefix. */
+static bool add_to_group(json_t *groups, struct bytes line)
+{
+    const struct bytes prefix = find_prefix(line);
+    CLEANUP(buf_done) struct buf pattern;
+    buf_init(&pattern, SECTION_MAX);
+    for (size_t i = 0; i < line.len;) {
+        const bool is_prefix = prefix.len > 0 && line.p + i >= prefix.p && prefix.len <= line.len - i &&
+                               memcmp(line.p + i, prefix.p, prefix.len) == 0;
+        const bool is_first = line.p + i == prefix.p;
+        buf_put(&pattern, is_prefix ? bytes_str(is_first ? "\t" : " PREFIX") : BYTES(line.p + i, 1));
+        i += is_prefix ? prefix.len + is_first : 1;
+    }
+
+    const char *key = buf_cstr(&pattern);
+    if (key != NULL && json_object_get(groups, key) == NULL)
+        (void)json_object_set_new(groups, key, json_pack("[s%]", line.p, line.len));
+    json_t *group = json_object_get(groups, key);
+    return group != NULL &&
+           (prefix.len == 0 || json_array_append_new(group, json_stringn((const char *)prefix.p, prefix.len)) == 0);
+}
+
+static void write_group(const char *pattern, const json_t *group, struct buf *out)
+{
+    const size_t head_len = strcspn(pattern, "\t"), size = json_array_size(group);
+    if (size <= 2) {
+        buf_printf(out, "%s\n", json_string_value(json_array_get(group, 0)));
+        return;
+    }
+
+    buf_put(out, BYTES(pattern, head_len));
+    for (size_t i = 1; i < size; i++)
+        buf_printf(out, "%s%s*", i > 1 ? "," : "", json_string_value(json_array_get(group, i)));
+    buf_printf(out, "%s\n", pattern + head_len + 1);
+}
+
+void change_words_fold(struct change_words *w)
+{
+    static const enum words_section folded[] = {WORDS_STOPS,    WORDS_ACCESS,     WORDS_WEAKER,
+                                                WORDS_WARNINGS, WORDS_AFTERWARDS, WORDS_SIGNERS};
+    for (size_t i = 0; i < COUNT_OF(folded); i++) {
+        struct buf *lines = &w->lines[folded[i]];
+        json_auto_t *groups = json_object();
+        struct bytes line;
+        for (struct cursor c = {buf_view(lines)}; cursor_line(&c, &line) == 0;)
+            lines->failed |= !add_to_group(groups, line);
+
+        lines->len = 0;
+        for (EACH_MEMBER(group, groups))
+            write_group(json_object_iter_key(group), json_object_iter_value(group), lines);
+    }
+}
+
+/* ---- output */
 
 void change_words_write(const struct change_words *w, struct buf *out)
 {

@@ -32,6 +32,7 @@ struct change_words {
     bool repairs_nothing;             /* none of a replaced node's shares can move */
     bool skips_repair;                /* for change_impact: describe the secrets as if nobody repaired them */
     struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
+    bool has_many_removals;           /* from teams, in a brief description. It then only counts what they keep */
     bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
 };
@@ -45,6 +46,9 @@ void change_words_add(struct change_words *w, enum words_section section, const 
  * typed it. */
 enum words_section change_words_typed(const struct change_words *w);
 void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy);
+
+/* Joins the lines that differ only in a prefix, except those that list what changes. The result has every prefix. */
+void change_words_fold(struct change_words *w);
 
 void change_words_write(const struct change_words *w, struct buf *out);
 void change_words_write_json(const struct change_words *w, struct json *j); /* one array for each section */

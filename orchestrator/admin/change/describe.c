@@ -278,8 +278,8 @@ static void describe_version(const struct change_document *d, struct change_word
                          lifetime_of(next) / DAY_MS, before_days);
 }
 
-static int describe_document(const struct change *c, struct remote *r, const struct change_document *d,
-                             struct change_words *w, struct err *err)
+static int describe_document(const struct change *c, const struct shelf *live, struct remote *r,
+                             const struct change_document *d, struct change_words *w, struct err *err)
 {
     if (d == change_kept_baseline(c)) {
         change_words_add(
@@ -308,7 +308,7 @@ static int describe_document(const struct change *c, struct remote *r, const str
     switch (d->next->type) {
     case DOCUMENT_ROOT:
         describe_root(d->before, d->next, r, w);
-        describe_teams(c, d, r, w);
+        describe_teams(c, d, live, r, w);
         return 0;
     case DOCUMENT_ROSTER:
         return describe_roster(c, d, w, err);
@@ -472,7 +472,7 @@ int describe_change(const struct change *c, const struct shelf *live, struct rem
         if (c->phase_count > 1)
             change_words_add(w, WORDS_CHANGES, "Step %td of %zu:", phase - c->phases + 1, c->phase_count);
         for (size_t i = 0; i < phase->document_count; i++)
-            TRY(describe_document(c, r, &phase->documents[i], w, err));
+            TRY(describe_document(c, live, r, &phase->documents[i], w, err));
         for (size_t i = 0; i < phase->edit_count; i++)
             describe_edit(c, r, &phase->edits[i], w);
     }
@@ -481,5 +481,8 @@ int describe_change(const struct change *c, const struct shelf *live, struct rem
     describe_lasting(c, CHANGE_REVOKE_NODE, "revocation of node", w);
     describe_lasting(c, CHANGE_HALT_POLICY, "halt of policy", w);
     describe_signers(c, w);
-    return describe_access(c, live, r, w, err);
+    TRY(describe_access(c, live, r, w, err));
+    if (w->has_many_removals)
+        change_words_fold(w);
+    return 0;
 }

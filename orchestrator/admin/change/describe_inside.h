@@ -15,8 +15,8 @@ void describe_root(const struct document *before, const struct document *next, s
                    struct change_words *w);
 void describe_owners(const struct document *before, const struct document *next, struct remote *r,
                      struct change_words *w);
-void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
-                    struct change_words *w);
+void describe_teams(const struct change *c, const struct change_document *root, const struct shelf *live,
+                    struct remote *r, struct change_words *w);
 void describe_signers(const struct change *c, struct change_words *w);
 struct leaver_documents;
 void describe_leaver(const struct leaver_documents *found, const char *who, struct change_words *w);

@@ -173,7 +173,7 @@ static size_t find_latest(const struct work *k, const struct document *record)
 
 static void describe_secret(struct work *k, const struct leaver_documents *found)
 {
-    const struct document *record = remote_envelopes_record(&found->listed, k->rows->owner, k->rows->id);
+    const struct document *record = remote_envelopes_record(&found->team->listed, k->rows->owner, k->rows->id);
     k->latest = find_latest(k, record);
     k->record = change_leaver_has_signed(found, record) ? record : NULL;
     if (k->record != NULL)
@@ -192,17 +192,17 @@ static int by_name(const void *a, const void *b)
 
 void describe_leaver(const struct leaver_documents *found, const char *who, struct change_words *w)
 {
-    const struct remote_envelopes *list = &found->listed;
+    const struct remote_envelopes *list = &found->team->listed;
     struct work *all = alloc_zeroed(list->count + 1, sizeof(*all));
 
     size_t count = 0;
     for (size_t i = 0; i < list->count; i++) {
         if (i == 0 || !remote_batches_is_same_secret(&list->at[i - 1], &list->at[i]))
             all[count++] = (struct work){
-                .who = who, .name = "", .rows = &list->at[i], .versions = &found->versions[i], .words = w};
+                .who = who, .name = "", .rows = &list->at[i], .versions = &found->team->versions[i], .words = w};
         all[count - 1].count++;
-        if (found->versions[i].name[0] != '\0') /* It is empty if no node has sent that envelope. */
-            all[count - 1].name = found->versions[i].name;
+        if (found->team->versions[i].name[0] != '\0') /* It is empty if no node has sent that envelope. */
+            all[count - 1].name = found->team->versions[i].name;
     }
 
     qsort(all, count, sizeof(*all), by_name);

@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define RECENT_DAYS 30u
+#define DETAILED_REMOVALS_MAX 3u
 #define NAMES_MAX ((size_t)256 << 20) /* bytes */
 
 struct leaver {
@@ -25,6 +26,7 @@ struct leaver {
     const struct document *root, *list;
     const struct team_line *line;
     const char *name;
+    struct leaver_teams *teams;
     struct change_words *words;
 };
 
@@ -73,6 +75,18 @@ static void add_action(void *arg, const struct remote_action *a)
             names_add(&names[i], a->secret);
 }
 
+/* The logs do not tell the prefixes of one first key apart. */
+static bool has_left_team_before(const struct leaver *k)
+{
+    const struct root *root = &k->root->root;
+    for (const struct team_line *line = &root->team_lines[k->change->base_root->root.team_line_count]; line < k->line;
+         line++)
+        if (line->role == TEAM_REMOVED && change_keys_include(&line->key, 1, k->line->key.public) &&
+            memcmp(line->team, k->line->team, sizeof(line->team)) == 0)
+            return true;
+    return false;
+}
+
 static void describe_actions(const struct leaver *k, struct remote *r)
 {
     const bool is_first_key = change_keys_include(&k->line->key, 1, k->line->team);
@@ -116,12 +130,22 @@ static void comparison_done(struct comparison *c)
     names_done(&c->omitted);
 }
 
+static void describe_omitted(const struct leaver *k, const char *names)
+{
+    change_words_add(k->words, WORDS_SECRETS,
+                     "The change does not keep what %s has signed for %s. Nodes set that aside, and a holder can "
+                     "adopt a value.",
+                     k->name, names);
+}
+
 static void compare(const struct leaver *k, const struct leaver_document *d, struct comparison *c)
 {
     if (!shelf_team_is_kept(k->list, d->hash)) {
-        if (!change_leaver_should_keep(d))
+        if (!change_leaver_should_keep(d) || d->kind == LEAVER_OTHER_POLICY)
             return;
 
+        if (k->words->has_many_removals && !str_equal(c->omitted.last, d->name))
+            describe_omitted(k, d->name);
         names_add(&c->omitted, d->name);
         WORDS_COPY(k->words->leaver_set_aside, k->name);
         return;
@@ -134,7 +158,7 @@ static void compare(const struct leaver *k, const struct leaver_document *d, str
                          k->name, d->name);
 
     c->kept_count++;
-    if (d->kind == LEAVER_POLICY)
+    if (d->kind == LEAVER_POLICY || d->kind == LEAVER_OTHER_POLICY)
         names_add(&c->policies, d->name);
     else if (d->kind == LEAVER_RECORD)
         names_add(&c->records, d->name);
@@ -145,7 +169,7 @@ static void compare(const struct leaver *k, const struct leaver_document *d, str
         names_add(&c->on_one_node, d->name);
 }
 
-static void describe_comparison(const struct leaver *k, struct comparison *c)
+static void describe_exceptions(const struct leaver *k, struct comparison *c)
 {
     change_words_add(k->words, WORDS_SECRETS,
                      "Nodes refuse whatever %s has signed or will sign, except: %zu version%s of secrets%s%s%s%s.",
@@ -153,12 +177,18 @@ static void describe_comparison(const struct leaver *k, struct comparison *c)
                      c->policies.count > 0 ? "; the signature on policy " : "", names_text(&c->policies),
                      c->records.count > 0 ? "; the last removal, restore or rollback of " : "",
                      names_text(&c->records));
-
     if (c->omitted.count > 0)
-        change_words_add(k->words, WORDS_SECRETS,
-                         "The change does not keep what %s has signed for %s. Nodes set that aside, and a holder can "
-                         "adopt a value.",
-                         k->name, names_text(&c->omitted));
+        describe_omitted(k, names_text(&c->omitted));
+}
+
+static void describe_comparison(const struct leaver *k, struct comparison *c)
+{
+    if (k->words->has_many_removals) /* describe_short has its own line for each prefix */
+        change_words_add(k->words, WORDS_CHANGES, "Remove %s from the names %s*. Versions that stay valid: %zu.",
+                         k->name, k->line->prefix, c->version_count);
+    else
+        describe_exceptions(k, c);
+
     if (c->on_one_node.count > 0)
         change_words_add(k->words, WORDS_WEAKER, "The change keeps versions by %s that only one node has, of %s.",
                          k->name, names_text(&c->on_one_node));
@@ -174,7 +204,7 @@ static void describe_kept(const struct leaver *k, struct remote *r)
     struct err why = {.code = 0};
     int rc = err_set(&why, ERR_USAGE, "there is no connection");
     if (r != NULL)
-        rc = change_leaver_find(r, k->root, k->line, &found, &why);
+        rc = change_leaver_find(r, k->teams, k->root, k->line, &found, &why);
     if (rc != 0) {
         k->words->keeps_other_versions = true;
         change_words_add(k->words, WORDS_WEAKER,
@@ -183,7 +213,8 @@ static void describe_kept(const struct leaver *k, struct remote *r)
         return;
     }
 
-    describe_leaver(&found, k->name, k->words);
+    if (!k->words->has_many_removals)
+        describe_leaver(&found, k->name, k->words);
 
     CLEANUP(comparison_done) struct comparison c = {.kept_count = 0};
     for (size_t i = 0; i < found.count; i++)
@@ -222,7 +253,7 @@ static void describe_removal(struct leaver *k, struct remote *r)
                      "The present key of %s can no longer sign for the names %s*. That cannot be undone.",
                      describe_key(k->root, &k->line->key).text, k->line->prefix);
     describe_granted(k);
-    if (r != NULL)
+    if (r != NULL && !k->words->has_many_removals && !has_left_team_before(k))
         describe_actions(k, r);
     describe_kept(k, r);
 }
@@ -232,18 +263,14 @@ static void describe_removal(struct leaver *k, struct remote *r)
 struct trust {
     const struct change *change;
     const struct change_document *root;
+    const struct shelf *live;
     const struct note_key *key;
     json_t *seen; /* {PUBLIC KEY: true} */
     struct change_words *words;
 };
 
-static void describe_if_trusted(void *trust, struct document *d)
+static void describe_if_trusted(const struct trust *t, const struct document *policy)
 {
-    const struct trust *t = trust;
-    if (d->type != DOCUMENT_POLICY || d != change_find(t->change, 0, d->type, d->name))
-        return;
-
-    const struct document *policy = change_find(t->change, t->change->phase_count, d->type, d->name);
     const struct note_key *approver = policy_approvers_find(policy, t->key->public);
     const char *name = change_key_name(policy->network, t->key);
     if (approver != NULL)
@@ -266,15 +293,26 @@ static void describe_trust(struct trust *t, const struct note_key *key)
 
     (void)json_object_set_new(t->seen, hex, json_true());
     t->key = key;
-    shelf_each(t->change->base, describe_if_trusted, t);
+
+    /* The change may leave out the policies that it does not touch. describe_access says if this machine lacks one. */
+    const struct status *status = &t->change->base_status->status;
+    for (size_t i = 0; i < status->document_count; i++) {
+        const struct status_entry *e = &status->documents[i];
+        const struct document *policy = change_find(t->change, t->change->phase_count, DOCUMENT_POLICY, e->name);
+        if (policy == NULL)
+            policy = shelf_find_hash(t->live, DOCUMENT_POLICY, e->hash);
+        if (policy != NULL)
+            describe_if_trusted(t, policy);
+    }
 }
 
-static void describe_trusted_leavers(const struct change *c, const struct change_document *root, struct change_words *w)
+static void describe_trusted_leavers(const struct change *c, const struct change_document *root,
+                                     const struct shelf *live, struct change_words *w)
 {
     const struct root *before = &root->before->root, *next = &root->next->root;
     const struct role_keys *were = &before->role[ROLE_ROOT], *are = &next->role[ROLE_ROOT];
     json_auto_t *seen = json_object();
-    struct trust t = {.change = c, .root = root, .seen = seen, .words = w};
+    struct trust t = {.change = c, .root = root, .live = live, .seen = seen, .words = w};
 
     for (size_t i = 0; i < were->count; i++)
         if (!role_keys_include(are, were->keys[i].public))
@@ -290,11 +328,27 @@ static void describe_trusted_leavers(const struct change *c, const struct change
 
 /* ---- all members */
 
-void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
-                    struct change_words *w)
+static size_t count_removals(const struct change *c)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < c->document_count; i++)
+        count += c->documents[i].next->type == DOCUMENT_REMOVAL;
+    return count;
+}
+
+void describe_teams(const struct change *c, const struct change_document *root, const struct shelf *live,
+                    struct remote *r, struct change_words *w)
 {
     const struct root *next = &root->next->root;
-    describe_trusted_leavers(c, root, w);
+    CLEANUP(change_leaver_teams_done) struct leaver_teams teams = {NULL};
+    w->has_many_removals = w->is_brief && count_removals(c) > DETAILED_REMOVALS_MAX;
+    if (w->has_many_removals)
+        change_words_add(
+            w, WORDS_SECRETS,
+            "What a leaver has signed so far stays valid, unless a line below says otherwise. --full lists "
+            "it, with the commands that undo it.");
+
+    describe_trusted_leavers(c, root, live, w);
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
         struct leaver leaver = {c,
@@ -302,6 +356,7 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                                 change_find_list(c->documents, c->document_count, line),
                                 line,
                                 change_key_name(c->network, &line->key),
+                                &teams,
                                 w};
         if (line->role == TEAM_REMOVED)
             describe_removal(&leaver, r);

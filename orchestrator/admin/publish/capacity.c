@@ -6,8 +6,16 @@
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #define LIFT_NODES "run `enfilade plan --lift-revocation NAME --lose-log` for nodes that left long ago"
+
+/* Upper bounds, in bytes. */
+#define GRANT_LEN 136u        /* the signature of a grant */
+#define REMOVAL_LINE_LEN 208u /* without the prefix and the key's name */
+#define EMPTY_LIST_LEN 256u   /* of a removal, with the hash of one policy */
+#define POLICY_LINES_LEN 96u  /* that a change has for each policy */
+#define LONGEST_SHOWN 3u
 
 bool capacity_is_low(uint64_t count, uint64_t limit)
 {
@@ -57,11 +65,105 @@ static void warn_of_members(const struct document *root, capacity_warn warn, voi
     char text[ERR_TEXT_MAX];
     (void)snprintf(text, sizeof(text),
                    "the root's list of members needs %zu of at most %u lines, and `plan` adds no member beyond that. "
-                   "Each new key takes two lines for ever, so replace keys less often, and put new teams into another "
-                   "network",
+                   "Each new key takes two lines for ever in each of its prefixes, so replace keys less often, and put "
+                   "new teams into another network",
                    count, ROOT_TEAM_LINES_MAX);
     warn(arg, text);
 }
+
+/* ---- the longest change that must stay possible */
+
+size_t capacity_root_len(const struct document *d)
+{
+    const struct root *root = &d->root;
+    size_t len = d->text.len;
+    for (size_t i = 0; i < root->team_line_count; i++) {
+        const struct team_line *line = &root->team_lines[i];
+        if (line->role != TEAM_REMOVED && (!line->has_grant || line->is_grant_in_note))
+            len += GRANT_LEN;
+    }
+
+    const struct note_key *members[TEAM_MEMBERS_MAX];
+    for (size_t i = 0; i < root->owner_count; i++)
+        for (enum team_role role = TEAM_HOLDER; role <= TEAM_WRITER; role++)
+            for (size_t k = team_members(root, &root->owners[i], role, members); k-- > 0;)
+                len += REMOVAL_LINE_LEN + strlen(root->owners[i].prefix) + strlen(members[k]->name);
+    return len;
+}
+
+static const struct document *policy_at(const struct shelf *s, size_t index)
+{
+    const struct status_entry *e = &shelf_last_status(s)->status.documents[index];
+    return e->type == DOCUMENT_POLICY ? shelf_find(s, DOCUMENT_POLICY, bytes_str(e->name)) : NULL;
+}
+
+size_t capacity_policies_len(const struct shelf *s)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < shelf_last_status(s)->status.document_count; i++) {
+        const struct document *policy = policy_at(s, i);
+        len += policy != NULL ? policy->note.len + POLICY_LINES_LEN : 0;
+    }
+    return len;
+}
+
+/* The change has each document before and after. It also has the baseline twice, which is about as long as the status.
+ * From level 5 on, it repeats a policy by its name. */
+size_t capacity_change_len(const struct shelf *s, const struct document *root, const struct document *roster)
+{
+    const size_t policy_copies = shelf_level(s) < LEVEL_MANY_POLICIES ? 2 : 1;
+    const size_t inventory_len = shelf_inventory(s) != NULL ? shelf_inventory(s)->note.len : 0;
+    return 2 * (capacity_root_len(root) + roster->text.len + inventory_len) + 3 * shelf_last_status(s)->note.len +
+           root->root.owner_count * EMPTY_LIST_LEN + policy_copies * capacity_policies_len(s);
+}
+
+static bool is_longer(const struct document *a, const struct document *b)
+{
+    return a->note.len != b->note.len ? a->note.len > b->note.len : strcmp(a->name, b->name) < 0;
+}
+
+/* Returns the longest policy that comes after `last`, which may be NULL; or NULL. */
+static const struct document *find_longest(const struct shelf *s, const struct document *last)
+{
+    const struct document *longest = NULL;
+    for (size_t i = 0; i < shelf_last_status(s)->status.document_count; i++) {
+        const struct document *d = policy_at(s, i);
+        if (d != NULL && (last == NULL || is_longer(last, d)) && (longest == NULL || is_longer(d, longest)))
+            longest = d;
+    }
+    return longest;
+}
+
+struct description capacity_change_advice(const struct shelf *s)
+{
+    struct description names = {""}, text = {""};
+    const struct document *d = NULL;
+    for (size_t i = 0; i < LONGEST_SHOWN && (d = find_longest(s, d)) != NULL; i++)
+        description_add(&names, ", ", "%s (%zu KiB)", d->name, d->note.len / 1024);
+
+    description_add(&text, "",
+                    "The policies have %zu KiB, and the longest are %s. Remove unused ones with `enfilade remove "
+                    "policy/NAME`, or replace long lists of workloads with a pattern such as web-*. Put new "
+                    "applications into another network",
+                    capacity_policies_len(s) / 1024, names.text);
+    return text;
+}
+
+static void warn_of_change(const struct shelf *s, capacity_warn warn, void *arg)
+{
+    const size_t len = capacity_change_len(s, shelf_root(s), shelf_roster(s));
+    if (!capacity_is_low(len, CAPACITY_CHANGE_MAX))
+        return;
+
+    struct description text = {""};
+    description_add(&text, "",
+                    "a change that removes an administrator may need %zu of at most %u KiB, and `plan` and `add` add "
+                    "nothing beyond that. %s",
+                    len / 1024, CAPACITY_CHANGE_MAX / 1024, capacity_change_advice(s).text);
+    warn(arg, text.text);
+}
+
+/* ---- all counts */
 
 void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
 {
@@ -95,6 +197,7 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
         warn(arg, text);
     }
     warn_of_members(shelf_root(s), warn, arg);
+    warn_of_change(s, warn, arg);
 }
 
 void capacity_warn_of_root(const struct document *before, const struct document *next, capacity_warn warn, void *arg)

@@ -272,7 +272,7 @@ static int send_all(struct publishing *p, struct err *err)
         is_last = next == note_count_of(&p->parts);
 
         if (document_count < note_count_of(&p->documents) || (!is_last && next == first))
-            return err_set(err, ERR_TOO_LONG, "these documents are too long to be published at once");
+            return err_set(err, ERR_FULL, "these documents are too long to be published at once");
         send_message(p, &m, size, is_last);
     }
     return 0;

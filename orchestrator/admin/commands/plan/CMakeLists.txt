@@ -21,6 +21,7 @@ target_sources(enfilade-admin PRIVATE
   plan_root.c
   plan_roster.c plan_successors.c
   plan_signers.c
+  plan_size.c
   plan_teams.c
   plan_workload_owners.c
   plan_unapplied.c

@@ -16,14 +16,12 @@
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/cli.h"
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#define POLICIES_LEN_MAX (CHANGE_MAX / 4 * 3)
-#define SIGNATURES_LEN 384u /* an estimate for a new policy */
 
 /* ---- comparing */
 
@@ -105,6 +103,7 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
             change_draft_document(d, draft->document->text);
     }
 
+    const bool saves_room = plan_size_repeats_by_name(p);
     size_t left_count = 0;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *policy = change_draft_policy(p->live->shelf, e);
@@ -125,7 +124,7 @@ static int add_policies(const struct planning *p, bool defers_edits, struct chan
         if (is_due && change_draft_may_renew_policy(d))
             TRY(change_draft_renew(d, policy, p->now_ms, lifetime_ms, err));
         else if (plan_must_reissue(p, policy, ROLE_POLICY))
-            change_draft_same_policy(d, policy);
+            change_draft_same_policy(d, policy, saves_room);
     }
 
     if (left_count > 0)
@@ -161,7 +160,8 @@ static bool must_remove_policies(const struct planning *p)
 {
     const struct status *status = &p->status->status;
     const bool is_long = capacity_count_policies(status) + count_new_policies(p) > STATUS_POLICIES_EARLIER_MAX;
-    return status->level >= LEVEL_MANY_POLICIES && (is_long || status->halt_count > HALTS_MAX / 2);
+    return status->level >= LEVEL_MANY_POLICIES &&
+           (is_long || status->halt_count > HALTS_MAX / 2 || plan_size_is_low(p));
 }
 
 static void halt_dropped_policies(const struct planning *p, struct change_draft *d)
@@ -283,27 +283,6 @@ static int check_capacity(const struct shelf *live, const struct change *c, stru
     return 0;
 }
 
-/* A change of the root carries all policies, and must stay possible. */
-static int check_policy_size(const struct planning *p, struct err *err)
-{
-    size_t len = 0;
-    bool grows = false;
-    for (size_t i = 0; i < p->policy_count; i++) {
-        const struct document *draft = p->policies[i].document;
-        const struct document *held = shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(draft->name));
-        len += draft->text.len + (held != NULL ? held->note.len - held->text.len : SIGNATURES_LEN);
-        grows =
-            grows || ((held == NULL || draft->text.len > held->text.len) && plan_policy_differs(p, &p->policies[i]));
-    }
-
-    if (!grows || len <= POLICIES_LEN_MAX || p->policy_count <= SHELF_POLICIES_EARLIER_MAX)
-        return 0;
-    return err_set(err, ERR_FULL,
-                   "the signed policies would have %zu of at most %u bytes together: remove unused ones, or replace "
-                   "long lists of workloads with a pattern such as web-*",
-                   len, POLICIES_LEN_MAX);
-}
-
 static int check_policy_count(const struct planning *p, const struct change *c, struct err *err)
 {
     const size_t count = capacity_count_policies(&p->status->status), new_count = count_new_policies(p);
@@ -313,9 +292,9 @@ static int check_policy_count(const struct planning *p, const struct change *c, 
 
     if (count + new_count <= STATUS_POLICIES_EARLIER_MAX && !change_has_edit(c, CHANGE_HALT_POLICY, NULL))
         return 0;
-    return remote_old_workloads_check_all(p->live->remote,
-                                          "a network with more than 509 policies, including removed ones",
-                                          p->options->allows_outage, err);
+    return remote_old_workloads_check_all(
+        p->live->remote, "a network with more than 509 policies, or one that needs the room of removed ones",
+        p->options->allows_outage, err);
 }
 
 static int make(struct planning *p, struct change_draft *d, struct change **ret, struct err *err)
@@ -325,11 +304,12 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
     if (p->options->path != NULL)
         TRY(compare(p, err));
 
-    TRY(check_policy_size(p, err));
+    TRY(plan_size_check(p, err));
     TRY(add_phases(p, d, err));
     TRY(plan_roster_attestations(p, d, err));
+    d->has_new_signers = p->live->remote != NULL && level_check_signers(p->live->remote, LEVEL_NAMES + 1, NULL) == 0;
     if (d->phase_count > 0)
-        TRY(change_draft_finish(d, p->now_ms, ret, err));
+        TRY(plan_size_finish(p, d, ret, err));
 
     TRY(check_capacity(p->live->shelf, *ret, err));
     TRY(check_policy_count(p, *ret, err));

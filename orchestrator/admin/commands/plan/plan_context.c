@@ -79,6 +79,8 @@ int plan_next_version(const struct planning *p, const struct document *before, s
 
     buf_done(&text);
     arena_done(&memory);
+    if (rc == ERR_TOO_LONG)
+        rc = ERR_FULL;
     if (rc != 0)
         return err_wrap(err, rc == ERR_FORMAT ? ERR_CONFIG : rc, "the next %s", document_type_name(d.type));
     return 0;

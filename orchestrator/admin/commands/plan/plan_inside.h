@@ -63,6 +63,17 @@ MUST_CHECK int plan_fetch(const struct planning *p, enum join_kind kind, const c
  * The plan goes on, but it never says "no changes", and `plan --check` fails. Say what to do about it. */
 void plan_not_applied(const struct planning *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* ---- plan_size.c */
+/* ERR_FULL if the planned documents leave no room for the change that removes an administrator. */
+MUST_CHECK int plan_size_check(const struct planning *p, struct err *err);
+/* Like change_draft_finish, but its ERR_FULL says what to shorten. */
+MUST_CHECK int plan_size_finish(const struct planning *p, const struct change_draft *d, struct change **ret,
+                                struct err *err);
+/* Each of these three returns true only in a network that is nearly full. Release 0.8 plans otherwise then. */
+bool plan_size_is_low(const struct planning *p);          /* so a removed policy must leave the status */
+bool plan_size_repeats_by_name(const struct planning *p); /* a policy that is signed again */
+bool plan_size_has_long_lists(const struct planning *p);  /* in p->removals */
+
 /* ---- call these in this order */
 
 MUST_CHECK int plan_root(struct planning *p, struct err *err);

@@ -20,6 +20,7 @@ struct building {
     struct planning *plan;
     const struct root *before;
     struct root *next;
+    struct leaver_teams teams;
     struct err *err;
 };
 
@@ -223,20 +224,21 @@ static int compare_hashes(const void *a, const void *b)
 }
 
 /* If there are too many, the older versions are left out first. The description names what is missing. */
-static void fill_list(struct planning *p, const struct leaver_documents *found, struct removal *list)
+static void fill_list(struct planning *p, const struct leaver_documents *found, bool saves_room, struct removal *list)
 {
     const size_t count = min_size(found->count, REMOVAL_KEPT_MAX);
     list->kept = alloc_in(&p->memory, count + 1, HASH_LEN);
 
     for (size_t i = 0; i < found->count && list->count < count; i++) {
         const bool is_repeat = i > 0 && hash_equal(found->at[i].hash, found->at[i - 1].hash);
-        if (!is_repeat && change_leaver_should_keep(&found->at[i]))
+        const bool is_spared = saves_room && found->at[i].kind == LEAVER_OTHER_POLICY;
+        if (!is_repeat && !is_spared && change_leaver_should_keep(&found->at[i]))
             memcpy(list->kept[list->count++], found->at[i].hash, HASH_LEN);
     }
     qsort(list->kept, list->count, HASH_LEN, compare_hashes);
 }
 
-static int write_list(struct building *b, struct team_line *removal)
+static int write_list(struct building *b, struct team_line *removal, bool saves_room)
 {
     struct planning *p = b->plan;
     const struct document *current = plan_current(p, DOCUMENT_ROOT);
@@ -256,13 +258,22 @@ static int write_list(struct building *b, struct team_line *removal)
     if (proposed != NULL) {
         list.removal = proposed->removal;
     } else {
-        TRY(change_leaver_find(p->live->remote, &next, removal, &found, b->err));
-        fill_list(p, &found, &list.removal);
+        TRY(change_leaver_find(p->live->remote, &b->teams, &next, removal, &found, b->err));
+        fill_list(p, &found, saves_room, &list.removal);
     }
 
     struct buf *text = &p->removals[p->removal_count++];
+    buf_done(text);
     TRY(document_write(&list, text, b->err));
     sha256(buf_view(text), removal->list_hash);
+    return 0;
+}
+
+static int write_lists(struct building *b, size_t first, bool saves_room)
+{
+    b->plan->removal_count = 0;
+    for (size_t i = first; i < b->next->team_line_count; i++)
+        TRY(write_list(b, &b->next->team_lines[i], saves_room));
     return 0;
 }
 
@@ -287,9 +298,11 @@ static int add_removals(struct building *b)
     TRY(check_room(b));
 
     b->plan->removals = alloc_in(&b->plan->memory, b->next->team_line_count - first + 1, sizeof(struct buf));
-    for (size_t i = first; i < b->next->team_line_count; i++)
-        TRY(write_list(b, &b->next->team_lines[i]));
-    return 0;
+    int rc = write_lists(b, first, false);
+    if (rc == 0 && plan_size_has_long_lists(b->plan))
+        rc = write_lists(b, first, true);
+    change_leaver_teams_done(&b->teams);
+    return rc;
 }
 
 /* ---- all prefixes */
@@ -306,7 +319,7 @@ static bool has_same_owners(const struct root *before, const struct root *next)
 
 int plan_teams(struct planning *p, struct root *next, bool *differs, struct err *err)
 {
-    struct building b = {p, &plan_current(p, DOCUMENT_ROOT)->root, next, err};
+    struct building b = {.plan = p, .before = &plan_current(p, DOCUMENT_ROOT)->root, .next = next, .err = err};
     next->owners = alloc_in(&p->memory, p->file->owners_count + 1u, sizeof(*next->owners));
     next->team_lines = alloc_in(&p->memory, ROOT_TEAM_LINES_MAX, sizeof(*next->team_lines));
     for (; next->team_line_count < b.before->team_line_count; next->team_line_count++)

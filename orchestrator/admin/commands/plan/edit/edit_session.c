@@ -385,7 +385,8 @@ static int check_alone(const struct edit_session *e, struct err *err)
 {
     const struct change_session *s = &e->session;
     CLEANUP(change_pending_done) struct change_pending now = {0};
-    if (change_pending_read(s->loader.remote, s->loader.shelf, &now, &(struct err){0}) != 0)
+    if (change_pending_is_alone(s->loader.remote, s->own.change) ||
+        change_pending_read(s->loader.remote, s->loader.shelf, &now, &(struct err){0}) != 0)
         return 0;
 
     for (size_t i = 0; i < now.count; i++)
