@@ -345,8 +345,8 @@ void describe_teams(const struct change *c, const struct change_document *root, 
     if (w->has_many_removals)
         change_words_add(
             w, WORDS_SECRETS,
-            "What a leaver has signed so far stays valid, unless a line below says otherwise. --full lists "
-            "it, with the commands that undo it.");
+            "What a leaver has signed so far stays valid, unless a line below says otherwise. If you distrust "
+            "it, --full lists it with the commands that undo it, later also in `enfilade change show`.");
 
     describe_trusted_leavers(c, root, live, w);
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {
