@@ -62,7 +62,8 @@ static int64_t growth_of_policies(const struct planning *p)
     return len;
 }
 
-/* A removal needs no line that was not counted before. A change that replaces a key may use the reserve. */
+/* A removal needs no line that was not counted before. A change that replaces a key may use the reserve,
+ * and one that replaces an administrator only has to fit itself. */
 int plan_size_check(const struct planning *p, struct err *err)
 {
     const struct document *before = plan_current(p, DOCUMENT_ROOT), *root = plan_final_root(p);
@@ -77,8 +78,10 @@ int plan_size_check(const struct planning *p, struct err *err)
                        DOCUMENT_MAX / 1024);
 
     const int64_t len = (int64_t)capacity_change_len(p->live->shelf, root, roster) + growth;
-    const unsigned max = change_guard_root_drops_key(&before->root, &root->root) ? CHANGE_MAX : CAPACITY_CHANGE_MAX;
-    if (len <= max || (!adds_members && !adds_nodes && growth <= 0))
+    const bool drops_key = change_guard_root_drops_key(&before->root, &root->root);
+    const bool replaces_administrator = drops_key && !shelf_roots_have_same_role(before, root, ROLE_ROOT);
+    const unsigned max = drops_key ? CHANGE_MAX : CAPACITY_CHANGE_MAX;
+    if (len <= max || replaces_administrator || (!adds_members && !adds_nodes && growth <= 0))
         return 0;
     return err_set(err, ERR_FULL,
                    "after this change, one that removes an administrator could need %zu of at most %u KiB. %s",
