@@ -5,18 +5,21 @@
     with programs_of("0.8"), Applications("old", 60) as w: ...              # hosts and commands of that release
 
 Each application has what `add --team app000/=carol,bob,alice --writers app000/=ci --workloads … --for app000/` gives it: a new root with
-its grants, five workloads, and a policy, here of 8 KB. The members take turns at putting its 25 secrets, app000/s00 and so on, whose
-values are their names. The fixture signs these documents itself, because the commands would take seconds for each application.
+its grants, five workloads, and a policy, here of 8 KB. The members take turns at putting its 25 secrets, app000/s00 and so on.
+The fixture signs these documents itself, because the commands would take seconds for each application.
 
-Only web-1 exists as a machine. It pins setup's root, and may open shop/db and the secrets of app000/."""
+Only web-1 exists as a machine. It pins setup's root, and may open shop/db and the secrets of app000/, whose values are their names. The
+other applications' envelopes cost the nodes and the commands as much, but have the shares of app000/s00, which saves sealing them."""
 import base64
 import contextlib
 import hashlib
 import json
 import os
+import pathlib
 import re
 import shutil
 import struct
+import tempfile
 import time
 from unittest import mock
 
@@ -28,15 +31,17 @@ import founded
 import logins
 import releases
 import world
-from enfilade_ref import documents, envelope, note, walk
+from enfilade_ref import documents, envelope, note, parts, walk
 from founded import BOOT, DOMAIN
+from many_envelopes import with_fields
 from signed_directly import key_of
 from three_people import NODES, ThreePeople
 
 FIRST_OWNER = "carol"
-GRANTS = {"bob": "holder", "alice": "holder", "ci": "writer"}
+ROLES = {FIRST_OWNER: "holder", "bob": "holder", "alice": "holder", "ci": "writer"}
 PUTTERS = (FIRST_OWNER, "bob", "ci")
 WORKLOADS, SECRETS = 5, 25  # of each application
+PART_ROWS = 256
 TESTED = world.BIN
 PUBLISH_BYTES, PUBLISH_NOTES = 2 << 20, 200  # of one request
 
@@ -61,6 +66,16 @@ def next_version(text, step=1):
     return re.sub(r"(?m)^version: (\d+)$", lambda found: f"version: {int(found[1]) + step}", text, count=1)
 
 
+def with_grants(root):
+    """Returns the text of the root, with the grants that are beside its signatures. The next root must have them there."""
+    text = text_of(root)
+    lines = re.findall(r"(?m)^# team: .*$", text)
+    for blob in re.findall(r"(?m)^— enfilade:grant (\S+)$", root):
+        for index, grant in struct.iter_unpack(">I96s", base64.b64decode(blob)):
+            text = text.replace(lines[index] + "\n", f"{lines[index]} {base64.b64encode(grant).decode()}\n")
+    return text
+
+
 def workloads_of(application):
     return [f"{application}-{number}" for number in range(WORKLOADS)]
 
@@ -71,12 +86,16 @@ def alternative(workload, pcrs):
 
 
 class Applications(ThreePeople):
-    def __init__(self, name, count, secrets=SECRETS):
+    """The `first_owners` take turns at having the first key of a prefix. Carol must come first."""
+
+    def __init__(self, name, count, secrets=SECRETS, first_owners=(FIRST_OWNER,)):
         super().__init__(name)
-        self.applications, self.secrets = [], secrets
+        self.applications, self.secrets, self.first_owners = [], secrets, first_owners
         self.on(FIRST_OWNER, "secret", "put", "shop/db", stdin=b"open sesame")
         self.connect("ci")
-        self.keys = {who: key_of(self, who) for who in (FIRST_OWNER, *GRANTS)}
+        self.keys = {who: key_of(self, who) for who in ROLES}
+        self.roster = documents.parse(text_of(self.newest("roster")).encode())
+        self.sealed = ""  # the text of app000/s00
         self.add_applications(count)
 
     # ---- measuring
@@ -91,6 +110,32 @@ class Applications(ThreePeople):
         assert " is applied." in seen[-1][1].out, seen[-1][1].out[-2000:]
         self.settle()
         return seen
+
+    @contextlib.contextmanager
+    def counting(self):
+        """Yields a directory for costs.so_far, in which the programs that are started within this context count their bytes."""
+        with mock.patch.object(self, "env", costs.counting(self.env, directory := pathlib.Path(tempfile.mkdtemp(dir=self.tmp)))):
+            yield directory
+
+    def measure_waiting(self, host, begin, seconds=5):
+        """`begin` starts a command on this host that waits for a change. Returns its bytes a second after its first polls."""
+        def cost():
+            return costs.so_far(directory, self.waiting[host].pid)
+
+        def await_poll():
+            before = cost()
+            time.sleep(1)  # the pause between two polls
+            world.until(lambda: cost().writes > before.writes, 10, f"{host} asks the nodes again")
+
+        with self.counting() as directory:
+            begin()
+        await_poll()
+        await_poll()
+
+        before, began = cost(), time.monotonic()
+        while time.monotonic() < began + seconds:
+            await_poll()
+        return cost().since(before).bytes / (time.monotonic() - began)
 
     def forget_state(self, workload="web-1"):
         """The workload's next open is like that of a new pod."""
@@ -133,24 +178,23 @@ class Applications(ThreePeople):
     def sign_as(self, text, *people):
         return note.sign(text.encode(), *map(self.signer, people)).decode()
 
-    def grant(self, prefix, who):
-        team = logins.public(self.keys[FIRST_OWNER])
+    def first_owner(self, application):
+        return self.first_owners[int(application.removeprefix("app")) % len(self.first_owners)]
+
+    def grant(self, application, who):
+        prefix, first_key = f"{application}/", self.keys[self.first_owner(application)]
+        team = logins.public(first_key)
         text = (f'enfilade: grant/v1\nnetwork: {DOMAIN}\nteam: {team.hex()}\nprefix: "{prefix}"\n'
-                f"key: {logins.public(self.keys[who]).hex()}\nrole: {GRANTS[who]}\n")
-        return f"# team: {team.hex()} {prefix} {GRANTS[who]} {self.vkey(who)}", team + self.keys[FIRST_OWNER].sign(text.encode())
+                f"key: {logins.public(self.keys[who]).hex()}\nrole: {ROLES[who]}\n")
+        return f"# team: {team.hex()} {prefix} {ROLES[who]} {self.vkey(who)}", team + first_key.sign(text.encode())
 
     def roots_for(self, applications):
-        """As in a root that `add` has made, the newest grants are beside the signatures, and the next root has them in its text."""
-        last = self.newest("root")
-        text, roots = text_of(last), []
-        lines = re.findall(r"(?m)^# team: .*$", text)
-        for blob in re.findall(r"(?m)^— enfilade:grant (\S+)$", last):
-            for index, grant in struct.iter_unpack(">I96s", base64.b64decode(blob)):
-                text = text.replace(lines[index] + "\n", f"{lines[index]} {base64.b64encode(grant).decode()}\n")
-
+        """As in a root that `add` has made, the newest grants are beside the signatures."""
+        text, roots = with_grants(self.newest("root")), []
         for application in applications:
-            text = next_version(text).replace("# team: ", f"# owner-key: {self.vkey(FIRST_OWNER)} {application}/\n# team: ", 1)
-            grants = [self.grant(f"{application}/", who) for who in GRANTS]
+            first = self.first_owner(application)
+            text = next_version(text).replace("# team: ", f"# owner-key: {self.vkey(first)} {application}/\n# team: ", 1)
+            grants = [self.grant(application, who) for who in ROLES if who != first]
             head, tail = re.fullmatch(r"(?s)(.*\n# team: [^\n]*\n)(.*)", text).groups()
             blob = b"".join(struct.pack(">I", head.count("# team: ") + index) + grant for index, (_, grant) in enumerate(grants))
             signed = self.sign_as(head + "".join(f"{line}\n" for line, _ in grants) + tail, "bob", FIRST_OWNER)
@@ -158,10 +202,23 @@ class Applications(ThreePeople):
             text = head + "".join(f"{line} {base64.b64encode(grant).decode()}\n" for line, grant in grants) + tail
         return roots
 
+    def part(self, hash_):
+        with self.line() as line:
+            want = {"type": "inventory", "name": "part", "hash": bytes.fromhex(hash_)}
+            return line.get("GetDocuments", {"wants": [want]}, "Documents")["notes"][0]["text"]
+
     def inventory_for(self, applications):
-        rows = "".join(f"  - id: {name}\n" + "".join(f"    {field}: {digest(name, field)}\n" for field in ("key", "ak", "ek"))
-                       for application in applications for name in workloads_of(application))
-        return self.sign_as(next_version(text_of(self.newest("inventory")), len(applications)) + rows, "bob", FIRST_OWNER)
+        """Returns an index, its parts and the inventory. The commands likewise put all but the first few workloads into parts."""
+        text = next_version(text_of(self.newest("inventory")), len(applications))
+        rows = parts.rows(text, self.part) + [[digest(name, "key"), name, digest(name, "ak"), digest(name, "ek")]
+                                              for application in applications for name in workloads_of(application)]
+        count = 1 << (len(rows) // PART_ROWS).bit_length()
+        texts = [f"enfilade: part/v1\ndevices: {number}/{count}\n"
+                 + "".join(" ".join(row) + "\n" for row in sorted(rows) if parts.place("devices", row) * count >> 16 == number)
+                 for number in range(count)]
+        index = "enfilade: parts/v1\n" + "".join(f"{digest(one)}\n" for one in texts)
+        text = re.sub(r"(?m)^(# more-in-parts: .*\n)?devices:", f"# more-in-parts: {digest(index)}\ndevices:", text, count=1)
+        return [index, *texts, self.sign_as(text, "bob", FIRST_OWNER)]
 
     def policy_for(self, application, template):
         """Each of its workloads has had several kernels."""
@@ -171,23 +228,33 @@ class Applications(ThreePeople):
             groups.append(alternative("web-1", {index: [founded.extended(value)] for index, value in BOOT.items()}))
         head = re.sub(r"(?m)^name: .*$", f"name: {application}", template.partition("    factors:\n")[0])
         head = re.sub(r"(?m)^# Policy .*$", f"# Policy {application} serves the names {application}/*", head)
+        first = self.first_owner(application)
         factors = yaml.safe_dump({"factors": {"any": groups}}, sort_keys=False)
-        return self.sign_as(head + "".join(f"    {line}\n" for line in factors.splitlines()), "bob", FIRST_OWNER)
+        text = head.replace(self.vkey(FIRST_OWNER), self.vkey(first)) + "".join(f"    {line}\n" for line in factors.splitlines())
+        return self.sign_as(text, *sorted({"bob", FIRST_OWNER, first}))
 
-    def envelope_for(self, name, policy, members, who):
-        now_ms, owner = int(time.time()) * 1000, self.signer(FIRST_OWNER)
+    def seal(self, name, policy):
+        """Returns the text of a new envelope of the first owner, at one node of each operator."""
+        nodes = {node["operator"]: node for node in self.roster["nodes"] if "hsm" in node["roles"]}.values()
+        members = [{"slot": slot, "node": node["name"], "profile": node["profile"], "seal": node["seal"]} for slot, node in enumerate(nodes, 1)]
+        owner = self.signer(FIRST_OWNER)
         made, _ = envelope.make(os.urandom, DOMAIN, owner, policy, "open", walk.secret_name_id(DOMAIN, owner[1].public, name), 1,
-                                [{"name": "vault", "need": 2, "members": members}], name.encode(), now_ms - 1000, policy["expires"],
-                                is_bound=True, shares_salts=True)
-        comments = f"# secret-name: {name}\n" + (f"# signed-by: {GRANTS[who]} {self.vkey(who)}\n" if who in GRANTS else "")
-        return self.sign_as(text_of(made.decode()).replace("\nissued: ", f"\n{comments}issued: "), who)
+                                [{"name": "vault", "need": 2, "members": members}], name.encode(), int(time.time() - 1) * 1000,
+                                policy["expires"], is_bound=True, shares_salts=True)
+        self.sealed = self.sealed or text_of(made.decode())
+        return text_of(made.decode())
 
     def envelopes_for(self, application, signed_policy):
-        policy = documents.parse(text_of(signed_policy).encode())
-        roster = documents.parse(text_of(self.newest("roster")).encode())
-        nodes = {node["operator"]: node for node in roster["nodes"] if "hsm" in node["roles"]}.values()
-        members = [{"slot": slot, "node": node["name"], "profile": node["profile"], "seal": node["seal"]} for slot, node in enumerate(nodes, 1)]
-        return [self.envelope_for(f"{application}/s{number:02}", policy, members, PUTTERS[number % len(PUTTERS)]) for number in range(self.secrets)]
+        policy_text, first = text_of(signed_policy).encode(), self.first_owner(application)
+        policy = documents.parse(policy_text) if application == "app000" else None
+        owner = logins.public(self.keys[first])
+        for number in range(self.secrets):
+            name, who = f"{application}/s{number:02}", PUTTERS[number % len(PUTTERS)]
+            text = self.seal(name, policy) if policy else with_fields(
+                self.sealed, id=walk.secret_name_id(DOMAIN, owner, name).hex(), owner=owner.hex(), policy=application,
+                policy_hash=hashlib.sha256(policy_text).hexdigest())
+            comments = f"# secret-name: {name}\n" + (f"# signed-by: {ROLES[who]} {self.vkey(who)}\n" if who != first else "")
+            yield self.sign_as(text.replace("\nissued: ", f"\n{comments}issued: "), who)
 
     # ---- growing
 
@@ -200,7 +267,8 @@ class Applications(ThreePeople):
         added = [f"app{number:03}" for number in range(len(self.applications), len(self.applications) + count)]
         template = text_of(self.newest("policy", FIRST_OWNER))
         roots, policies = self.roots_for(added), [self.policy_for(application, template) for application in added]
-        self.publish([*roots, self.inventory_for(added), *policies])
+        self.publish([*roots, *policies])
+        self.publish(self.inventory_for(added))
         world.until(lambda: self.has_status_of(roots[-1]), 60, "the status names the newest root")
         self.publish([one for application, policy in zip(added, policies) for one in self.envelopes_for(application, policy)])
 
