@@ -42,14 +42,24 @@ bool shelf_roots_have_same_role(const struct document *x, const struct document 
 }
 
 /* Without the recent roots, the one that a status names may be missing. The one before it must then have its roles. */
-static bool has_same_roles(const struct shelf *s, const struct document *x, const struct document *y)
+static bool is_needed(const struct shelf *s, size_t index, bool keeps_recent)
 {
+    const struct document *d = s->roots.at[index], *status = shelf_last_status(s);
+    const size_t recent = keeps_recent ? SHELF_ROOTS_RECENT : 1;
+    if (index == 0 || index + recent >= s->roots.count)
+        return true;
+
     for (enum role role = 0; role < ROLE_COUNT; role++) {
-        const bool counts = role != ROLE_INVENTORY || keeps_few(s);
-        if (counts && !shelf_roots_have_same_role(x, y, role))
-            return false;
+        const bool counts = role != ROLE_INVENTORY || !keeps_recent;
+        if (counts && !shelf_roots_have_same_role(s->roots.at[index - 1], d, role))
+            return true;
     }
-    return true;
+    return status != NULL && shelf_root_of(s, status) == &d->root;
+}
+
+bool shelf_roots_workload_needs(const struct shelf *s, size_t index)
+{
+    return is_needed(s, index, false);
 }
 
 static size_t count_bytes(const struct row *roots)
@@ -63,19 +73,14 @@ static size_t count_bytes(const struct row *roots)
 void shelf_roots_prune(struct shelf *s)
 {
     struct row *roots = &s->roots;
-    const struct document *status = shelf_last_status(s);
-    const struct root *named = status != NULL ? shelf_root_of(s, status) : NULL;
     if (!shelf_roots_are_pruned(s))
         return;
 
-    const size_t recent = keeps_few(s) ? 1 : SHELF_ROOTS_RECENT;
-    for (size_t i = 1; i + recent < roots->count;) {
-        const struct document *before = roots->at[i - 1], *d = roots->at[i];
-        const bool is_named = named != NULL && named == &d->root;
-        if (!is_named && has_same_roles(s, before, d))
-            shelf_row_remove(roots, i);
-        else
+    for (size_t i = 1; i < roots->count;) {
+        if (is_needed(s, i, !keeps_few(s)))
             i++;
+        else
+            shelf_row_remove(roots, i);
     }
 
     /* If there is still no room for another root, drop the oldest ones except the first, which is pinned. */

@@ -8,7 +8,8 @@
  *     whose past destructions must hold after a restore; or the status role, which status_order.h compares;
  *   - the newest SHELF_ROOTS_RECENT, and the one that the last status names.
  * If those exceed SHELF_ROOTS_MAX or SHELF_ROOTS_BYTES_MAX, it drops the oldest but the first. It never refuses a root
- * for lack of room. A shelf with SHELF_KEEPS_FEW_ROOTS keeps fewer. */
+ * for lack of room. A shelf with SHELF_KEEPS_FEW_ROOTS keeps only those that a workload needs, once
+ * the root has teams. */
 #ifndef ENFILADE_COMMON_DOCUMENTS_SHELF_ROOTS_H
 #define ENFILADE_COMMON_DOCUMENTS_SHELF_ROOTS_H
 
@@ -25,6 +26,8 @@
 size_t shelf_roots_count(const struct shelf *s);
 struct document *shelf_roots_at(const struct shelf *s, size_t index); /* oldest first; borrowed */
 bool shelf_roots_have_same_role(const struct document *x, const struct document *y, enum role role);
+/* Returns whether this root is the first, the newest, the one that the status names, or one that changes a role. */
+bool shelf_roots_workload_needs(const struct shelf *s, size_t index);
 /* Returns whether the chain may have gaps. */
 bool shelf_roots_are_pruned(const struct shelf *s);
 /* Visits the newest roots that fit into SHELF_ROOTS_TAIL_BYTES, oldest first. Of a pruned chain these are at most

@@ -87,9 +87,11 @@ static void put_roots(struct reply *r)
     }
 
     const size_t count_max = r->count + ROOT_PAGE_ROOTS, bytes_max = r->bytes + ROOT_PAGE_BYTES;
-    for (size_t i = 0; i < shelf_roots_count(r->shelf) && r->count < count_max && r->bytes < bytes_max; i++)
-        if (shelf_roots_at(r->shelf, i)->version >= from)
-            put_note(r, shelf_roots_at(r->shelf, i));
+    for (size_t i = 0; i < shelf_roots_count(r->shelf) && r->count < count_max && r->bytes < bytes_max; i++) {
+        const struct document *root = shelf_roots_at(r->shelf, i);
+        if (root->version >= from && (!r->for_workload || shelf_roots_workload_needs(r->shelf, i)))
+            put_note(r, root);
+    }
 }
 
 static void put_by_hash(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN]);
