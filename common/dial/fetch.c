@@ -1,7 +1,9 @@
 /* fetch: sends GetDocuments, and collects the Documents that answer it. */
 #include "common/dial/fetch.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/dial/root_pages.h"
+#include "common/documents/parts.h"
 #include "common/documents/shelf.h"
 #include "proto/level.h"
 #include <stdlib.h>
@@ -30,12 +32,13 @@ static void finish(struct fetch *f, const struct msg_documents *documents, const
 }
 
 /* A client that has missed a baseline needs it before it can accept the newest status or inventory. A node that knows
- * no baselines sends the newest instead. */
+ * no baselines sends the newest instead. A client that asks for parts has accepted their document. */
 static void want_baselines(const struct fetch *f, struct msg_document_want wants[FETCH_WANTS_MAX], size_t *count)
 {
     for (size_t i = 0; i < f->count && *count < FETCH_WANTS_MAX; i++) {
         enum document_type type = f->wants[i].type;
-        if (!f->wants[i].by_hash && (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY))
+        const bool is_current = !f->wants[i].by_hash && !bytes_start_with(bytes_str(f->wants[i].name), PARTS_WANT);
+        if (is_current && (type == DOCUMENT_STATUS || type == DOCUMENT_INVENTORY))
             wants[(*count)++] = (struct msg_document_want){.type = wants[i].type, .name = bytes_str(SHELF_BASELINE)};
     }
 }

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/dial/want_hints.h"
 #include "common/evidence/build_statement.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/net/identity.h"
@@ -92,12 +93,22 @@ static int on_view(const struct call *c)
     return view_answer(c->node, c->who, &c->m->view_get, c->reply, c->arg);
 }
 
-/* An invitation is enough for this, because the answer to Introduce may lack the middle of a long chain. */
-static bool asks_for_root_page(const struct msg_get_documents *g)
+static bool is_public_want(const struct msg_document_want *w)
 {
     uint64_t from = 0;
-    return g->wants.count == 1 && bytes_is(g->wants.at[0].type, "root") && g->wants.at[0].hash.len == 0 &&
-           root_pages_parse_name(g->wants.at[0].name, &from);
+    if (w->hash.len > 0)
+        return bytes_is(w->type, WANT_HELD);
+    return bytes_is(w->type, "root") ? root_pages_parse_name(w->name, &from) : bytes_is(w->type, "roster");
+}
+
+/* An invitation is enough for roots and the current roster. The answer to Introduce has them too, but it may lack the
+ * middle of a long chain, and it repeats what the caller has. */
+static bool asks_for_public(const struct msg_get_documents *g)
+{
+    for (size_t i = 0; i < g->wants.count; i++)
+        if (!is_public_want(&g->wants.at[i]))
+            return false;
+    return g->wants.count > 0;
 }
 
 static void add_set_aside(struct store_txn *t, const struct msg_get_documents *g, struct msg_documents *m)
@@ -440,7 +451,7 @@ int requests_start(const struct request_context *x, const struct caller *who, co
     if (row == NULL)
         return ERR_ORDER;
 
-    const bool is_public = m->type == MESSAGE_GET_DOCUMENTS && asks_for_root_page(&m->get_documents);
+    const bool is_public = m->type == MESSAGE_GET_DOCUMENTS && asks_for_public(&m->get_documents);
     const unsigned sufficient = row->rights | (is_public ? CALLER_INTRODUCED : 0);
     if ((who->rights & sufficient) == 0 && !mutant("REQUEST_RIGHTS"))
         return ERR_REFUSED;

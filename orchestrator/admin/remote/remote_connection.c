@@ -122,7 +122,7 @@ static void disconnect(struct remote_connection *c)
 {
     dial_close(c->dial);
     c->dial = NULL;
-    c->is_ready = c->is_introduced = false;
+    c->is_ready = c->is_introduced = c->lacks_polling = false;
     c->login_expires_ms = 0;
     c->sent_count = 0;
 }
@@ -247,6 +247,7 @@ static void on_message(void *arg, struct message *m)
         if (request.kind == REMOTE_SENT_GREETING) /* the question is repeated together with it */
             abandon_question(c);
     } else if (request.kind == REMOTE_SENT_ABANDONED) {
+        c->is_introduced |= !logs_in(c->remote) && m->type == MESSAGE_DOCUMENTS;
         c->is_slow = false;
     } else if (request.kind == REMOTE_SENT_EARLY) {
         remote_early_keep(c, request.early, m);

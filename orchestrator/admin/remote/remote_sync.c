@@ -1,7 +1,11 @@
 /* remote_sync: collects the nodes' Views, and decides whether a majority confirms the documents that were fetched. */
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
+#include "common/dial/root_pages.h"
+#include "common/dial/want_hints.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/admin/remote/remote_config.h"
@@ -266,30 +270,84 @@ static bool has_sent(const struct remote_node *n, const struct document *d)
     return false;
 }
 
-static int introduce_all(struct remote *r, struct err *err)
+struct news_question {
+    struct root_pages page; /* only for its name */
+    uint8_t roster_digest[HASH_LEN];
+    struct msg_document_want wants[3];
+    struct message message;
+};
+
+/* Asks for the roots from this version on, and for the roster unless it is the one that is held. */
+static void write_news_question(const struct remote *r, uint64_t from, struct news_question *ret)
 {
-    const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(r->private->root_hash)}};
-    (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
-    return remote_cache_take_introductions(r, err);
+    root_pages_init(&ret->page, from);
+    want_hints_digest(shelf_roster(r->shelf), ret->roster_digest);
+    ret->wants[0] = (struct msg_document_want){.type = bytes_str("root"), .name = bytes_str(ret->page.name)};
+    ret->wants[1] = (struct msg_document_want){.type = bytes_str("roster")};
+    ret->wants[2] = (struct msg_document_want){.type = bytes_str(WANT_HELD), .hash = BYTES_OF(ret->roster_digest)};
+    ret->message = (struct message){MESSAGE_GET_DOCUMENTS, .get_documents.wants = {ret->wants, COUNT_OF(ret->wants)}};
+}
+
+static bool is_confirmed(const struct remote *r, const struct remote_node *n)
+{
+    return n->connection->confirmed_change == r->change_count;
+}
+
+/* A connection begins with Introduce, whose answer may have megabytes. Later, a node sends the newest root once more to
+ * show that it has it, and then only what is new. Returns whether a node must be asked again in another way. */
+static bool ask_for_news(struct remote *r)
+{
+    const struct message introduce = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(r->private->root_hash)}};
+    struct news_question newest, newer;
+    write_news_question(r, newest_root(r)->version, &newest);
+    write_news_question(r, newest_root(r)->version + 1, &newer);
+
+    const struct message **questions = alloc_zeroed(r->count, sizeof(*questions));
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *n = r->nodes[i];
+        const bool is_first = !n->connection->is_introduced && n->connection->sent_count == 0;
+        if (n->is_voter && (is_first || n->connection->lacks_polling))
+            questions[i] = &introduce;
+        else if (n->is_voter)
+            questions[i] = is_confirmed(r, n) ? &newer.message : &newest.message;
+    }
+    (void)remote_ask_each(r, questions, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
+
+    bool is_refused = false;
+    for (size_t i = 0; i < r->count; i++)
+        if (questions[i] != &introduce && r->nodes[i]->err.code == ERR_REFUSED)
+            r->nodes[i]->connection->lacks_polling = is_refused = true;
+    free(questions);
+    return is_refused;
 }
 
 static int sync_without_login(struct remote *r, struct err *err)
 {
     size_t confirming = 0;
-    uint64_t change_count = 0;
-    for (unsigned attempt = 0; attempt < ATTEMPTS_MAX && change_count != r->change_count; attempt++) {
-        change_count = r->change_count;
-        TRY(introduce_all(r, err));
+    bool repeats = true;
+    for (unsigned attempt = 0; attempt < ATTEMPTS_MAX && repeats; attempt++) {
+        const uint64_t change_count = r->change_count;
+        repeats = ask_for_news(r);
+        TRY(remote_cache_take_introductions(r, err));
+        repeats |= change_count != r->change_count;
     }
 
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         if (has_sent(n, newest_root(r)))
+            n->connection->confirmed_change = r->change_count;
+        if (n->answer != NULL && is_confirmed(r, n))
             confirming++;
         else if (n->answer != NULL)
             (void)err_set(&n->err, ERR_STALE, "it lacks the newest root");
     }
-    return confirming >= r->majority ? 0 : explain(r, confirming, err);
+    if (confirming < r->majority)
+        return explain(r, confirming, err);
+
+    /* A majority has this root, so a slow node need not send it either. Any majority would reveal a newer one. */
+    for (size_t i = 0; i < r->count; i++)
+        r->nodes[i]->connection->confirmed_change = r->change_count;
+    return 0;
 }
 
 static int sync_voters(struct remote *r, struct err *err)

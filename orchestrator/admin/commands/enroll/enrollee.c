@@ -87,6 +87,8 @@ void enrollee_close(struct enrollee *e)
     enrollee_drop_self_signed(e);
     if (e->options != NULL)
         tpm_close(e->options->tpm.kept);
+    for (size_t i = 0; i < ENROLLEE_KEPT_MAX; i++)
+        document_unref(e->kept[i]);
     config_free(e->config);
     join_workload_done(&e->workload);
     if (e->lock >= 0)

@@ -14,6 +14,8 @@ struct enrollee_options { /* each may be NULL */
     bool is_guest;
 };
 
+#define ENROLLEE_KEPT_MAX 4u
+
 struct enrollee {
     struct enrollee_options *options;
     struct path directory, config_path, key, certificate, documents;
@@ -24,6 +26,9 @@ struct enrollee {
     struct device listed;    /* what it does list, after enrollee_check_enrolled */
     bool has_configured_tpm; /* the TPM comes from the `attester` of client.yaml, and not from --tcti */
     int lock;
+
+    struct document *kept[ENROLLEE_KEPT_MAX]; /* the last inventory and status, each after its baseline; or NULL */
+    bool keeps_documents, was_refused;        /* nodes refuse a revoked key that names the documents which it has */
 };
 
 /* Locks the directory, and reads client.yaml if it exists. Call enrollee_close also after a failure. */

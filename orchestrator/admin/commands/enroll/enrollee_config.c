@@ -2,9 +2,11 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/dial/want_hints.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
+#include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/config_edit.h"
@@ -81,14 +83,53 @@ static int check_up_to_date(const struct remote *r, const struct shelf *s, struc
     return 0;
 }
 
+struct question {
+    struct fetch_want wants[6 + ENROLLEE_KEPT_MAX];
+    size_t count;
+};
+
+static void add_held(struct question *q, const struct document *d)
+{
+    q->wants[q->count] = (struct fetch_want){.hint = WANT_HELD, .by_hash = true};
+    want_hints_digest(d, q->wants[q->count++].hash);
+}
+
+/* Gives the depot what an earlier check has fetched, so that a waiting command downloads each document once. */
+static void reuse_documents(const struct enrollee *e, struct depot *d, struct question *q)
+{
+    add_held(q, shelf_root(depot_shelf(d)));
+    add_held(q, shelf_roster(depot_shelf(d)));
+    for (size_t i = 0; i < ENROLLEE_KEPT_MAX; i++) {
+        if (e->kept[i] == NULL)
+            continue;
+        shelf_preload_parts(depot_shelf(d), e->kept[i]->parts);
+        if (depot_offer(d, e->kept[i]->note, "an earlier answer", NULL) == 0)
+            add_held(q, e->kept[i]);
+    }
+}
+
+static void keep_documents(struct enrollee *e, const struct shelf *s)
+{
+    struct document *now[ENROLLEE_KEPT_MAX] = {shelf_baseline(s, DOCUMENT_INVENTORY), shelf_inventory(s),
+                                               shelf_baseline(s, DOCUMENT_STATUS), shelf_status(s)};
+    for (size_t i = 0; i < ENROLLEE_KEPT_MAX; i++) {
+        document_unref(e->kept[i]);
+        e->kept[i] = now[i] != NULL ? document_ref(now[i]) : NULL;
+    }
+    e->keeps_documents = !e->was_refused;
+}
+
 /* The first node that answers decides. */
 static int ask_nodes(struct enrollee *e, const struct remote *r, struct depot *d, uv_loop_t *loop, struct err *err)
 {
-    static const struct fetch_want wants[] = {
-        {.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}, {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS}};
+    struct question q = {
+        {{.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}, {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS}},
+        4};
     int rc = err_set(err, ERR_UNAVAILABLE, "no node answers");
     (void)depot_need_inventory(d);
     TRY(depot_offer(d, shelf_roster(r->shelf)->note, "the roster", err));
+    if (e->keeps_documents)
+        reuse_documents(e, d, &q);
 
     for (size_t i = 0; rc != 0 && rc != ERR_REVOKED && i < r->count; i++) {
         struct client_server at = {.address = ""};
@@ -96,7 +137,7 @@ static int ask_nodes(struct enrollee *e, const struct remote *r, struct depot *d
             continue;
 
         WORDS_COPY(at.node, r->nodes[i]->name);
-        rc = depot_fetch_now(d, wants, COUNT_OF(wants), &at, loop_now_ms(loop) + FETCH_MS, LOOP_FOR_EVER, err);
+        rc = depot_fetch_now(d, q.wants, q.count, &at, loop_now_ms(loop) + FETCH_MS, LOOP_FOR_EVER, err);
         if (rc == ERR_DEVICE)
             (void)err_set(err, rc, "the network does not list it yet");
         if (rc == 0)
@@ -130,6 +171,12 @@ int enrollee_check_enrolled(struct enrollee *e, const struct remote *r, struct e
     int rc = depot_open_workload(&c, loop, NULL, &d, err);
     if (rc == 0)
         rc = ask_nodes(e, r, d, loop, err);
+    if (rc == ERR_REVOKED && e->keeps_documents) {
+        e->was_refused = true;
+        rc = err_set(err, ERR_DEVICE, "the network does not list it yet"); /* the next check reads the status */
+    }
+    if (rc == ERR_DEVICE)
+        keep_documents(e, depot_shelf(d));
     depot_close(d);
     loop_free(loop, FETCH_MS);
     return rc;
