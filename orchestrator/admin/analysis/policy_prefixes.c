@@ -1,4 +1,4 @@
-/* policy_prefixes: asks the nodes once for each owner's key, and only about the policies that matter. */
+/* policy_prefixes: asks the nodes once, and only about the owners and policies that matter. */
 #include "orchestrator/admin/analysis/policy_prefixes.h"
 #include "common/base/word_list.h"
 #include "common/documents/policy_owners.h"
@@ -11,11 +11,11 @@
 #include <string.h>
 
 struct searching {
-    struct remote *remote;
     const struct policy_prefixes_search *search;
-    json_t *keys; /* {KEY IN HEX: true} for those that were searched */
-    struct err *err;
-    int rc; /* the last failure */
+    json_t *keys; /* {KEY IN HEX: true} for those that were examined */
+    const uint8_t **owners;
+    const char **policies;
+    size_t owner_count, policy_count;
 };
 
 /* A workload decides itself when it stops reading the values of a former owner. */
@@ -98,24 +98,23 @@ static bool is_wanted_policy(const struct policy_prefixes_search *search, const 
 
 static void search_key(struct searching *k, const uint8_t *key)
 {
-    const char **names = NULL;
-    size_t count = 0;
+    bool has_policy = false;
     for (const struct prefix_policies *s = k->search->sets; s < k->search->sets + k->search->set_count; s++)
         for (size_t i = 0; i < s->count; i++) {
             const struct document *policy = s->at[i].document;
-            if (word_list_has(names, count, policy->name) || !is_wanted_policy(k->search, s->root, policy, key))
+            if (!is_wanted_policy(k->search, s->root, policy, key))
                 continue;
-            names = alloc_resize(names, count + 1, sizeof(*names));
-            names[count++] = policy->name;
+            has_policy = true;
+            if (word_list_has(k->policies, k->policy_count, policy->name))
+                continue;
+            k->policies = alloc_resize(k->policies, k->policy_count + 1, sizeof(*k->policies));
+            k->policies[k->policy_count++] = policy->name;
         }
 
-    const struct remote_stored_search search = {key, names, count, is_wanted_version, visit_version, k};
-    struct err why = {.code = 0};
-    if (count > 0 && k->remote == NULL)
-        k->rc = err_set(k->err, ERR_USAGE, "checking the stored versions needs a connection");
-    else if (count > 0 && remote_stored_each(k->remote, &search, &why) != 0)
-        k->rc = err_set(k->err, why.code, "%s", why.text);
-    free(names);
+    if (has_policy) {
+        k->owners = alloc_resize(k->owners, k->owner_count + 1, sizeof(*k->owners));
+        k->owners[k->owner_count++] = key;
+    }
 }
 
 static void search_root(struct searching *k, const struct root *root)
@@ -132,10 +131,20 @@ static void search_root(struct searching *k, const struct root *root)
 int policy_prefixes_find(struct remote *r, const struct policy_prefixes_search *search, struct err *err)
 {
     json_auto_t *keys = json_object();
-    struct searching k = {r, search, keys, err, 0};
+    struct searching k = {.search = search, .keys = keys};
     for (size_t i = 0; i < search->set_count; i++)
         search_root(&k, search->sets[i].root);
     for (size_t i = 0; search->is_for_former_owners && i < shelf_roots_count(search->sets->shelf); i++)
         search_root(&k, &shelf_roots_at(search->sets->shelf, i)->root);
-    return k.rc;
+
+    const struct remote_stored_search stored = {k.owners,          k.owner_count, k.policies, k.policy_count,
+                                                is_wanted_version, visit_version, &k};
+    int rc = 0;
+    if (k.owner_count > 0 && r == NULL)
+        rc = err_set(err, ERR_USAGE, "checking the stored versions needs a connection");
+    else if (k.owner_count > 0)
+        rc = remote_stored_each(r, &stored, err);
+    free(k.owners);
+    free(k.policies);
+    return rc;
 }

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_chunks.h"
+#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_pages.h"
 #include "proto/level.h"
 #include <dirent.h>
@@ -441,7 +442,7 @@ static int each_layout(struct remote *r, const char *policy, remote_envelope_vis
     if (rc == 0)
         rc = check_agreement(r, &list, is_complete, err);
     if (rc == 0)
-        rc = remote_batches_fetch(r, list.at, list.count, visit, arg, err);
+        rc = remote_listed_fetch(r, list.at, list.count, visit, arg, err);
 
     remote_envelopes_done(&list);
     free(is_complete);

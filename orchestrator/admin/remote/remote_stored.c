@@ -1,27 +1,25 @@
-/* remote_stored: narrows the search by the layouts, and then reads the versions below one common prefix. */
+/* remote_stored: narrows the search by the layouts, and then reads the versions below one common prefix for each owner.
+ */
 #include "orchestrator/admin/remote/remote_stored.h"
 #include "common/base/cleanup.h"
+#include "orchestrator/admin/base/alloc.h"
+#include <stdlib.h>
 
-struct searching {
+struct searching { /* for one owner */
     const struct remote_stored_search *search;
+    const uint8_t *owner;
     bool has_candidates;
     char common[SECRET_NAME_MAX + 1]; /* the longest prefix of all wanted layouts */
 };
 
-static bool is_wanted(const struct remote_stored_search *search, const struct envelope *e)
+static bool is_wanted(const struct searching *s, const struct envelope *e)
 {
-    return e->secret_name[0] != '\0' && memcmp(e->owner, search->owner, sizeof(e->owner)) == 0 &&
-           search->is_wanted(search->arg, e);
+    return e->secret_name[0] != '\0' && memcmp(e->owner, s->owner, sizeof(e->owner)) == 0 &&
+           s->search->is_wanted(s->search->arg, e);
 }
 
-static int on_layout(void *searching, struct document *d, struct err *err)
+static void add_candidate(struct searching *s, const char *name)
 {
-    struct searching *s = searching;
-    const char *name = d->envelope.secret_name;
-    (void)err;
-    if (!is_wanted(s->search, &d->envelope))
-        return 0;
-
     if (!s->has_candidates)
         WORDS_COPY(s->common, name);
     s->has_candidates = true;
@@ -31,15 +29,24 @@ static int on_layout(void *searching, struct document *d, struct err *err)
         if (name[i] == '/')
             len = i + 1;
     s->common[len] = '\0';
+}
+
+static int on_layout(void *searchings, struct document *d, struct err *err)
+{
+    struct searching *all = searchings;
+    (void)err;
+    for (size_t i = 0; i < all->search->owner_count; i++)
+        if (is_wanted(&all[i], &d->envelope))
+            add_candidate(&all[i], d->envelope.secret_name);
     return 0;
 }
 
 static int on_version(void *searching, struct document *d, struct err *err)
 {
-    const struct remote_stored_search *search = ((const struct searching *)searching)->search;
+    const struct searching *s = searching;
     (void)err;
-    if (is_wanted(search, &d->envelope))
-        search->visit(search->arg, d);
+    if (is_wanted(s, &d->envelope))
+        s->search->visit(s->search->arg, d);
     return 0;
 }
 
@@ -64,16 +71,30 @@ static int drop_closed(const struct remote *r, struct remote_envelopes *list, st
     return 0;
 }
 
+static int read_versions(struct remote *r, struct searching *s, struct err *err)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    TRY(remote_envelopes_list_prefix(r, s->owner, s->common, true, &list, err));
+    TRY(drop_closed(r, &list, err));
+    return list.count > 0 ? remote_batches_fetch(r, list.at, list.count, on_version, s, err) : 0;
+}
+
 int remote_stored_each(struct remote *r, const struct remote_stored_search *search, struct err *err)
 {
-    struct searching s = {.search = search};
-    if (remote_envelopes_each_layout(r, search->policies, search->policy_count, on_layout, &s, &(struct err){0}) != 0)
-        s = (struct searching){.search = search, .has_candidates = true};
-    if (!s.has_candidates)
-        return 0;
+    struct searching *all = alloc_zeroed(search->owner_count, sizeof(*all));
+    for (size_t i = 0; i < search->owner_count; i++)
+        all[i] = (struct searching){.search = search, .owner = search->owners[i]};
+    const bool has_layouts =
+        remote_envelopes_each_layout(r, search->policies, search->policy_count, on_layout, all, &(struct err){0}) == 0;
 
-    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
-    TRY(remote_envelopes_list_prefix(r, search->owner, s.common, true, &list, err));
-    TRY(drop_closed(r, &list, err));
-    return list.count > 0 ? remote_batches_fetch(r, list.at, list.count, on_version, &s, err) : 0;
+    int rc = 0;
+    for (size_t i = 0; i < search->owner_count; i++) {
+        struct err why = {0};
+        if (!has_layouts)
+            all[i] = (struct searching){.search = search, .owner = search->owners[i], .has_candidates = true};
+        if (all[i].has_candidates && read_versions(r, &all[i], &why) != 0)
+            rc = err_set(err, why.code, "%s", why.text);
+    }
+    free(all);
+    return rc;
 }

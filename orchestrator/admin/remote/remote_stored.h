@@ -5,7 +5,8 @@
 #include "orchestrator/admin/remote/remote_envelopes.h"
 
 struct remote_stored_search {
-    const uint8_t *owner;
+    const uint8_t *const *owners;
+    size_t owner_count;          /* at least 1 */
     const char *const *policies; /* nothing under another policy is wanted */
     size_t policy_count;
     /* It may depend only on the owner, the policy and the name up to its last slash. */
@@ -14,7 +15,7 @@ struct remote_stored_search {
     void *arg;
 };
 
-/* Visits each wanted version of that kind that has a name. If no layout is wanted, it fetches nothing else.
+/* Visits each wanted version of these owners that has a name. If no layout is wanted, it fetches nothing else.
  * Errors: those of remote_envelopes_list_all and remote_batches_fetch. */
 MUST_CHECK int remote_stored_each(struct remote *r, const struct remote_stored_search *search, struct err *err);
 
