@@ -162,7 +162,7 @@ bool entry_row_merge(struct entry_row *to, const struct entry_row *from)
 
 struct bytes entry_row_add_holder(struct bytes holders, const char *node, char storage[HOLDERS_MAX_LEN + 1])
 {
-    static const char omitted[] = "...";
+    static const char omitted[] = HOLDERS_OMITTED;
     const size_t room = HOLDERS_MAX_LEN - strlen(omitted) - 1 - strlen(node);
     const bool is_cut = holders.len > room;
     if (is_cut)

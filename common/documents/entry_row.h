@@ -34,7 +34,8 @@ struct entry_row entry_row_verify(const char *network, const struct msg_entry *e
 /* Adds the parts of `from` that `to` lacks. The holders are those of the details. Returns whether there were any. */
 bool entry_row_merge(struct entry_row *to, const struct entry_row *from);
 /* Appends a node to a row's holders, which are separated by commas. If they are too long, the earliest ones are
- * replaced by "...". Returns a view of `storage`. */
+ * replaced by HOLDERS_OMITTED. Returns a view of `storage`. */
+#define HOLDERS_OMITTED "..."
 struct bytes entry_row_add_holder(struct bytes holders, const char *node, char storage[HOLDERS_MAX_LEN + 1]);
 
 /* Returns whether this is the commitment TH(label, salt, a, b). */

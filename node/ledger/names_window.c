@@ -4,6 +4,7 @@
 #include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
+#include <string.h>
 
 #define FRESH_MS 600000u /* an author that sends a row later than this is trusted like any other holder */
 
@@ -54,6 +55,22 @@ int names_window_examine(struct store_txn *t, struct names_window *w, uint64_t *
     return 0;
 }
 
+/* Returns whether two copies of a row have certainly passed through different nodes. Without holders, a copy has come
+ * straight from the author. A name that is part of another only makes this node ask one more peer. */
+static bool are_independent(struct bytes author, struct bytes stored, struct bytes arrived)
+{
+    char names[HOLDERS_MAX_LEN + 1], others[HOLDERS_MAX_LEN + 1], *rest = NULL;
+    WORDS_COPY_BYTES(names, stored.len > 0 ? stored : author);
+    WORDS_COPY_BYTES(others, arrived.len > 0 ? arrived : author);
+    if (names[0] == '\0' || strstr(names, HOLDERS_OMITTED) != NULL || strstr(others, HOLDERS_OMITTED) != NULL)
+        return false;
+
+    for (const char *name = strtok_r(names, ",", &rest); name != NULL; name = strtok_r(NULL, ",", &rest))
+        if (strstr(others, name) != NULL && !mutant("NAMES_INDEPENDENT"))
+            return false;
+    return true;
+}
+
 static int take_row(const struct held_log *log, struct names_window *w, struct names_delivery *d,
                     const struct msg_salt *sent, struct err *err)
 {
@@ -78,7 +95,9 @@ static int take_row(const struct held_log *log, struct names_window *w, struct n
 
     const bool is_complete = (entry_row_expected(&m->entry) & ~arrived.parts) == 0 || mutant("NAMES_COMPLETE");
     const bool is_fresh = is_original && m->entry.time_ms + FRESH_MS > d->now_ms;
-    r.is_settled = is_complete && (is_fresh || mutant("NAMES_SECOND_HOLDER"));
+    const bool is_second =
+        (r.row.parts & ROW_DETAILS) != 0 && are_independent(w->author, r.row.views.holders, arrived.views.holders);
+    r.is_settled = is_complete && (is_fresh || is_second || mutant("NAMES_SECOND_HOLDER"));
     const bool has_news = entry_row_merge(&r.row, &arrived);
     note_row(w, &m->entry, &r);
     if (!has_news && !r.is_settled)

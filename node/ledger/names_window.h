@@ -1,8 +1,8 @@
 /* names_window: decides which rows of some consecutive entries this node should fetch, and stores those that arrive.
  *
- * A row is *settled* once its author has sent all of it soon after the entry, or else once every peer has been asked
- * for it. One holder can therefore not keep a part from this node, not even a key's input, which no entry announces.
- * Two holders would not be enough, because one may have got its copy from the other. Store thread only. */
+ * A row is *settled* once its author has sent all of it soon after the entry, once two peers have sent copies that have
+ * passed through different nodes, or else once every peer has been asked for it. One holder can therefore not keep a
+ * part from this node, not even a key's input, which no entry announces. Store thread only. */
 #ifndef ENFILADE_NODE_LEDGER_NAMES_WINDOW_H
 #define ENFILADE_NODE_LEDGER_NAMES_WINDOW_H
 

@@ -1,6 +1,6 @@
 /* names_fetch: copies the rows beside the entries that this node holds, one window of one log at a time.
  *
- *   choose a log ──► examine a window ──► ask its author, then each other peer ──► move the log's position
+ *   choose a log ──► examine a window ──► ask its author, then the other peers ──► move the log's position
  *                                            ▲                    │
  *                                            └── store the rows ◄─┘     until none is wanted, or all were asked
  *
@@ -27,8 +27,9 @@ struct names_fetch {
     bool is_retry;        /* the window lies in the log's gap */
     struct names_window window;
     struct names_delivery delivery;
-    uint32_t turn;        /* 0 is the author, and every other number is that peer */
-    uint32_t begun_turns; /* the last turn for which window.asked was set, plus 1 */
+    uint32_t peer; /* the one that was asked last */
+    bool was_asked[GOSSIP_NODES_MAX];
+    name_text last_operator; /* of the last peer that has sent rows */
     bool has_skipped_peer, has_got_rows;
 };
 
@@ -147,11 +148,12 @@ static void on_settled(struct mesh_job *j)
 
 /* ---- asking the holders */
 
-static void ask_next(struct mesh *m);
+static void ask_next(struct mesh *m, bool has_more);
 
-static uint32_t asked_peer(const struct names_fetch *f)
+static const char *operator_of(const struct mesh *m, uint32_t peer)
 {
-    return f->turn == 0 ? f->seen.member : f->turn;
+    const struct roster_node *n = roster_find(m->roster, bytes_str(m->members[peer]->name));
+    return n != NULL ? n->operator_ : "";
 }
 
 static void take_run(struct mesh_job *j)
@@ -176,17 +178,17 @@ static void on_taken(struct mesh_job *j)
         return;
 
     struct names_fetch *f = m->names_fetch;
-    struct member *o = m->members[asked_peer(f)];
+    struct member *o = m->members[f->peer];
     note_measurement(j);
     f->has_got_rows |= f->delivery.true_bytes > 0;
+    if (f->delivery.true_bytes > 0)
+        WORDS_COPY(f->last_operator, operator_of(m, f->peer));
     if (f->delivery.has_false_row && !o->has_sent_false_names)
         log_warn("%s has sent names that do not match the log of %s. They were not stored", o->name, f->log->name);
     o->has_sent_false_names |= f->delivery.has_false_row;
 
     /* Only a full answer earns another request, so a peer cannot delay this node by sending one row at a time. */
-    if (f->delivery.true_bytes < FULL_ANSWER_BYTES || bytes_is_zero(BYTES_OF(f->window.asked)))
-        f->turn++;
-    ask_next(m);
+    ask_next(m, f->delivery.true_bytes >= FULL_ANSWER_BYTES && !bytes_is_zero(BYTES_OF(f->window.asked)));
 }
 
 static void on_rows(struct mesh_call *c, struct message *answer)
@@ -198,42 +200,55 @@ static void on_rows(struct mesh_call *c, struct message *answer)
         m->members[c->peer]->copy_at_ms = mesh_now(m) + MESH_COPY_SILENT_MS;
     if (!is_answered || answer->names.salts.count == 0) {
         f->has_skipped_peer |= !is_answered;
-        f->turn++;
-        ask_next(m);
+        ask_next(m, false);
         return;
     }
 
     f->delivery = (struct names_delivery){.network = m->node->config->network,
                                           .sender = m->members[c->peer]->name,
-                                          .is_from_author = f->turn == 0,
+                                          .is_from_author = f->peer == f->seen.member,
                                           .now_ms = clock_now_ms(&m->node->clock),
                                           .rows = &answer->names};
     c->taken = true;
     start_job(m, answer, take_run, on_taken);
 }
 
-/* Skips the peers that cannot be asked. Returns false if none is left. */
-static bool find_peer(struct mesh *m, struct names_fetch *f)
+/* Chooses the author first, and then a peer of another operator than the last holder's if there is one. It skips the
+ * peers that cannot be asked, and returns false if none is left. */
+static bool find_peer(struct mesh *m, struct names_fetch *f, bool has_more)
 {
-    for (; f->turn < gossip_count(m->gossip); f->turn++) {
-        const uint32_t peer = asked_peer(f);
-        if (peer == GOSSIP_NONE || peer == MESH_ME || (f->turn > 0 && peer == f->seen.member))
+    if (has_more && logs_may_ask(m, f->peer))
+        return true;
+    f->has_skipped_peer |= has_more;
+
+    f->peer = GOSSIP_NONE;
+    for (uint32_t turn = 0; turn < gossip_count(m->gossip); turn++) {
+        const uint32_t peer = turn == 0 ? f->seen.member : turn;
+        if (peer == GOSSIP_NONE || peer == MESH_ME || f->was_asked[peer])
             continue;
-        if (logs_may_ask(m, peer))
-            return true;
-        f->has_skipped_peer |= m->members[peer]->active && !bytes_is_zero(BYTES_OF(m->members[peer]->identity));
+        if (!logs_may_ask(m, peer)) {
+            f->has_skipped_peer |= m->members[peer]->active && !bytes_is_zero(BYTES_OF(m->members[peer]->identity));
+            continue;
+        }
+
+        const bool has_other_operator = !str_equal(operator_of(m, peer), f->last_operator);
+        if (has_other_operator || f->peer == GOSSIP_NONE)
+            f->peer = peer;
+        if (has_other_operator)
+            break;
     }
-    return false;
+    return f->peer != GOSSIP_NONE;
 }
 
-static void ask_next(struct mesh *m)
+/* `has_more` says that the peer which has just answered may have further rows. */
+static void ask_next(struct mesh *m, bool has_more)
 {
     struct names_fetch *f = m->names_fetch;
     const bool has_room = m->node->percent_with_names < (f->is_retry ? REFETCH_PERCENT : STOP_PERCENT);
     const bool wants_rows = !bytes_is_zero(BYTES_OF(f->window.wanted));
     struct mesh_call *c = NULL;
-    if (wants_rows && has_room && !m->stopping && find_peer(m, f))
-        c = mesh_call_new(m, asked_peer(f), on_rows);
+    if (wants_rows && has_room && !m->stopping && find_peer(m, f, has_more))
+        c = mesh_call_new(m, f->peer, on_rows);
     if (c == NULL) {
         f->has_skipped_peer |= !has_room || m->stopping;
         if (wants_rows && f->has_got_rows && !f->has_skipped_peer)
@@ -243,9 +258,9 @@ static void ask_next(struct mesh *m)
         return;
     }
 
-    if (f->begun_turns <= f->turn)
+    if (!f->was_asked[f->peer])
         memcpy(f->window.asked, f->window.wanted, sizeof(f->window.asked));
-    f->begun_turns = f->turn + 1;
+    f->was_asked[f->peer] = true;
 
     struct message request = {
         .type = MESSAGE_SEGMENT_GET,
@@ -327,7 +342,7 @@ static void on_examined(struct mesh_job *j)
     log->size = f->seen.size;
     log->is_unwanted |= f->seen.is_unwanted;
     log->is_loaded = true;
-    ask_next(m);
+    ask_next(m, false);
 }
 
 /* ---- making room */

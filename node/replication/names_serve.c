@@ -19,7 +19,11 @@ static int read_rows(struct mesh_job *j, struct store_txn *t)
             continue;
         TRY(rc);
 
-        const struct msg_salt *row = &r.row.views;
+        /* The author may have sent this copy late, and no second node has confirmed it yet. */
+        struct msg_salt *row = &r.row.views;
+        if (!r.is_settled && row->holders.len == 0 && !mutant("NAMES_UNSETTLED"))
+            row->holders = log.author;
+
         len += row->salt.len + row->approvals.len + row->input.len + row->details.len;
         if (len > NAMES_BYTES_MAX)
             break;

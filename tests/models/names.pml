@@ -3,10 +3,10 @@
  * Node 0 is the author, nodes 1 and 2 are honest mirrors, and the liar is a fourth holder. A row has names, which the entry
  * commits to, a key's input, which no entry announces, and other fields, which nothing verifies. The liar answers each
  * request with anything: false names, any part left out, altered other fields. Nodes ask their peers in any order.
- * A node asks all of them, because a second copy may have come from the liar too. A reader stops after two.
+ * A node stops after two whose copies have passed through different nodes. A reader stops after any two.
  * An honest node loses its disk whenever the others have finished copying, which is what status waits for. Node 2 may
  * erase or be revoked. A new node also fetches the log of a former member, whose key the liar has.
- * Signatures and hashes cannot be forged. Left out: pruning, full stores, and the choice of three keepers.
+ * Signatures and hashes cannot be forged. Left out: pruning, full stores, operators, and the choice of three keepers.
  *
  *   truthful  no node stores false names, and no reader accepts them
  *   kept      a node that has finished copying has the whole row, and a reader gets all of it
@@ -25,7 +25,9 @@
 #define MARKED 16 /* the holders include the liar */
 #define DETAILS (NAMES | FALSE | ALTERED | MARKED)
 #define WHOLE(r) (((r) & (NAMES | INPUT)) == (NAMES | INPUT))
+#define SOURCES(h) (h -> h : 1) /* without holders, a copy has come straight from the author */
 
+byte holders[3];         /* of each node's names; a bit for each node */
 byte row[3] = {3, 0, 0}; /* the author has the names and the input */
 bool is_done[3] = {1, 0, 0};
 bool is_fresh = true; /* the author has never lost its disk */
@@ -62,6 +64,9 @@ inline collect(me)
 #ifndef MUT_UNCHECKED
         sent = (sent & FALSE -> 0 : sent);
 #endif
+        sent_via = (peer == LIAR -> 1 << LIAR : (peer == 0 && holders[0] == 0 -> 0 : holders[peer] | 1 << peer));
+        is_second = (got & sent & NAMES) && !(SOURCES(via) & SOURCES(sent_via));
+        via = (got & NAMES || !(sent & NAMES) -> via : sent_via);
         got = (got & NAMES || !(sent & NAMES) -> got : got | (sent & DETAILS)) | (sent & INPUT);
         answers = answers + (sent & (NAMES | INPUT) -> 1 : 0);
 #ifdef MUT_ONE_HOLDER
@@ -69,7 +74,7 @@ inline collect(me)
 #elif defined(MUT_TWO_HOLDERS)
         is_settled = (got & NAMES) && answers > 1
 #else
-        is_settled = (got & NAMES) && ((me == 4 && answers > 1) || (peer == 0 && is_fresh))
+        is_settled = (got & NAMES) && ((me == 4 -> answers > 1 : is_second) || (peer == 0 && is_fresh))
 #endif
     :: else -> break
     od
@@ -118,24 +123,25 @@ inline fetch_former_log()
 
 active proctype network()
 {
-    byte i, peer, asked, answers, sent, got, phase, start, end, held_start, held_end;
-    bool is_settled, is_named;
+    byte i, peer, asked, answers, sent, got, sent_via, via, phase, start, end, held_start, held_end;
+    bool is_settled, is_second, is_named;
     do
     :: atomic {
         select (i : 0 .. 2);
         if
-        :: !is_done[i] && MAY_FETCH(i) -> got = row[i]; collect(i); row[i] = got; is_done[i] = !(i == 2 && is_revoked)
+        :: !is_done[i] && MAY_FETCH(i) ->
+            got = row[i]; via = holders[i]; collect(i); row[i] = got; holders[i] = via; is_done[i] = !(i == 2 && is_revoked)
         :: IS_CAUGHT_UP(0) && IS_CAUGHT_UP(1) && IS_CAUGHT_UP(2) && !(i == 2 && has_erased) ->
-            row[i] = 0; is_done[i] = false; lost = lost | 1 << i; is_fresh = is_fresh && i != 0;
+            row[i] = 0; holders[i] = 0; is_done[i] = false; lost = lost | 1 << i; is_fresh = is_fresh && i != 0;
             fetch_former_log()
-        :: i == 2 -> has_erased = true; row[2] = 0; is_done[2] = false
-        :: i == 2 && !is_done[2] -> is_revoked = true; row[2] = 0
+        :: i == 2 -> has_erased = true; row[2] = 0; holders[2] = 0; is_done[2] = false
+        :: i == 2 && !is_done[2] -> is_revoked = true; row[2] = 0; holders[2] = 0
         :: i == 0 -> got = 0; collect(4);
             has_hidden = !WHOLE(got) && is_done[0] + is_done[1] > 0;
             has_misled = (got & FALSE) || (got & (ALTERED | MARKED)) == ALTERED
         :: true
         fi;
-        i = 0; peer = 0; asked = 0; answers = 0; sent = 0; got = 0; is_settled = false
+        i = 0; peer = 0; asked = 0; answers = 0; sent = 0; got = 0; sent_via = 0; via = 0; is_settled = false; is_second = false
     }
     od
 }

@@ -40,6 +40,54 @@ static void new_rows_need_only_their_author(void **state)
     assert_int_equal(holders[N3].asked, 0);
 }
 
+static void give_rows_to_all(void)
+{
+    for (size_t node = N2; node <= N6; node++)
+        holders[node].has_rows = true;
+}
+
+static void old_rows_need_two_holders(void **state)
+{
+    (void)state;
+    give_rows_to_all();
+    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
+    assert_int_equal(names_case_stored(N2).true_count, ROWS);
+    assert_int_equal(names_case_stored(N2).settled_count, ROWS);
+
+    names_case_skip(MESH_COPY_MAX_MS);
+    for (size_t node = N2; node <= N6; node++)
+        assert_int_equal(holders[node].asked, node <= N3);
+}
+
+static void give_n5_and_n6_another_operator(void)
+{
+    for (size_t node = N2; node <= N6; node++)
+        WORDS_COPY(w.roster.nodes[node].operator_, node < N5 ? "first" : "second");
+    mesh_world_publish(&w, NULL);
+}
+
+static void the_second_holder_has_another_operator(void **state)
+{
+    (void)state;
+    give_rows_to_all();
+    give_n5_and_n6_another_operator();
+    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
+    assert_int_equal(names_case_stored(N2).settled_count, ROWS);
+    for (size_t node = N2; node <= N6; node++)
+        assert_int_equal(holders[node].asked, node == N2 || node == N5);
+}
+
+static void one_operator_supplies_both_if_no_other_can(void **state)
+{
+    (void)state;
+    holders[N2].has_rows = holders[N3].has_rows = holders[N4].has_rows = true;
+    give_n5_and_n6_another_operator();
+    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
+    assert_int_equal(names_case_stored(N2).settled_count, ROWS);
+    assert_int_equal(holders[N5].asked + holders[N6].asked, 2);
+    assert_int_equal(holders[N3].asked + holders[N4].asked, 1);
+}
+
 static void missing_rows_are_reported_and_fetched_later(void **state)
 {
     (void)state;
@@ -213,6 +261,50 @@ static void an_omitted_input_comes_from_a_second_holder(void **state)
     assert_defended_by("NAMES_SECOND_HOLDER", a_holder_lies);
 }
 
+static const char *copied_from;
+
+static void omit_input_of_copy(struct made_row *r)
+{
+    omit_input(r);
+    r->row.holders = bytes_str(copied_from);
+}
+
+/* The second holder is honest, but has only what the first has given it. */
+static bool a_copy_confirms_its_source(void)
+{
+    holders[N3] = (struct holder){.has_rows = true, .alter = omit_input};
+    holders[N4] = (struct holder){.has_rows = true, .alter = omit_input_of_copy};
+    holders[N5].has_rows = true;
+    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
+    assert_int_equal(names_case_stored(N2).count, ROWS);
+    return names_case_stored(N2).true_count < ROWS;
+}
+
+static void a_copy_from_the_first_holder_does_not_count(void **state)
+{
+    (void)state;
+    copied_from = "n3,n6";
+    assert_defended_by("NAMES_INDEPENDENT", a_copy_confirms_its_source);
+}
+
+static void a_copy_of_unknown_origin_does_not_count(void **state)
+{
+    (void)state;
+    copied_from = HOLDERS_OMITTED "n6";
+    assert_false(a_copy_confirms_its_source());
+}
+
+static void a_copy_from_a_late_author_does_not_count(void **state)
+{
+    (void)state;
+    copied_from = "n2";
+    holders[N2] = (struct holder){.has_rows = true, .alter = omit_input};
+    holders[N3] = (struct holder){.has_rows = true, .alter = omit_input_of_copy};
+    holders[N4].has_rows = true;
+    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
+    assert_int_equal(names_case_stored(N2).true_count, ROWS);
+}
+
 static void omit_name_or_approval(struct made_row *r)
 {
     *(r->row.index % 2 == 0 ? &r->details.name : &r->row.approvals) = BYTES_NONE;
@@ -375,13 +467,38 @@ static void an_erasure_deletes_exactly_its_period_of_every_log(void **state)
 
 /* ---- who gets rows */
 
-static size_t count_served(const uint8_t session[HELLO_SESSION_LEN], const char *author)
+static const struct message *ask_for_all(const uint8_t session[HELLO_SESSION_LEN], const char *author)
 {
     uint8_t all[NAMES_WINDOW / 8];
     memset(all, 0xff, sizeof(all));
-    const struct message *m =
-        names_case_ask(session, (struct msg_segment_get){.author = bytes_str(author), .names = BYTES_OF(all)});
+    return names_case_ask(session, (struct msg_segment_get){.author = bytes_str(author), .names = BYTES_OF(all)});
+}
+
+static size_t count_served(const uint8_t session[HELLO_SESSION_LEN], const char *author)
+{
+    const struct message *m = ask_for_all(session, author);
     return m->type == MESSAGE_NAMES ? m->names.salts.count : 0;
+}
+
+/* Only the author has answered, and it has sent its rows late. */
+static bool a_late_row_passes_as_original(void)
+{
+    uint8_t session[HELLO_SESSION_LEN];
+    holders[N2] = (struct holder){.has_rows = true, .alter = omit_input};
+    holders[N4].is_silent = true;
+    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
+    assert_int_equal(names_case_stored(N2).settled_count, 0);
+
+    mesh_world_session(&w, N3, session);
+    const struct message *m = ask_for_all(session, "n2");
+    assert_int_equal(m->names.salts.count, ROWS);
+    return !bytes_is(m->names.salts.at[0].holders, "n2");
+}
+
+static void an_unsettled_copy_names_its_author(void **state)
+{
+    (void)state;
+    assert_defended_by("NAMES_UNSETTLED", a_late_row_passes_as_original);
 }
 
 static void open_session_of_n3(uint8_t ret[HELLO_SESSION_LEN])
@@ -670,6 +787,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         NAMES_CASE(new_rows_need_only_their_author),
+        NAMES_CASE(old_rows_need_two_holders),
+        NAMES_CASE(the_second_holder_has_another_operator),
+        NAMES_CASE(one_operator_supplies_both_if_no_other_can),
         NAMES_CASE(missing_rows_are_reported_and_fetched_later),
         NAMES_CASE(a_sole_holder_supplies_all_of_a_large_window),
         NAMES_CASE(a_restored_node_gets_its_own_rows_back),
@@ -679,6 +799,10 @@ int main(void)
         NAMES_CASE(a_false_approval_is_not_stored),
         NAMES_CASE(a_salt_that_cannot_be_verified_is_replaced),
         NAMES_CASE(an_omitted_input_comes_from_a_second_holder),
+        NAMES_CASE(a_copy_from_the_first_holder_does_not_count),
+        NAMES_CASE(a_copy_of_unknown_origin_does_not_count),
+        NAMES_CASE(a_copy_from_a_late_author_does_not_count),
+        NAMES_CASE(an_unsettled_copy_names_its_author),
         NAMES_CASE(an_incomplete_row_is_asked_for_again),
         NAMES_CASE(one_holder_does_not_count_twice),
         NAMES_CASE(unproven_fields_name_their_supplier),
