@@ -116,7 +116,7 @@ class Filling(unittest.TestCase):
     def step_4_half_full_with_nothing_to_prune_is_a_warning_that_leads_to_the_workload(self):
         def warns():
             self.w.jump(5)
-            return re.fullmatch(r"n1 has a store that is 60 % full, with nothing old enough to prune\..* `enfilade (audit .*)`",
+            return re.fullmatch(r"n1 has a store that is 60 % full, with nothing old enough to prune\..* `retention_days`.* `enfilade (audit .*)`",
                                 self.warnings().get("n1", ""))
         command = shlex.split(world.until(warns, 20, "status warns of n1")[1])
         self.assertEqual(self.w.enfilade("open", "unlock").out, testnet.SECRET)

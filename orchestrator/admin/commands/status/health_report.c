@@ -134,7 +134,9 @@ struct description health_report_store_warning(const struct msg_status *s)
                             : "Raise `limits.store_gib` in its node.yaml, and restart it");
     if (bytes_is(s->role, "hsm"))
         description_add(&text, ". ",
-                        "To find a workload that causes many entries, an auditor runs `enfilade audit report --since "
+                        "Or have the administrators set or lower `retention_days`, without which the logs of former "
+                        "nodes are never pruned (manual: Pruning). To find a workload that causes many entries, an "
+                        "auditor runs `enfilade audit report --since "
                         "1h --out walks.html`");
     return text;
 }
