@@ -20,4 +20,7 @@ endforeach()
 foreach(case growth stray_value_and_new_owner retired_prefix namesake_of_an_approver lost_removal)
   enf_test(applications.years.${case} PYTHON years_test.py ARGS Years.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+enf_test(applications.many PYTHON many_test.py ARGS Sixty TIMEOUT 900)
+enf_test(applications.many.withheld_root PYTHON many_test.py ARGS WithheldRoot TIMEOUT 600)
+enf_test(applications.many.earlier_release PYTHON many_test.py ARGS EarlierRelease TIMEOUT 1800) # may have to build release 0.8
 enf_test(applications.earlier_signer PYTHON earlier_signer_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77) # may have to build release 0.8
