@@ -280,7 +280,7 @@ static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_
         buf_printf(out, "restore-since: %s\n", time);
     }
     if (d->raises_level)
-        buf_printf(&text, CHANGE_RAISE_KEY ": %u\n", LEVEL_SSHSIG);
+        buf_printf(out, CHANGE_RAISE_KEY ": %u\n", LEVEL_SSHSIG);
 
     if (roots == ROOTS_RECENT)
         buf_put(out, buf_view(&d->older_roots));

@@ -70,16 +70,29 @@ const struct note_key *change_hardware_successor(const struct root *before, cons
     return change_hardware_find_key(next, mark->public);
 }
 
-const char *change_hardware_which_key(const struct change *c, const struct note_key *key)
+static const struct note_key *find_successor_of(const struct change *c, const char *name)
 {
     const struct root *next = last_root(c);
     for (size_t i = 0; i < next->hardware_key_count; i++) {
         const struct note_key *successor =
             change_hardware_successor(&c->base_root->root, next, &next->hardware_keys[i]);
-        if (successor != NULL && str_equal(successor->name, key->name))
-            return change_keys_include(successor, 1, key->public) ? " with the new key" : " with the old key";
+        if (successor != NULL && str_equal(successor->name, name))
+            return successor;
     }
-    return "";
+    return NULL;
+}
+
+bool change_hardware_has_moved(const struct change *c, const struct note_key *key)
+{
+    const struct note_key *successor = find_successor_of(c, key->name);
+    return successor != NULL && !change_keys_include(successor, 1, key->public);
+}
+
+const char *change_hardware_which_key(const struct change *c, const struct note_key *key)
+{
+    if (find_successor_of(c, key->name) == NULL)
+        return "";
+    return change_hardware_has_moved(c, key) ? " with the old key" : " with the new key";
 }
 
 const char *change_hardware_words(enum hardware_kind kind)

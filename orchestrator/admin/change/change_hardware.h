@@ -21,6 +21,8 @@ const struct note_key *change_hardware_find_key(const struct root *root, const u
  * NULL. */
 const struct note_key *change_hardware_successor(const struct root *before, const struct root *next,
                                                  const struct hardware_key *mark);
+/* Returns whether the change gives this key's name to such a successor. */
+bool change_hardware_has_moved(const struct change *c, const struct note_key *key);
 /* Returns " with the new key" or " with the old key" for a person who moves to a hardware key, and otherwise "". */
 const char *change_hardware_which_key(const struct change *c, const struct note_key *key);
 const char *change_hardware_words(enum hardware_kind kind); /* such as "a FIDO2 key" */

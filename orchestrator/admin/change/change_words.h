@@ -32,7 +32,7 @@ struct change_words {
     bool repairs_nothing;             /* none of a replaced node's shares can move */
     bool skips_repair;                /* for change_impact: describe the secrets as if nobody repaired them */
     struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
-    bool has_many_removals;           /* from teams, in a brief description. It then only counts what they keep */
+    bool has_many_removals;           /* or only moves to hardware keys. A brief description counts what they keep */
     bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
 };

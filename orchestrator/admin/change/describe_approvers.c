@@ -45,18 +45,32 @@ static void describe_terms(const struct document *policy, const struct approvals
                      description_plural(t->count), people.text);
 }
 
-/* Writes a line for each approver of `policy` whom `other` lacks. */
-static void describe_missing(const struct document *policy, const struct document *other, enum words_section section,
+/* Writes a line for each approver of `policy` whom `other` lacks, and returns whether there is one. */
+static bool describe_missing(const struct document *policy, const struct document *other, enum words_section section,
                              const char *words, struct change_words *w)
 {
     const struct policy *p = &policy->policy;
+    bool has_any = false;
     for (size_t set = 0; set < p->approver_set_count; set++)
         for (size_t i = 0; i < p->approver_sets[set].count; i++) {
             const struct note_key *key = &p->approver_sets[set].people[i].key;
-            if (policy_approvers_find(other, key->public) == NULL && policy_approvers_find(policy, key->public) == key)
-                change_words_add(w, section, "Policy %s %s of %s for approvals.", p->name, words,
-                                 change_key_name(policy->network, key));
+            if (policy_approvers_find(other, key->public) != NULL || policy_approvers_find(policy, key->public) != key)
+                continue;
+            change_words_add(w, section, "Policy %s %s of %s for approvals.", p->name, words,
+                             change_key_name(policy->network, key));
+            has_any = true;
         }
+    return has_any;
+}
+
+static bool allows_standing(const struct policy *policy)
+{
+    for (size_t i = 0; i < policy->stage_count; i++) {
+        const struct approvals_terms *t = approvals_in(&policy->stages[i].factors);
+        if (t != NULL && t->standing_uses > 0)
+            return true;
+    }
+    return false;
 }
 
 struct leaver {
@@ -123,8 +137,13 @@ void describe_approvers(const struct compared *both, const struct compared_polic
                          after->name, access_names_describe(&k.unlinked).text, after->name);
 
     if (before != NULL && before->policy.approver_set_count > 0) {
-        describe_missing(before, after, WORDS_ACCESS, "no longer accepts a key", w);
-        describe_missing(after, before, WORDS_WEAKER, "now accepts a key", w);
+        if (describe_missing(before, after, WORDS_ACCESS, "no longer accepts a key", w) &&
+            allows_standing(&before->policy))
+            change_words_add(w, WORDS_WARNINGS,
+                             "Standing approvals under policy %s end if they need the signature of such a key. Their "
+                             "approvers must then sign new ones.",
+                             after->name);
+        (void)describe_missing(after, before, WORDS_WEAKER, "now accepts a key", w);
         describe_workloads_of_leavers(both, p, w);
     } else if (before != NULL && w->is_short) { /* a file may ask for approvals only in some cases */
         describe_first(p, &k, w);

@@ -42,6 +42,17 @@ static void describe_handover(const struct change *c, const struct root *next, c
         o->prefix, name, o->prefix, name);
 }
 
+void describe_hardware_marks(const struct document *before, const struct document *next, struct change_words *w)
+{
+    for (size_t i = 0; i < next->root.hardware_key_count; i++) {
+        const struct hardware_key *mark = &next->root.hardware_keys[i];
+        const struct note_key *key = change_hardware_find_key(&next->root, mark->public);
+        if (key != NULL && root_hardware_kind(&before->root, mark->public) != mark->kind)
+            change_words_add(w, WORDS_CHANGES, "The key of %s is marked as %s.", change_key_name(next->network, key),
+                             change_hardware_words(mark->kind));
+    }
+}
+
 void describe_hardware(const struct change *c, struct change_words *w)
 {
     const struct root *before = &c->base_root->root, *next = &c->phases[c->phase_count - 1].root->root;
@@ -50,19 +61,14 @@ void describe_hardware(const struct change *c, struct change_words *w)
 
     bool has_successor = false;
     for (size_t i = 0; i < next->hardware_key_count; i++) {
-        const struct hardware_key *mark = &next->hardware_keys[i];
-        const struct note_key *key = change_hardware_find_key(next, mark->public);
-        if (key == NULL || root_hardware_kind(before, mark->public) == mark->kind)
-            continue;
-
-        const char *name = change_key_name(c->network, key);
-        change_words_add(w, WORDS_CHANGES, "The key of %s is marked as %s.", name, change_hardware_words(mark->kind));
-        if (change_hardware_successor(before, next, mark) == NULL)
+        const struct note_key *key = change_hardware_successor(before, next, &next->hardware_keys[i]);
+        if (key == NULL)
             continue;
 
         has_successor = true;
         change_words_add(w, WORDS_SIGNERS,
-                         "%s must sign with the new key, so that no key is removed before that one has worked.", name);
+                         "%s must sign with the new key, so that no key is removed before that one has worked.",
+                         change_key_name(c->network, key));
     }
 
     for (size_t i = 0; has_successor && i < next->owner_count; i++)

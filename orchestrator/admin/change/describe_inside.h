@@ -18,6 +18,7 @@ void describe_owners(const struct document *before, const struct document *next,
 void describe_teams(const struct change *c, const struct change_document *root, const struct shelf *live,
                     struct remote *r, struct change_words *w);
 void describe_signers(const struct change *c, struct change_words *w);
+void describe_hardware_marks(const struct document *before, const struct document *next, struct change_words *w);
 void describe_hardware(const struct change *c, struct change_words *w);
 struct leaver_documents;
 void describe_leaver(const struct leaver_documents *found, const char *who, struct change_words *w);

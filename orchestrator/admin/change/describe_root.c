@@ -200,6 +200,7 @@ void describe_root(const struct document *before, const struct document *next, s
 
     describe_spare_key(&before->root, &next->root, w);
     describe_auditors(before, next, w);
+    describe_hardware_marks(before, next, w);
     describe_owners(before, next, r, w);
     describe_admission(&before->root, &next->root, w);
     describe_cas("Remove", &before->root, &next->root, false, w);

@@ -3,10 +3,12 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_leaver.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -184,8 +186,9 @@ static void describe_exceptions(const struct leaver *k, struct comparison *c)
 static void describe_comparison(const struct leaver *k, struct comparison *c)
 {
     if (k->words->has_many_removals) /* describe_short has its own line for each prefix */
-        change_words_add(k->words, WORDS_CHANGES, "Remove %s from the names %s*. Versions that stay valid: %zu.",
-                         k->name, k->line->prefix, c->version_count);
+        change_words_add(k->words, WORDS_CHANGES, "Remove %s%s from the names %s*. Versions that stay valid: %zu.",
+                         change_hardware_has_moved(k->change, &k->line->key) ? "the old key of " : "", k->name,
+                         k->line->prefix, c->version_count);
     else
         describe_exceptions(k, c);
 
@@ -336,12 +339,27 @@ static size_t count_removals(const struct change *c)
     return count;
 }
 
+/* A move to a hardware key is no sign of distrust, unless the old key was revoked. */
+static bool is_moving(const struct change *c, const struct note_key *key)
+{
+    return change_hardware_has_moved(c, key) && revoked_check_member(c->base_status, key->public) == 0;
+}
+
+static bool only_moves(const struct change *c, const struct change_document *root)
+{
+    const struct root *next = &root->next->root;
+    for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++)
+        if (next->team_lines[i].role == TEAM_REMOVED && !is_moving(c, &next->team_lines[i].key))
+            return false;
+    return count_removals(c) > 0;
+}
+
 void describe_teams(const struct change *c, const struct change_document *root, const struct shelf *live,
                     struct remote *r, struct change_words *w)
 {
     const struct root *next = &root->next->root;
     CLEANUP(change_leaver_teams_done) struct leaver_teams teams = {NULL};
-    w->has_many_removals = w->is_brief && count_removals(c) > DETAILED_REMOVALS_MAX;
+    w->has_many_removals = w->is_brief && (count_removals(c) > DETAILED_REMOVALS_MAX || only_moves(c, root));
     if (w->has_many_removals)
         change_words_add(
             w, WORDS_SECRETS,

@@ -56,7 +56,7 @@ static const struct text_type {
     {"enfilade: policy/", "policy", "name: ", USE_DOCUMENT},
     {"enfilade: grant/", "a new member of", "prefix: ", USE_DOCUMENT},
     {"enfilade: envelope/", "a new version of the secret", "# secret-name: ", USE_DOCUMENT},
-    {"enfilade: record/", "which versions are open of the secret", "name: ", USE_DOCUMENT},
+    {"enfilade: record/", "a removal, restore, rollback or destruction of the secret", "name: ", USE_DOCUMENT},
     {"enfilade: voucher/", "a voucher for", "device: ", USE_DOCUMENT},
     {"enfilade: build/", "a build statement", NULL, USE_PLAIN},
     {"enfilade: issuer-keys/", "an issuer's keys", NULL, USE_PLAIN},
@@ -143,7 +143,8 @@ static int refuse_fido2(const struct text_type *type, struct err *err)
         return err_set(err, ERR_CONFIG, "a FIDO2 key cannot sign %s; use a key in a file or a token", type->words);
     return err_set(err, ERR_VERSION,
                    "this network accepts a FIDO2 key only for logins, because it is below level 9. Run `enfilade "
-                   "connect` again, and have the administrators give its whole line to `enfilade add`");
+                   "connect` again, and have the administrators give its whole line to `enfilade add "
+                   "--auditors NAME`, or to `enfilade add --replace NAME=NAME` if you have a role");
 }
 
 static int advise_connect(int rc, size_t len, struct err *err)

@@ -207,7 +207,8 @@ static int users_agent_sign(void *holder, struct bytes text, struct signature *r
     if (path == NULL)
         return err_set(
             err, ERR_CONFIG,
-            "a public key signs through ssh-agent, but SSH_AUTH_SOCK is not set; name the private key instead");
+            "a public key signs through ssh-agent, but SSH_AUTH_SOCK is not set. Start an agent and run `ssh-add`, "
+            "or name the private key if it is an ordinary one");
 
     if (a->socket < 0)
         TRY(agent_connect(a, path, err));

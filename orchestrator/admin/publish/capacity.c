@@ -12,6 +12,7 @@
 
 /* Upper bounds, in bytes. */
 #define GRANT_LEN 136u        /* the signature of a grant */
+#define SSHSIG_GRANT_LEN 188u /* the same from a hardware key */
 #define REMOVAL_LINE_LEN 208u /* without the prefix and the key's name */
 #define EMPTY_LIST_LEN 256u   /* of a removal, with the hash of one policy */
 #define POLICY_LINES_LEN 96u  /* that a change has for each policy */
@@ -80,7 +81,7 @@ size_t capacity_root_len(const struct document *d)
     for (size_t i = 0; i < root->team_line_count; i++) {
         const struct team_line *line = &root->team_lines[i];
         if (line->role != TEAM_REMOVED && (!line->has_grant || line->is_grant_in_note))
-            len += GRANT_LEN;
+            len += root->forms == SIGNATURE_ANY_FORM ? SSHSIG_GRANT_LEN : GRANT_LEN;
     }
 
     const struct note_key *members[TEAM_MEMBERS_MAX];

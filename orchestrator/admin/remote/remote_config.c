@@ -1,7 +1,9 @@
 /* remote_config: writes client.yaml. The pinned root has its version in its file name, so that one atomic write of
  * client.yaml changes both the file and the hash. */
 #include "orchestrator/admin/remote/remote_config.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/prefix.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/base/path.h"
@@ -14,6 +16,7 @@
 
 #define ROOT_NAME_MAX 64u
 #define FIRST_ROOT_KEY "# first-root-hash"
+#define EARLIER_KEY_KEY "# earlier-key"
 #define FIRST_ROOT_LINE "\n" FIRST_ROOT_KEY ": "
 
 static struct path directory_of(const char *file)
@@ -129,16 +132,33 @@ int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN]
     return config_edit_write(path, &text, err);
 }
 
-static int set_key(const char *path, const char *key, struct err *err)
+bool remote_config_earlier_key(const char *path, struct path *ret)
+{
+    CLEANUP(buf_done) struct buf text = {0};
+    struct bytes line;
+    if (file_read(path, CONFIG_FILE_MAX, &text, NULL) != 0)
+        return false;
+
+    for (struct cursor c = {buf_view(&text)}; cursor_line(&c, &line) == 0;)
+        if (bytes_take_prefix(&line, EARLIER_KEY_KEY ": ")) {
+            WORDS_COPY_BYTES(ret->text, line);
+            return true;
+        }
+    return false;
+}
+
+static int set_key(const struct remote_config *c, struct err *err)
 {
     struct buf text;
-    TRY(config_edit_read(path, &text, err));
-    int rc = set_quoted("key", key, &text, err);
+    TRY(config_edit_read(c->path, &text, err));
+    int rc = set_quoted("key", c->key, &text, err);
+    if (rc == 0 && c->earlier_key != NULL)
+        rc = set_quoted(EARLIER_KEY_KEY, c->earlier_key, &text, err);
     if (rc != 0) {
         buf_done(&text);
         return rc;
     }
-    return config_edit_write(path, &text, err);
+    return config_edit_write(c->path, &text, err);
 }
 
 static int update(const struct remote_config *c, const struct document *root, struct err *err)
@@ -146,7 +166,7 @@ static int update(const struct remote_config *c, const struct document *root, st
     TRY(fill_cache(c->existing->documents, c->shelf, err));
     TRY(remote_config_pin(c->path, root, err));
     if (c->key != NULL)
-        TRY(set_key(c->path, c->key, err));
+        TRY(set_key(c, err));
     return 0;
 }
 

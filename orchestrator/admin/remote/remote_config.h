@@ -3,12 +3,14 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CONFIG_H
 
 #include "common/documents/shelf.h"
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/base/config.h"
 
 struct remote_config {
     const char *path;          /* of the client.yaml; missing directories are created */
     const struct shelf *shelf; /* needs a root and a roster; the newest root is pinned */
     const char *key;           /* a KEY; NULL on a node's host. A relative path is relative to the client.yaml */
+    const char *earlier_key;   /* the KEY that `key` replaces in `existing`, which a comment line keeps; may be NULL */
     const char *cache;         /* the directory for `documents`, likewise; NULL: "cache" */
     const char *extra;         /* more lines of YAML, such as `nodes` or `owners`; may be NULL */
     /* If set, this is the file at `path`. It keeps its cache and all its lines, except the root and a given key. */
@@ -25,5 +27,7 @@ MUST_CHECK int remote_config_pin(const char *path, const struct document *root, 
 MUST_CHECK int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN], struct err *err);
 /* Reads that line. Returns false if there is none. */
 bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN]);
+/* Reads the earlier key, in quotation marks. Returns false if there is none. */
+bool remote_config_earlier_key(const char *path, struct path *ret);
 
 #endif

@@ -468,7 +468,7 @@ static int restore_all(const struct building *b, struct err *err)
 
     restore_single(b, DOCUMENT_ROSTER);
     if (shelf_roster(b->state->shelf) == NULL)
-        return err_set(err, ERR_DOCUMENTS, "there is no roster that is valid under the newest root");
+        return err_set(err, ERR_DOCUMENTS, "there is no list of nodes that is valid under the newest root");
 
     restore_single(b, DOCUMENT_INVENTORY);
     restore_single(b, DOCUMENT_STATUS);

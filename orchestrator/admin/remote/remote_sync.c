@@ -5,8 +5,8 @@
 #include "common/dial/want_hints.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/admin/remote/remote_config.h"
@@ -165,6 +165,11 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
         return err_set(err, rc,
                        "%.490s. Revoked nodes still vote on changes, such as `enfilade plan --lift-revocation`",
                        why.text);
+
+    struct path earlier;
+    if (rc == ERR_REFUSED && r->private->may_borrow_login && remote_config_earlier_key(r->config_path, &earlier))
+        return err_set(err, rc, "%.490s. If you are moving to this key, give --key %.200s until that change is applied",
+                       why.text, earlier.text);
     if (confirming > 0 || rc == ERR_REFUSED)
         return rc;
 

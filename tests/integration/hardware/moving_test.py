@@ -88,13 +88,18 @@ class Moving(unittest.TestCase):
         self.assertEqual(net.opens().out, VALUE)
         self.assertIn("use it with --key", self.connect("alice", hardware_keys.fido2(net["alice"])).err)
 
+        self.assertRegex(net.do("alice", "secret list", code=3).err, r'If you are moving to this key, give --key "/\S*/key.pem"')
+
         net["n4"].run("enfilade node stop")
         self.assertIn("start, replace or halt them: n4.", self.add("bob", "--replace alice=alice", code=4).err)
         net["n4"].run("enfilade node start", seconds=120)
         net.await_agreement("bob")
 
         with Opening(net, ("alone",), name="solo/key"):
-            self.assertRegex(self.add("bob", "--replace alice=alice").out, "To keep the secrets of solo/.*--key and the old key")
+            said = self.add("bob", "--replace alice=alice").out
+            self.assertRegex(said, "To keep the secrets of solo/.*--key and the old key")
+            self.assertIn("Remove the old key of alice from the names solo/*. Versions that stay valid: 1.", said)
+            self.assertNotIn("Undo:", said)
             self.assertIn("alice with the new key", self.add("carol", "--replace alice=alice").out.splitlines()[-1])
             self.assertEqual(self.add("alice", "--replace alice=alice").out.splitlines()[-1], "Still to sign: alice with the old key.")
             self.assertEqual(hardware_keys.level(net, "bob"), 6)
@@ -109,6 +114,7 @@ class Moving(unittest.TestCase):
     def step_5_the_others_move(self):
         net = self.net
         with Opening(net):
+            net.do("bob", "policy object glass")  # only the nodes and Bob have that note now
             self.connect("carol", hardware_keys.card_in_module(net["carol"]))
             net.each(("alice", "bob", "carol"), "add --replace carol=carol,approver/carol=carol")
             net.do("alice", "invite")

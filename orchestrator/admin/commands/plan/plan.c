@@ -308,7 +308,7 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
     TRY(plan_size_check(p, err));
     TRY(add_phases(p, d, err));
     TRY(plan_roster_attestations(p, d, err));
-    d->has_new_signers = p->live->remote != NULL && level_check_signers(p->live->remote, LEVEL_NAMES + 1, NULL) == 0;
+    d->has_new_signers = p->live->remote != NULL && level_check_signers(p->live->remote, LEVEL_SSHSIG, NULL) == 0;
     if (d->phase_count > 0)
         TRY(plan_size_finish(p, d, ret, err));
 

@@ -76,9 +76,25 @@ static bool needs_sshsig(const struct planning *p, const struct root *root, cons
     return mark->kind == HARDWARE_CARD_256 && approves(p, mark->public);
 }
 
+/* Only the root has marks, so a key that needs one must have a place there. */
+static int check_approvers(const struct planning *p, const struct root *root, struct err *err)
+{
+    for (size_t i = 0; i < p->file->holders_count; i++) {
+        const struct file_holder *h = &p->file->holders[i];
+        const bool needs_mark = h->parsed_hardware == HARDWARE_FIDO2 || h->parsed_hardware == HARDWARE_CARD_256;
+        if (needs_mark && plan_root_find(root, h->parsed.public) == NULL && approves(p, h->parsed.public))
+            return err_set(err, ERR_CONFIG,
+                           "the key of %s is %s, which can approve only if it has a role; also add %s to the auditors",
+                           h->name, change_hardware_words(h->parsed_hardware), h->name);
+    }
+    return 0;
+}
+
 int plan_hardware_level(struct planning *p, struct err *err)
 {
     struct root next = plan_final_root(p)->root;
+    TRY(check_approvers(p, &next, err));
+
     bool is_needed = false;
     for (size_t i = 0; i < next.hardware_key_count; i++)
         is_needed |= needs_sshsig(p, &next, &next.hardware_keys[i]);

@@ -300,6 +300,15 @@ static bool names_another_key(const struct client_config *existing, const char *
     return setting != NULL && (existing->key == NULL || !str_equal(existing->key, setting));
 }
 
+/* Returns the key that the person must use until a change has given the new one a role, or NULL. */
+static const char *find_earlier_key(const struct connecting *c, const char *setting)
+{
+    const bool has_role = plan_root_find(&shelf_root(c->remote->shelf)->root, c->key.signer.public) != NULL;
+    if (has_role || c->new_key != NULL || c->existing == NULL || !names_another_key(c->existing, setting))
+        return NULL;
+    return c->existing->key;
+}
+
 /* Its documents may outrank the network's, if they come from a restored copy of it. They are kept, because a restore
  * may need them. */
 static int set_cache_aside(const struct connecting *c, struct err *err)
@@ -332,16 +341,19 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
 
     if (c->replaces)
         TRY(set_cache_aside(c, err));
-    const struct remote_config config = {
-        .path = c->config, .shelf = c->remote->shelf, .key = key_setting, .existing = c->existing};
+    const struct remote_config config = {.path = c->config,
+                                         .shelf = c->remote->shelf,
+                                         .key = key_setting,
+                                         .earlier_key = find_earlier_key(c, key_setting),
+                                         .existing = c->existing};
     TRY(remote_config_write(&config, err));
     c->is_changed = c->new_key != NULL || c->existing == NULL || names_another_key(c->existing, key_setting);
 
-    if (c->existing != NULL && c->existing->key != NULL && names_another_key(c->existing, key_setting))
+    if (config.earlier_key != NULL)
         (void)fprintf(stderr,
                       "enfilade: the configuration now names the new key. Until a change has replaced your old one, "
                       "keep it, and use it with --key %s\n",
-                      c->existing->key);
+                      config.earlier_key);
 
     if (c->makes_ca)
         TRY(post_ca(c, err));

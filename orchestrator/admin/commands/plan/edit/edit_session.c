@@ -91,6 +91,8 @@ int edit_session_open(struct edit_session *e, struct err *err)
         rc = change_session_open_file(s, e->path, false, err);
     else
         rc = change_session_open(s, false, err);
+    if (rc == ERR_REFUSED && e->path != NULL && access(e->path, F_OK) == 0)
+        return err_wrap(err, rc, "if you are new, sign that file with `enfilade change sign FILE`");
     if (rc == ERR_REFUSED)
         return err_wrap(err, rc,
                         "if you are new, an administrator or the founder's host goes first, and you follow once the "

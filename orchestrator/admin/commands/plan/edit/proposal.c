@@ -102,6 +102,31 @@ static bool closes_no_more(const struct change *proposal, const struct change *o
     return theirs.left.len == 0;
 }
 
+static bool has_holder(const struct policy *p, const struct team_line *holder)
+{
+    for (size_t i = 0; i < p->holder_count; i++)
+        if (team_line_is_of(&p->holders[i], holder->team, holder->prefix) &&
+            change_keys_include(&p->holders[i].key, 1, holder->key.public))
+            return true;
+    return false;
+}
+
+/* The notes may still differ, because not every machine has learned of an objection to repairs. */
+static bool has_same_signers(const struct document *theirs, const struct document *ours)
+{
+    if (theirs == NULL || !hash_equal(theirs->hash, ours->hash))
+        return false;
+
+    const struct policy *a = &theirs->policy, *b = &ours->policy;
+    for (size_t i = 0; i < b->owner_count; i++)
+        if (a->owner_signed[i] != b->owner_signed[i])
+            return false;
+    for (size_t i = 0; i < b->holder_count; i++)
+        if (!has_holder(a, &b->holders[i]))
+            return false;
+    return a->holder_count == b->holder_count;
+}
+
 const char *proposal_compare(const struct change *proposal, const struct change *own)
 {
     if (mutant("SAME_EFFECT"))
@@ -116,7 +141,7 @@ const char *proposal_compare(const struct change *proposal, const struct change 
     /* The owners' signatures on a policy in the base decide who must sign it, and are published again. */
     for (size_t i = 0; i < own->document_count; i++) {
         const struct document *theirs = proposal->documents[i].before, *ours = own->documents[i].before;
-        if (ours != NULL && ours->type == DOCUMENT_POLICY && (theirs == NULL || !bytes_equal(theirs->note, ours->note)))
+        if (ours != NULL && ours->type == DOCUMENT_POLICY && !has_same_signers(theirs, ours))
             return "it starts from a policy with other signatures";
     }
     return NULL;
