@@ -1,4 +1,5 @@
 enf_test(sites.links PYTHON links_test.py ARGS Links.test_missing TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(sites.links.signer PYTHON links_test.py ARGS Links.test_signer_cut_off TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 foreach(count RANGE 4 7)
   enf_test(sites.links.random.${count} PYTHON links_test.py ARGS Links.test_random ENV ENFILADE_NODES=${count} TIMEOUT 1800
            PROPERTIES SKIP_RETURN_CODE 77)

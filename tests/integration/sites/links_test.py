@@ -5,12 +5,14 @@ import itertools
 import json
 import os
 import random
+import threading
 import unittest
 
 import internet
 import machines
 import setup_page
 from setup_page import NAME, VALUE
+from world import until
 
 SEED, NODE_COUNT = int(os.environ.get("ENFILADE_SEED", "1")), int(os.environ.get("ENFILADE_NODES", "4"))
 JOIN_N4 = "--region south --operator carol\n"
@@ -64,6 +66,32 @@ class Links(unittest.TestCase):
         net.block(mirror, member)
         self.assertIn(f"{mirror} has no connection to {member}", json.dumps(net.await_mirrors({mirror: 2, member: 3})["findings"]))
         self.assertEqual(self.promises(net), (1, 1, 1), "every member still has its mirrors")
+
+    def test_signer_cut_off(self):
+        net = internet.Network()
+
+        def await_warnings(expected):
+            def has_them():
+                texts = [row["text"].split(";")[0] for row in net.report()["findings"] if row["state"] == "warning"]
+                return [text for text in texts if "no connection" in text] == expected or threading.Event().wait(1)
+            until(has_them, 90, f"status warns: {expected}")
+            return next(line for line in net.do("alice", "network status", code=None).out.splitlines() if line.startswith("Status signer"))
+
+        def cut(*numbers):
+            for number in numbers:  # the nodes then close their ends too
+                net.nft(f"n{number}", "add rule ip site firewall ip daddr 10.0.0.10 tcp sport 7600 reject with tcp reset")
+
+        lead = "the signer example.net/c1 has no connection to "
+        cut(3)
+        self.assertIn("standby: ", await_warnings([lead + "n3 (10.0.0.13:7600)"]))
+        cut(1, 2, 4)
+        await_warnings([lead + ", ".join(f"n{number} (10.0.0.1{number}:7600)" for number in range(1, 5)) + ", so it cannot sign"])
+        until(lambda: "signer: example.net/n2" in net.do("alice", "network status", code=None).out, 60, "n2 takes over")
+        self.assertRegex(net.do("alice", "network status", code=None).out, "cut off: example.net/c1 .*; no standby")
+
+        for number in range(1, 5):
+            net.open_up(f"n{number}")
+        self.assertIn("standby: example.net/c1", await_warnings([]))
 
     def worst(self, report, stages, blocked, running, count):
         """Returns the nodes whose failure leaves a stage with the fewest members that have their mirrors."""

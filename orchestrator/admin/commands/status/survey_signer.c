@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define SIGNERS_MAX 32u
+#define CONNECT_MS 15000u /* a signer connects to a node that has started within this time */
 
 struct signers {
     const struct msg_signer *at[SIGNERS_MAX];
@@ -62,6 +63,41 @@ static bool is_listed(const struct signers *l, const char *key_name)
     return false;
 }
 
+/* Older nodes list no signers, and one that lags behind may not know the signer's key yet. */
+static bool lacks_signer(const struct survey *s, const struct survey_node *n, struct bytes key_name)
+{
+    if (n->state != SURVEY_SERVING || n->documents != SURVEY_CURRENT || n->status->status.uptime_ms < CONNECT_MS)
+        return false;
+
+    for (size_t i = 0; i < n->view->view.signers.count; i++)
+        if (bytes_equal(n->view->view.signers.at[i].name, key_name))
+            return false;
+    return s->remote->nodes[n - s->nodes]->level >= LEVEL_SIGNERS;
+}
+
+/* It cannot reach a majority, even if it reaches all nodes that are down now. */
+static bool is_cut_off(const struct survey *s, struct bytes key_name)
+{
+    size_t count = 0;
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        count += !lacks_signer(s, n, key_name);
+    return count < s->remote->majority;
+}
+
+static void find_missing_links(struct survey *s, struct bytes key_name)
+{
+    struct description missing = {""};
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        if (lacks_signer(s, n, key_name))
+            description_add(&missing, ", ", "%s (%s)", n->entry->name, n->entry->addresses[0]);
+
+    if (missing.text[0] != '\0')
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "the signer %.*s has no connection to %s%s; check that the firewalls, routes and name servers of "
+                     "its host let it reach that port",
+                     PRINTF_BYTES(key_name), missing.text, is_cut_off(s, key_name) ? ", so it cannot sign" : "");
+}
+
 /* Older nodes list no signers. A host that is down, and the absence of all signers, have findings of their own. */
 static void find_dead_standbys(struct survey *s, const struct signers *l)
 {
@@ -92,6 +128,7 @@ void survey_signer_find(struct survey *s)
         struct err why = {.code = 0};
         if (level_check_signer(l.at[i], level, &why) != 0)
             findings_add(s, SURVEY_WARNING, NULL, "%s", why.text);
+        find_missing_links(s, l.at[i]->name);
     }
     find_dead_standbys(s, &l);
 }
@@ -138,7 +175,7 @@ void survey_signer_write_verdict(const struct survey *s, struct buf *out)
 static bool is_only_signer(const struct survey *s, const struct signers *l)
 {
     for (size_t i = 0; i < l->count; i++)
-        if (!bytes_is(l->at[i]->name, s->signer))
+        if (!bytes_is(l->at[i]->name, s->signer) && !is_cut_off(s, l->at[i]->name))
             return false;
     return l->count > 0 || shelf_root(s->remote->shelf)->root.role[ROLE_STATUS].count == 1;
 }
@@ -159,7 +196,8 @@ void survey_signer_write(const struct survey *s, struct buf *out)
     const char *state = s->signer[0] != '\0' ? "standby" : "connected";
     for (size_t i = 0; i < l.count; i++)
         if (!bytes_is(l.at[i]->name, s->signer)) {
-            buf_printf(out, "; %s: %.*s", state, PRINTF_BYTES(l.at[i]->name));
+            buf_printf(out, "; %s: %.*s", is_cut_off(s, l.at[i]->name) ? "cut off" : state,
+                       PRINTF_BYTES(l.at[i]->name));
             write_release(l.at[i]->level, out);
         }
 
