@@ -204,6 +204,15 @@ struct answers { /* the results of one round of requests */
     struct err fetch_error;
 };
 
+/* The message names a server once, although it may be asked again as a node of the roster. */
+static bool is_named(const char *text, const char *who)
+{
+    for (const char *at = strstr(text, who); at != NULL && *at != '\0'; at = strstr(at + 1, who))
+        if (at > text && at[-1] == ' ' && strchr(":;", at[strlen(who)]) != NULL)
+            return true;
+    return false;
+}
+
 /* A wrong clock or a revocation explains all other failures, so it replaces their message. One node's clock does not
  * explain a revocation. */
 static void count_answer(struct answers *a, const char *who, int rc, const struct err *why)
@@ -221,7 +230,7 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
 
     size_t used = strlen(a->fetch_error.text);
     bool explains = rc == ERR_REVOKED || rc == ERR_CLOCK;
-    if (a->fetch_error.code != 0 && !explains && used < FETCH_ERROR_MAX)
+    if (a->fetch_error.code != 0 && !explains && used < FETCH_ERROR_MAX && !is_named(a->fetch_error.text, who))
         snprintf(a->fetch_error.text + used, FETCH_ERROR_MAX - used, "; nor %s", who);
     else if (a->fetch_error.code == 0 || (explains && a->fetch_error.code != rc))
         err_set(&a->fetch_error, rc, "%.*s", FETCH_ERROR_MAX, why->text);

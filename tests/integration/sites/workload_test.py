@@ -56,6 +56,7 @@ class Workload(unittest.TestCase):
         done = self.web.run(f"{GET} --wait=3s", code=4)
         self.assertIn("name servers have not answered", done.err)
         self.assertNotRegex(done.err, r"n\d: no (answer|connection)")
+        self.assertEqual(done.err.splitlines()[-1].count("nor n1"), 1, done.err)
 
     def test_lookups_are_paced(self):
         self.net.use_name_servers("web-1", FAILING)
