@@ -377,7 +377,7 @@ static const struct access_way ways[] = {
     {"root-roster", ACCESS_READS_LATER, NULL, "by using their rights as administrators to add nodes of their own",
      THRESHOLD_FIX("root"), by_appointed_roster},
     {"next-shares", ACCESS_READS_LATER, NULL, "by using the shares that their nodes would get",
-     "Put no value there until it needs nodes of several operators (manual: Fit a policy to the network)",
+     "Put only trial values there until it needs nodes of several operators (manual: Fit a policy to the network)",
      by_next_shares},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},

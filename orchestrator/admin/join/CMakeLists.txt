@@ -5,6 +5,7 @@ target_sources(enf_admin PRIVATE
   enroll.c
   enroll_file.c
   fork_guard.c
+  host_names.c
   join_ca.c
   join_defaults.c
   join_device.c

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/join/host_names.h"
 #include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "proto/level.h"
@@ -135,6 +136,7 @@ static int make_host(struct founding *f, struct err *err)
     TRY(check_empty(h, err));
     TRY(host_new_entry(h, err));
     TRY(host_config_try_listen(o, err));
+    (void)host_names_check(&h->me.node, NULL, "run `enfilade node reset`, and found the network again");
 
     TRY(make_keys(f, err));
     TRY(host_keys_make(h, err));
@@ -187,8 +189,10 @@ static int start_and_invite(struct host *h, struct err *err)
                                                .change = host_command_change(h)};
     return host_network_print_lines(
         h, result,
-        "give the invitation to four nodes with at least three operators, three administrators "
-        "(`enfilade connect INVITATION`), the owners and the workloads. Everybody sends the lines that their command "
+        "give the invitation to the HSM nodes, three administrators (`enfilade connect INVITATION`), the owners and "
+        "the "
+        "workloads. A trial needs one HSM node, and a safe network four with at least three operators. Everybody sends "
+        "the lines that their command "
         "prints, as you do those below, to those who sign. They give them to `enfilade add`, which you run here first",
         err);
 }

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
+#include "orchestrator/admin/join/host_names.h"
 #include "orchestrator/admin/join/join_defaults.h"
 
 static int check_options(const struct node_command *o, struct err *err)
@@ -128,6 +129,7 @@ static int join_run(struct host *h, struct err *err)
     if (h->command->invitation != NULL)
         TRY(fetch_documents(h, err));
     TRY(host_read_documents(h, err));
+    (void)host_names_check(&h->me.node, roster_entry_current(h->loaded.shelf, h->name), HOST_NAMES_JOIN_AGAIN);
 
     bool has_keys;
     TRY(check_token(h, &has_keys, err));
