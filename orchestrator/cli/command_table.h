@@ -2,7 +2,7 @@
  *
  * A row has the command's path, its topic, whether the short help shows it, and its summary. WORKLOAD rows run in
  * `enfilade`, and ADMIN rows in `enfilade-admin`. Their first column names the `struct command` (command.h) that has
- * the options, operands and example. A GROUP only holds other commands. The short help shows at most 20 commands.
+ * the options, operands and example. A GROUP only holds other commands. The short help shows at most 22 commands.
  *
  * A file that includes this one defines the three macros first, so there is no include guard. */
 /* clang-format off */
@@ -10,7 +10,7 @@ WORKLOAD(command_run, "run", TOPIC_WORKLOADS, SHOWN, "Run a program with secrets
 WORKLOAD(command_open, "open", TOPIC_WORKLOADS, HIDDEN, "Open a secret and write it to stdout, like `secret get`")
 WORKLOAD(command_list, "list", TOPIC_WORKLOADS, HIDDEN,
     "Show which secrets this workload can open, and what the others lack")
-WORKLOAD(command_sign, "sign", TOPIC_WORKLOADS, HIDDEN, "Sign with a key that stays in an HSM")
+WORKLOAD(command_sign, "sign", TOPIC_WORKLOADS, SHOWN, "Sign with a key that stays in an HSM")
 WORKLOAD(command_decrypt, "decrypt", TOPIC_WORKLOADS, HIDDEN, "Decrypt with a key that stays in an HSM")
 WORKLOAD(command_enroll, "enroll", TOPIC_WORKLOADS, SHOWN, "Enrol this machine as a workload")
 WORKLOAD(command_agent, "agent", TOPIC_WORKLOADS, HIDDEN,
@@ -79,7 +79,7 @@ ADMIN(command_repair, "repair", TOPIC_OPERATING, SHOWN,
     "Give the shares of lost, leaving or rotated nodes to their successors")
 ADMIN(command_node_backup, "node backup", TOPIC_OPERATING, SHOWN, "Save this host's node and the network's data")
 
-ADMIN(command_approve, "approve", TOPIC_APPROVING, HIDDEN, "List the requests that wait for your approval")
+ADMIN(command_approve, "approve", TOPIC_APPROVING, SHOWN, "List the requests that wait for your approval")
 ADMIN(command_approve_yes, "approve yes", TOPIC_APPROVING, HIDDEN, "Approve a request")
 ADMIN(command_approve_no, "approve no", TOPIC_APPROVING, HIDDEN, "Refuse a request")
 ADMIN(command_approve_show, "approve show", TOPIC_APPROVING, HIDDEN,

@@ -46,7 +46,8 @@ class HelpTest(unittest.TestCase):
 
     def test_the_short_help_has_the_usual_commands(self):
         shown = listed(enfilade("--help").stdout)
-        self.assertLess({"run", "secret put", "add", "revoke", "halt"}, set(shown))
+        self.assertLess({"run", "secret put", "add", "revoke", "halt", "sign", "approve"}, set(shown))
+        self.assertLessEqual(len(shown), 22)
         self.assertLess(set(shown), set(self.commands))
 
     def test_the_topics_hold_every_command_once(self):

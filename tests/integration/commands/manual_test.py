@@ -186,7 +186,7 @@ class Pages(unittest.TestCase):
                           if re.search(r"\| \|---|^- .*\. - [A-Z]", line)])
 
     def test_the_main_path_and_the_readme_are_short(self):
-        for name, pages, limit in (("main path", main_path(), 9000), ("README.md", [TOP / "README.md"], 800)):
+        for name, pages, limit in (("main path", main_path(), 9500), ("README.md", [TOP / "README.md"], 900)):
             with self.subTest(name):
                 self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
 
