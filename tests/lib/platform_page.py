@@ -231,7 +231,7 @@ class PageTest(unittest.TestCase):
                 for name, command in commands("guides/platforms.md", f"{number}.")]
 
     def follow_card(self, card, policy, workload, takes_samples=False):
-        """Runs the shared steps with a card such as "aws-snp.md". The secret is shop/POLICY, and the machine `workload` opens it."""
+        """Runs the shared steps with a card such as "sgx.md". The secret is shop/POLICY, and the machine `workload` opens it."""
         steps = list(commands(f"platforms/{card}"))
         end = 1 + max(index for index, (_, command) in enumerate(steps) if "factor.yaml" in command)
         self.policy, self.factor_steps = policy, steps[:end]

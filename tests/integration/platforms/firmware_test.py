@@ -22,7 +22,7 @@ class Firmware(VmPageTest):
         for name, firmware in (("vm-1", "1"), ("vm-2", "1"), ("restarted", "2"), ("vm-fresh", "2"), ("outsider", "3")):
             self.start(platform, name, firmware)
         self.start(platform, "stranger", "2", image="another image")
-        self.follow_card(f"{platform}.md", platform, "vm-1", takes_samples=True)
+        self.follow_row(platform, platform, "vm-1")
         get = f"enfilade secret get shop/{platform}"
         self.follow([("outsider", get + " # refused"), ("restarted", get + " # refused")])
 

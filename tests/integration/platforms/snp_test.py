@@ -1,4 +1,4 @@
-# snp_test: the pages for SEV-SNP. The suggested policy admits a further VM with the same image, and refuses a stranger's VM.
+# snp_test: the page for SEV-SNP. The suggested policy admits a further VM with the same image, and refuses a stranger's VM.
 import unittest
 
 from vms import VmPageTest
@@ -6,16 +6,16 @@ from vms import VmPageTest
 
 class Snp(VmPageTest):
     def test_aws(self):
-        self.check("aws-snp", "aws-snp.md", "aws")
+        self.check("aws-snp", "aws")
 
     def test_google(self):
-        self.check("google-snp", "google-snp.md", "google")
+        self.check("google-snp", "google")
 
     def test_azure_also_after_an_update_of_the_paravisor(self):
-        self.check("azure-snp", "azure-snp.md", "azure", third={"firmware": "2"})
+        self.check("azure-snp", "azure", third={"firmware": "2"})
 
     def test_own_host(self):
-        self.check("own-snp", "own-host.md", "own")
+        self.check("own-snp", "own")
 
 
 unittest.main()

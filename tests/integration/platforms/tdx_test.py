@@ -1,4 +1,4 @@
-# tdx_test: the pages for TDX. The suggested policy admits a further VM with the same image, and refuses a stranger's VM.
+# tdx_test: the page for TDX. The suggested policy admits a further VM with the same image, and refuses a stranger's VM.
 import json
 import unittest
 
@@ -8,13 +8,13 @@ from vms import VmPageTest
 
 class Tdx(VmPageTest):
     def test_google(self):
-        self.check("google-tdx", "google-tdx.md", "google-tdx")
+        self.check("google-tdx", "google-tdx")
 
     def test_azure(self):
-        self.check("azure-tdx", "azure-tdx.md", "azure-tdx")
+        self.check("azure-tdx", "azure-tdx")
 
     def test_own_host(self):
-        self.check("own-tdx", "own-host.md", "own")
+        self.check("own-tdx", "own")
         self.assertRegex((self.machines / "carol/policies/own.yaml").read_text(), r"(?m)^ +checks: \[current-tcb, td-attributes\]")
 
 

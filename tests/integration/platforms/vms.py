@@ -1,9 +1,12 @@
-# vms: what the tests of the pages for confidential VMs share.
+# vms: what the tests of the page for confidential VMs share.
 import json
 import re
 
 from fake_evidence import amd, boot
-from platform_page import PageTest
+from platform_page import MANUAL, PageTest
+
+CARD = "confidential-vms.md"
+TECHNOLOGIES, PLACES = {"snp": "SEV-SNP", "tdx": "TDX"}, {"aws": "AWS", "google": "Google Cloud", "azure": "Azure", "own": "your own host"}
 
 
 class VmPageTest(PageTest):
@@ -11,13 +14,20 @@ class VmPageTest(PageTest):
     def collateral(cls):
         return [*super().collateral(), *(("snp", amd.collateral(cls.ca, product="Milan", vlek=vlek)) for vlek in (False, True))]
 
-    def check(self, platform, card, policy, third=None):
+    def follow_row(self, platform, policy, workload):
+        """Follows the card with the options that its table has for a platform such as "aws-snp"."""
+        place, technology = platform.split("-")
+        row = re.search(rf"(?m)^\| {TECHNOLOGIES[technology]} on {PLACES[place]} \|.*", (MANUAL / "platforms" / CARD).read_text())[0]
+        self.words["OPTIONS"] = row.split("|")[-2].strip(" `")
+        self.follow_card(CARD, policy, workload, takes_samples=True)
+
+    def check(self, platform, policy, third=None):
         """vm-3 is not among the samples. `third` says how else it differs. The stranger has the same firmware and another image."""
         for name, image, more in (("vm-1", "shop 1", {}), ("vm-2", "shop 1", {}), ("vm-3", "shop 1", third or {}), ("vm-new", "shop 2", {}),
                                   ("stranger", "another image", {})):
             self.vm(name, *boot.Vm(self.ca, name, image, **more).on(platform))
         secret = f"shop/{policy}"
-        self.follow_card(card, policy, "vm-3", takes_samples=True)
+        self.follow_row(platform, policy, "vm-3")
         self.follow(self.shared_step(5))
         logs = {"aws-snp": "nitrotpm", "google-snp": "tpm2", "google-tdx": "tdx", "azure-snp": "azure", "azure-tdx": "azure"}.get(platform)
         if logs:
