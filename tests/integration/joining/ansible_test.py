@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# ansible_test: deploy/examples/ansible sets up four nodes and ten workloads without a terminal, and its second run changes nothing.
+# ansible_test: a playbook sets up four nodes and ten workloads without a terminal, and its second run changes nothing.
 """The example's own inventory is used. Host variables give each machine a directory and a loopback address on this one."""
 import hashlib
 import json
@@ -11,7 +11,7 @@ import founded
 import world
 from world import BIN, TOP, execute
 
-EXAMPLE = TOP / "deploy/examples/ansible"
+EXAMPLE = TOP / "tests/integration/joining/playbook"
 HOSTS = ("c1", "n1", "n2", "n3", "n4")
 PEOPLE = (*founded.ADMINS, founded.OWNER, "heidi")
 WORKLOADS = tuple(f"web-{number}" for number in range(1, 11))
