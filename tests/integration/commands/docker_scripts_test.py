@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-# docker_scripts_test: docker/up and docker/down where something is missing or somebody stops them, beside an engine that is played.
+# docker_scripts_test: docker/up, docker/down and docker/packets where something is missing or somebody stops them, beside an engine that is played.
 import os
 import pathlib
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
@@ -16,6 +17,9 @@ echo "$*" >>"$ENGINE/calls"
 case $1 in
 compose) echo "docker: 'compose' is not a docker command." >&2; exit 1 ;;
 build) exec sleep 60 ;;
+inspect) if [ -e "$ENGINE/running-$4" ]; then echo false; else echo true; fi ;;
+unpause) [ "$2" = hangs-once ] && [ -e "$ENGINE/has-hung" ] || case $2 in hangs*) : >"$ENGINE/has-hung"; exec sleep 60 ;; esac
+    : >"$ENGINE/running-$2" ;;
 ps) cat "$ENGINE/containers" ;;
 rm) : >"$ENGINE/containers" ;;
 network) [ -e "$ENGINE/miscounts" ] || exit 0
@@ -78,6 +82,14 @@ class DockerScriptsTest(unittest.TestCase):
         said, _ = child.communicate(timeout=SECONDS)
         self.assertEqual((child.returncode, self.called("rm")), (1, ["rm -fv c0ffee", "rm -fv decade"]), said)
         self.assertIn("restart Docker", said)
+
+    def test_packets_resumes_each_node_although_the_engine_hangs(self):
+        env = {"PATH": str(self.engine), "ENGINE": str(self.engine), **dict.fromkeys(("COMPOSE_PROJECT_NAME", "ENFILADE_SUBNET", "ENFILADE_BRIDGE"), "")}
+        script = "import runpy, sys; runpy.run_path(sys.argv[1])['unpause'](sys.argv[2:], seconds=2)"
+        done = subprocess.run([sys.executable, "-c", script, TOP / "docker/packets", "hangs-once", "hangs", "answers"], env=env,
+                              capture_output=True, text=True, check=False)
+        self.assertEqual({file.name for file in self.engine.glob("running-*")}, {"running-hangs-once", "running-answers"}, done.stderr)
+        self.assertRegex(done.stderr, "paused, so restart it: hangs\n")
 
     def test_ctrl_c_ends_a_build(self):
         child = self.start("up", "--only-build")
