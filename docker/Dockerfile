@@ -25,7 +25,7 @@ COPY node /src/node
 COPY orchestrator /src/orchestrator
 RUN cmake -G Ninja -S /src -B /build -DCMAKE_BUILD_TYPE=Release -DTESTS=OFF -DCMAKE_C_COMPILER_LAUNCHER=ccache >/dev/null \
  && ninja -C /build enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-collateral enfilade-bridge \
- && strip /build/bin/*
+ && strip /build/bin/enfilade*
 # The packages of the libraries that these load, as this release calls them; the software TPM's driver is loaded by its name.
 RUN cd /build/bin && ldd enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-collateral >/build/loaded \
  && { sed -n 's|.* => /.*\(/[^/]*/[^/]*\) (.*|*\1|p' /build/loaded; echo '*/libtss2-tcti-swtpm.so.0'; } | sort -u | xargs dpkg -S >/build/owners \

@@ -20,7 +20,7 @@ find build -name '*.[oa]' -delete"""
 
 def loads(programs: pathlib.Path) -> bool:
     """Returns whether the system still has the libraries that the programs were linked with."""
-    return all("not found" not in subprocess.check_output(["ldd", program], text=True) for program in programs.iterdir())
+    return all("not found" not in subprocess.check_output(["ldd", program], text=True) for program in programs.glob("enfilade*"))
 
 
 def build_type_of(programs: pathlib.Path) -> str:

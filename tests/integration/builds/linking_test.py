@@ -34,7 +34,7 @@ class Linking(installation.Installed):
         self.assertEqual(shown, {f"{name}@@ENFILADE_0.{1 + sum(name not in names for names in earlier)}" for name in DECLARED})
 
     def test_programs_and_library_are_hardened(self):
-        for file in [self.lib / "libenfilade.so", *world.BIN.iterdir()]:
+        for file in [self.lib / "libenfilade.so", *world.BIN.glob("enfilade*")]:
             with self.subTest(file.name):
                 said = must("readelf", "-Wdl", file)
                 self.assertIn("GNU_RELRO", said)

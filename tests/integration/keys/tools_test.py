@@ -2,7 +2,9 @@
 # tools_test: the keys of GnuPG, cosign and OpenSSH come in as signing.md says, and the plugin for cosign follows sigstore's interface.
 """It runs in a network namespace of its own, so that cosign can reach no public service."""
 import base64
+import datetime
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -21,7 +23,8 @@ import world
 COSIGN = installed.require("cosign")
 installed.require("gpg")
 installed.require("ssh-keygen")
-PLUGIN = world.TOP / "orchestrator/sigstore/sigstore-kms-enfilade"
+BUSYBOX = installed.require("busybox")
+PLUGIN = world.BIN / "sigstore-kms-enfilade"
 PASSPHRASE = "correct horse"
 GPG = f"gpg --batch --pinentry-mode loopback --passphrase '{PASSPHRASE}'"
 OFFLINE = "--use-signing-config=false --tlog-upload=false"
@@ -169,6 +172,18 @@ class Plugin(unittest.TestCase):
         sh("enfilade secret put rotated --token-key $(enfilade node key rotated --policy default --dir demo/net/nodes/n4)")
         self.assertNotEqual(self.ask("publicKey", key="rotated"), first)
         self.assertEqual(self.ask("publicKey", {"publicKeyOptions": {"rpcOptions": {"keyVersion": "1"}}}, "rotated"), first)
+
+    def test_the_deadline_is_read_in_any_zone_also_with_busybox(self):
+        """A stand-in for `enfilade` returns its arguments as the signature."""
+        sh(f"""mkdir stand-in busybox; cp {PLUGIN} stand-in; printf '#!/bin/sh\\necho "$@"' >stand-in/enfilade; chmod +x stand-in/enfilade
+            {BUSYBOX} --install -s busybox; ln -sf /usr/bin/base64 busybox""")
+        for tools, minutes in itertools.product(("/usr/bin", home / "busybox"), (0, 9 * 60, -(8 * 60 + 30))):
+            with self.subTest(tools=tools, minutes=minutes):
+                end = datetime.datetime.now(datetime.timezone(datetime.timedelta(minutes=minutes))) + datetime.timedelta(minutes=15)
+                request = {"initOptions": {"ctxDeadline": end.isoformat().replace("+00:00", "Z"), "hashFunc": 5}, "methodName": "signMessage"}
+                answer = sh(f"PATH={tools} sh stand-in/{PLUGIN.name} v1 {shlex.quote(json.dumps(request, separators=',:'))}").out
+                arguments = base64.b64decode(json.loads(answer)["signMessage"]["signature"]).decode()
+                self.assertRegex(arguments, r"--wait-for-approval 8\d\ds")
 
     def test_other_requests(self):
         self.assertIn(self.ask("defaultAlgorithm")["defaultAlgorithm"]["defaultAlgorithm"],
