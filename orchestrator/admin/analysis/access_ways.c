@@ -316,7 +316,7 @@ static bool by_erasing_token_key(const struct access_question *q)
         return false;
 
     const struct envelope_stage *last = &e->stages[e->stage_count - 1];
-    return last->count == 1 && count_shares(q, last).own == 1;
+    return count_shares(q, last).own == last->count;
 }
 
 /* Below level 4, nodes may run release 0.3, which deletes what the status withdraws. */
@@ -382,7 +382,7 @@ static const struct access_way ways[] = {
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "The policy reserves a stage for them, so more nodes would not prevent that", by_erasing_own_stage},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing a token key in their node",
-     "Only importing such a key at several nodes prevents that", by_erasing_token_key},
+     "Only importing such a key at another operator's node prevents that, and lets that operator use it too", by_erasing_token_key},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "Add nodes of other operators or recovery keys, and store the secrets again", by_erasing},
     {"withdraw", ACCESS_DESTROYS, NULL, "by withdrawing it with a status key", "Raise the network's level to 4",
