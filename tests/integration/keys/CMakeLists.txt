@@ -7,3 +7,4 @@ enf_test(keys.release_key PYTHON release_key_test.py ENV ${MODULE} PROPERTIES SK
 enf_test(keys.named PYTHON named_test.py)
 enf_test(keys.tools PYTHON tools_test.py PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(keys.from_ci PYTHON from_ci_test.py PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(keys.build_server PYTHON build_server_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# programs_test: runs the examples of deploy/manual/guides/signing.md with the real OpenSSH, GnuTLS, GnuPG, jarsigner and sbsign.
+# programs_test: runs the examples of orchestrator/pkcs11/README.md with the real OpenSSH, GnuTLS, GnuPG, jarsigner and sbsign.
 import glob
 import re
 import shutil
@@ -37,11 +37,15 @@ class OpenSSH(unittest.TestCase):
         w.succeeds("echo hello >hello")
         for name in ("ssh-ca", "code", "tls"):
             with self.subTest(name):
-                script = "rm -f alice alice.pub\n" + example("An SSH certificate authority").replace("release", name)
+                script = "rm -f alice alice.pub\n" + example("An SSH certificate authority").replace("ssh-ca", name)
                 self.assertIn('Key ID: "alice"', w.succeeds(script))
                 (w.dir / "signers").write_text(f'alice cert-authority {ssh_public(name)}\n')
                 self.assertIn("Good", w.succeeds("""ssh-keygen -Y sign -n file -f alice-cert.pub <hello >hello.sig
                     ssh-keygen -Y verify -n file -f signers -I alice -s hello.sig <hello"""))
+
+    def test_nothing_limits_a_certificate_as_the_page_warns(self):
+        script = "rm -f alice alice.pub\n" + example("An SSH certificate authority").replace("-n alice -V +8h", "-n root")
+        self.assertRegex(w.succeeds(script), r"Valid: forever\s+Principals:\s+root")
 
     def test_the_agent(self):
         (w.dir / "ssh-ca.pub").write_text(ssh_public("ssh-ca"))

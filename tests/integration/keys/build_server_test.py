@@ -1,0 +1,116 @@
+#!/usr/bin/python3
+# build_server_test: follows signing.md's two ways to a release from one's own build server, on the network of setup.md and with the real cosign.
+"""The machines have no route to other hosts, so cosign can reach no public service."""
+import json
+import re
+import shutil
+import unittest
+
+import installed
+import machines
+import setup_page
+from signing_examples import at_terminal, printed
+from story import story
+from world import until
+
+COSIGN = installed.require("cosign")
+PASSWORD = "correct horse"
+PUT_SECRETS, SIGN_WITH_SECRETS, APPROVE = printed("As an ordinary secret")
+CREATE_KEY, SIGN_IN_HSM = printed("In an HSM")
+VERIFY = printed("cosign")[1].splitlines()[1]
+
+
+def steps(block):
+    return setup_page.steps(f"```sh host\n{block}```".replace("\\\n", ""))
+
+
+@story
+class BuildServer(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        net = cls.net = setup_page.Network()
+        cls.addClassCleanup(net.close)
+        shutil.copy(COSIGN, net.programs / "bin")
+        net.do("carol", "invite")
+        net["carol"].run(f"COSIGN_PASSWORD='{PASSWORD}' cosign generate-key-pair")
+        net.add("build-1", 200).run("echo 'release 1.4' >app.tar.gz")
+        net.add("user", 201)
+
+    def follow(self, block):
+        net, lines = self.net, {}
+        for name, command in steps(block):
+            if " enroll " in command:
+                net.follow(net[name], command)
+                continue
+            command = re.sub(r"\bLINE\w*", lambda word: lines[word[0]], command)
+            done = net.notice(net[name].run(command, stdin=PASSWORD.encode() if " put " in command else net.typed_for(command), seconds=90))
+            lines["LINE"] = lines[f"LINE_{name.upper()}"] = done.out.strip()
+            if re.search(setup_page.APPLIED, done.out):
+                net.await_agreement("alice")
+                net.finish_enrolling()
+
+    def start(self, block):
+        """Returns the job, and its request."""
+        job = self.net["build-1"].start("rm -f app.sigstore.json\n" + block)
+
+        def waiting():
+            self.assertFalse(job.has_ended(), job.output())
+            return [row for row in json.loads(self.net.do("alice", "approve --json").out) if row["waits_for_you"]]
+        [request] = until(waiting, 30, "the approvers see the request")
+        self.assertEqual(request["reason"], "release 1.4")
+        return job, request
+
+    def release(self, block, key_from):
+        """Returns the request that the approvers have seen."""
+        net = self.net
+        job, request = self.start(block)
+        for name, command in steps(APPROVE):
+            self.assertFalse(job.has_ended(), job.output())
+            net[name].run(command.replace("ID", request["id"]))
+        job.wait(seconds=60)
+
+        for source, file in (("build-1", "app.tar.gz"), ("build-1", "app.sigstore.json"), (key_from, "cosign.pub")):
+            net.carry(source, file, "user")
+        net["user"].run(VERIFY)
+        net["user"].run(f"echo >>app.tar.gz; {VERIFY}", code=1)
+        return request
+
+    def status(self):
+        return json.loads(self.net.do("alice", "network status --json", code=None, seconds=90).out)
+
+    def step_1_an_ordinary_secret_signs_after_two_approvals(self):
+        self.follow(PUT_SECRETS)
+        self.assertEqual(self.release(SIGN_WITH_SECRETS, key_from="carol")["input"], "", "approvers see no digest")
+        self.assertEqual(self.status()["access"]["alone"], [], "no operator can use it alone")
+
+    def step_2_it_stays_shut_after_a_refusal_and_for_other_workloads(self):
+        job, request = self.start(SIGN_WITH_SECRETS)
+        self.net.do("alice", f"approve yes {request['id']}")
+        self.net.do("bob", f"approve no {request['id']} --comment 'none is due'")
+        job.wait(code=3)
+        self.net["build-1"].run("test ! -e app.sigstore.json")
+
+        self.net.do("web-1", "enroll")
+        self.assertEqual(self.net.opens(name="build/cosign.key").code, 3)
+
+    def step_3_a_key_in_an_hsm_signs_the_digest_that_the_approvers_see(self):
+        self.follow(CREATE_KEY.replace("enfilade enroll INVITATION\n", "") + "# on build-1\nenfilade enroll\n")  # it is enrolled already
+        request = self.release(SIGN_IN_HSM, key_from="build-1")
+        self.assertIn(self.net["build-1"].run("sha256sum app.tar.gz").out.split()[0], request["input"])
+
+    def step_4_an_imported_key_signs_for_its_old_users_and_is_no_warning(self):
+        net = self.net
+        net["carol"].run(at_terminal(*printed("A key of cosign"), PASSWORD))
+        for node in ("n3", "n4"):
+            net.carry("carol", "project.pem", node)
+        self.follow("".join(printed("Import an existing key")).replace("shop/release", "release/imported"))
+        self.release(SIGN_IN_HSM.replace("release/app", "release/imported"), key_from="carol")
+
+        status = self.status()
+        self.assertLessEqual({("carol", "token-key"), ("carol", "erase")}, {(way["who"], way["way"]) for way in status["access"]["alone"]})
+        self.assertEqual([row["text"] for row in status["findings"] if row["state"] != "ok" and "back" not in row["text"]], [])
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
