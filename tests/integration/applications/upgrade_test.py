@@ -63,7 +63,7 @@ class Upgrade(unittest.TestCase):
 
     def step_3_they_are_separated_while_the_nodes_still_run_release_0_7(self):
         net = self.net
-        give, move, take = blocks_of("Separate two prefixes", "guides/teams")
+        give, move, take = blocks_of("Separate two prefixes", "reference/earlier-releases")
         with Opening(net), Opening(net, workload="mail-1", name="mail/smtp"):
             net.follow_block(give)
             net.await_agreement("alice")

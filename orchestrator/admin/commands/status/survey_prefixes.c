@@ -11,7 +11,7 @@
 #include "orchestrator/admin/commands/status/survey_fitting.h"
 #include <jansson.h>
 
-#define SEPARATING "see \"Separate two prefixes\" in the manual's guides/teams.md"
+#define SEPARATING "see \"Separate two prefixes\" in the manual's reference/earlier-releases.md"
 
 struct sharing {
     struct survey *survey;
