@@ -25,6 +25,7 @@ FORMATS = TOP / "common/documents/FORMATS.md"  # of the documents that nobody wr
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
 RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
                     r"|\blevels? [1-9]\b|--level\b")
+OUTPUT_TERMS = ("roster", "inventory", "holder", "denial", "token key")  # everyday commands print them
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
 
@@ -199,13 +200,14 @@ class Pages(unittest.TestCase):
     def test_the_main_path_has_few_terms(self):
         """A term is in italics where it is explained. README.md also uses the field's words, and how-it-works.md says once what they mean."""
         terms = [term.lower().removesuffix("s") for page in main_path() for term in re.findall(r"(?<!\*)\*(\w[\w\s]*)\*(?!\*)", prose(page))]
-        self.assertIn("workload", terms)
-        self.assertLessEqual(len(set(terms) - {"attestation chain"}), 25, terms)
+        self.assertLessEqual({"workload", *OUTPUT_TERMS}, set(terms))
+        self.assertLessEqual(len(set(terms) - {"attestation chain", *OUTPUT_TERMS}), 25, terms)
         self.assertCountEqual(terms, set(terms), "each is explained once")
 
         further = [(page.name, term) for page in main_path() for term in re.findall(FURTHER_TERMS, prose(page))]
         self.assertEqual({term for name, term in further if name == "README.md"}, {"chain", "ledger"})
-        self.assertEqual([found for found in further if found[0] != "README.md"], [("how-it-works.md", "chain"), ("how-it-works.md", "ledger")])
+        self.assertEqual([found for found in further if found[0] != "README.md"],
+                         [("how-it-works.md", term) for term in ("chain", "ledger", "roster", "inventory", "holder")])
 
     def only_on(self, allowed, pattern):
         """The programs' output, in ```text blocks, is not searched."""
@@ -216,7 +218,7 @@ class Pages(unittest.TestCase):
     def test_only_the_guide_on_upgrading_names_releases_and_levels(self):
         self.only_on("upgrading.md", RELEASE_OR_LEVEL)
 
-    def test_only_the_guide_for_air_gapped_sites_uses_the_file_based_commands(self):
+    def test_only_the_guide_for_air_gapped_sites_sets_up_seals_and_signs_with_files(self):
         self.only_on("guides/air-gapped.md", FILE_BASED)
 
 
