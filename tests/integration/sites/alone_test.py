@@ -19,12 +19,17 @@ from each_person_test import Backup, documents, note, read_with  # noqa: E402
 FIRST_HALF, SECOND_HALF = (TOP / "deploy/manual/guides/alone.md").read_text().split("\n## Grow it")
 STATUS_ON_HOST = "network status --json --config /etc/enfilade/operator.yaml"
 NEW_VALUE = "a value for the grown network"
+LAST_ADD = re.search(r"(?m)^enfilade add .* --config .*", FIRST_HALF)[0]
+
+
+def before_last_add(address_of_n1):
+    return FIRST_HALF.split(LAST_ADD)[0].replace("n1.example.net", address_of_n1) + "```\n"
 
 
 class Alone(internet.Network):
     """Every command runs as root, so it leaves out `sudo`."""
 
-    value = VALUE
+    value, said = VALUE, ""
 
     def follow_page(self):
         self.follow_half(self.page)
@@ -38,6 +43,10 @@ class Alone(internet.Network):
                 assert "guides/alone.md" in machine.run("enfilade add --admins alice", code=2).err, "one administrator learns of this page"
             print(f"{name}: {line}", flush=True)
             self.follow(machine, line.removeprefix("sudo "))
+
+    def notice(self, result):
+        self.said += result.err + result.out
+        return super().notice(result)
 
     def typed_for(self, command):
         if " put " in command:
@@ -66,6 +75,7 @@ class Sites(unittest.TestCase):
         for host in ("c1", "n3"):
             report = json.loads(net.do(host, STATUS_ON_HOST).out)
             self.assertEqual({row["state"] for row in report["nodes"]}, {"serving"}, host)
+            self.assertNotIn("no connection", json.dumps(report["findings"]))
 
         net.do("c1", "halt network")
         self.assertNotEqual(net.opens().code, 0)
@@ -73,12 +83,40 @@ class Sites(unittest.TestCase):
             net.do(person, "plan --lift-halt network --sign" if person == "alice" else f"change sign {net.change}", seconds=60)
         self.assertEqual(net["web-1"].run(f"enfilade secret get {NAME} --wait=20s").out, VALUE)
 
+    def test_mistyped_name(self):
+        net = Alone(before_last_add("nl.example.net"))
+        self.assertEqual(net.said.count("cannot look up nl.example.net, the host name of n1"), 3, "`node join` and each `add` warn")
+        refusal = net["laptop"].run(LAST_ADD, stdin=net.typed_for(LAST_ADD), code=4).err
+        self.assertIn("nothing was signed", refusal)
+
+        cancel, join = re.findall("`enfilade ([^`]+)`", refusal)
+        net.do("laptop", cancel)
+        for name, line in setup_page.steps(FIRST_HALF):
+            if re.search(f" ({join}|add|secret) ", line):
+                net.follow_half(f"```sh host\n# on {name}\n{line}\n```")
+        self.assertEqual(net.opened, VALUE)
+
+    def test_name_of_another_host(self):
+        """No machine can notice that in time, because a new node listens only after the change."""
+        net = Alone(before_last_add("laptop.example.net"))
+        said = net["laptop"].run(f"{LAST_ADD} --wait 10s", stdin=net.typed_for(LAST_ADD), code=4).err
+        self.assertRegex(said.splitlines()[-1], r"waits for n1 \(laptop\.example\.net:7600\).*/etc/hosts")
+
+        for machine in net.machines.values():
+            machine.run(f"echo {net['n1'].address} laptop.example.net >>/etc/hosts")
+        net.do("n1", "node start --wait 60s", seconds=90)
+        net.await_agreement("laptop")
+        net.follow_half(FIRST_HALF.split("You put a secret")[1])
+        self.assertEqual(net.opened, VALUE)
+
     def test_page(self):
         net = Alone(FIRST_HALF, has_nat=True, name_servers=(internet.SILENT, internet.WORKING))
         self.assertEqual(net.opened, VALUE)
         self.assertLessEqual(len(net.commands), 14)
         self.assertGreater(net.servers[internet.SILENT].query_count, 0)
         self.assertIn("alice alone can read a secret", net.do("laptop", "network status", code=None, seconds=90).out)
+        with self.subTest("no message contradicts the page"):
+            self.assertNotRegex(net.said, "invitation to four nodes|Put no value|does not serve it yet|cannot look up|Start over")
         self.await_end_of_founding(net)
         kept = [Backup(net["n1"], net.top)]
 

@@ -14,6 +14,7 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_waiting.h"
+#include "orchestrator/admin/join/host_names.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <stdlib.h>
@@ -135,6 +136,36 @@ static int check_documents(const struct change *c, struct remote *r, struct err 
                 TRY(remote_rosters_check_log_keys(earlier == d ? r : NULL, earlier->before, d->next, err));
     }
     return 0;
+}
+
+/* Warns of new host names that this machine cannot look up. Returns false if the other nodes are no majority. */
+static bool finds_majority(const struct change *c)
+{
+    const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
+    const struct roster *next = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    char remedy[256];
+    (void)snprintf(remedy, sizeof(remedy),
+                   "do not sign. Run `enfilade change cancel %s` if it is proposed already, have the node's "
+                   "operator " HOST_NAMES_JOIN_AGAIN ", and start again with the new line",
+                   c->id);
+
+    size_t count = 0;
+    for (size_t i = 0; i < next->count; i++)
+        count += host_names_check(&next->nodes[i], roster_find(before, bytes_str(next->nodes[i].name)), remedy);
+    return count > next->count / 2;
+}
+
+/* Without a majority, no later change could correct the names. They may be created until the last person signs. */
+static int check_last_signature(const struct pending_change *p, const struct change_signing *o, struct err *err)
+{
+    uint64_t wait_ms = 0;
+    TRY(wait_ms_of(o, &wait_ms, err));
+    if (wait_ms == 0 || !change_signatures_are_complete(&p->signatures))
+        return 0;
+    return err_set(err, ERR_UNAVAILABLE,
+                   "nothing was signed, because without the nodes whose names this machine cannot look up, the network "
+                   "would have no majority. If the names are right, enter them into the name servers, and run this "
+                   "command again. Otherwise follow the warning above");
 }
 
 static int confirm(const struct change_session *s, const struct change_signing *o, bool is_named,
@@ -335,6 +366,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(check_documents(p->change, s->loader.remote, err));
     TRY(change_session_check_releases(s, err));
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
+    const bool lacks_majority = s->loader.remote != NULL && !finds_majority(p->change);
     TRY(enrol_devices(s, o, is_named, signer->key, err));
 
     /* The signer service would wait while such a node works, and remove it during its next outage. */
@@ -343,6 +375,8 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
     TRY(change_signatures_sign(&p->signatures, key, err));
     TRY(check_shared_signers(s, err));
+    if (lacks_majority)
+        TRY(check_last_signature(p, o, err));
     s->has_changed = true;
     p->progress = change_progress_of(&p->signatures, s->loader.shelf);
     *ret_record = buf_view(&signer->record);
@@ -413,8 +447,32 @@ static bool has_removed_user(const struct remote *r, const struct change *c, con
             !role_keys_include(&after->role[ROLE_ROOT], r->key->signer.public));
 }
 
+/* New nodes start only now, and fail in several ways until they have. So the reason and the advice come last. */
+static void explain_silent_nodes(const struct remote *r, bool is_last, struct err *why)
+{
+    const struct err sync_error = *why;
+    struct description silent = {""};
+    for (size_t i = 0; i < r->count; i++) {
+        const struct roster_node *n = roster_find(shelf_roster(r->shelf), bytes_str(r->nodes[i]->name));
+        if (n != NULL && r->nodes[i]->view == NULL)
+            description_add(&silent, ", ", "%s (%s)", n->name, n->addresses[0]);
+    }
+
+    if (silent.text[0] == '\0')
+        (void)err_set(why, ERR_BUSY, "it is published, and waits for the nodes to load it");
+    else if (!is_last)
+        (void)err_set(why, ERR_BUSY, "it is published, and waits for %.600s", silent.text);
+    else
+        (void)err_set(why, ERR_BUSY,
+                      "it is published, and waits for %.200s. Run `enfilade node start` there, and check the "
+                      "firewalls. If a name is wrong, let it lead to its host in every machine's /etc/hosts, or start "
+                      "a new network over (manual: Start over). %.300s",
+                      silent.text, sync_error.text);
+}
+
 /* Sets *ret_why to what it is still waiting for. A majority must answer, so the change is not on one node alone. */
-static bool is_settled(struct remote *r, struct pending_change *p, bool is_late, struct err *ret_why)
+static bool is_settled(struct remote *r, struct pending_change *p, uint64_t spent_ms, uint64_t wait_ms,
+                       struct err *ret_why)
 {
     int rc = remote_sync(r, ret_why);
     if (rc != 0 && has_removed_user(r, p->change, ret_why))
@@ -425,9 +483,12 @@ static bool is_settled(struct remote *r, struct pending_change *p, bool is_late,
     if (rc == 0 && !is_spreading && (!change_pending_is_open(p) || waits_for_repair(r, p)))
         return true;
 
+    const bool is_late = spent_ms >= min_u64(wait_ms, ADVICE_MS);
     const struct description advice = is_late ? change_waiting_advice(r, p) : (struct description){""};
-    if (p->progress.state == CHANGE_APPLIED || is_spreading)
-        (void)err_set(ret_why, ERR_BUSY, "it is published, but a majority of the nodes does not serve it yet");
+    if (is_spreading)
+        (void)err_set(ret_why, ERR_BUSY, "it is published, and waits for the nodes to load it");
+    else if (p->progress.state == CHANGE_APPLIED)
+        explain_silent_nodes(r, spent_ms >= wait_ms, ret_why);
     else if (p->result[0] != '\0' && change_pending_is_open(p))
         (void)err_set(ret_why, ERR_BUSY, "the signer service reports: %.700s", p->result);
     else if (rc == 0 && has_signer_service(r))
@@ -446,7 +507,7 @@ static int wait_until_settled(struct remote *r, struct pending_change *p, uint64
     const uint64_t start_ms = clock_system_monotonic_ms();
     uint64_t remind_ms = start_ms + QUIET_MS;
     struct err why = {0}, shown = {0};
-    for (uint64_t spent_ms = 0; !is_settled(r, p, spent_ms >= min_u64(wait_ms, ADVICE_MS), &why);) {
+    for (uint64_t spent_ms = 0; !is_settled(r, p, spent_ms, wait_ms, &why);) {
         const uint64_t now = clock_system_monotonic_ms();
         if (spent_ms >= wait_ms)
             return err_set(err, ERR_UNAVAILABLE, "change %s has all its signatures, but is not finished: %s",
