@@ -96,7 +96,8 @@ static void make_approval(struct made_row *r, uint64_t time_ms, const uint8_t si
     approval_text(a, &text);
     sha256(buf_view(&text), a->hash);
     ed25519_key_public(approver_key(), a->signer.public);
-    const int rc = ed25519_sign(approver_key(), buf_view(&text), a->signature);
+    a->signature.len = ED25519_SIGNATURE_LEN;
+    const int rc = ed25519_sign(approver_key(), buf_view(&text), a->signature.bytes);
     assert(rc == 0);
     buf_done(&text);
 

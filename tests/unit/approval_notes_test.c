@@ -70,7 +70,8 @@ static void sign(struct approval *a, struct buf *out)
     approval_text(a, &text);
     ed25519_key_public(key, a->signer.public);
     sha256(buf_view(&text), a->hash);
-    assert_int_equal(ed25519_sign(key, buf_view(&text), a->signature), 0);
+    a->signature.len = ED25519_SIGNATURE_LEN;
+    assert_int_equal(ed25519_sign(key, buf_view(&text), a->signature.bytes), 0);
     buf_done(&text);
     approval_note(a, out);
     assert_true(buf_ok(out));

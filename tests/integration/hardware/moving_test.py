@@ -114,7 +114,7 @@ class Moving(unittest.TestCase):
     def step_5_the_others_move(self):
         net = self.net
         with Opening(net):
-            net.do("bob", "policy object glass")  # only the nodes and Bob have that note now
+            net.do("bob", "policy object bob")  # only the nodes and Bob have that note now
             self.connect("carol", hardware_keys.card_in_module(net["carol"]))
             net.each(("alice", "bob", "carol"), "add --replace carol=carol,approver/carol=carol")
             net.do("alice", "invite")
