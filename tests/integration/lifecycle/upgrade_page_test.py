@@ -62,7 +62,8 @@ class UpgradePage(unittest.TestCase):
         net.export("erin")
         net["erin"].run("cd exported; enfilade policy new --defaults --name keys --needs 1,1 --operations sign --workloads web-1 >policies/keys.yaml")
         net.agree_to_plan("exported/network.yaml", ("erin", "alice", "bob"))
-        line = net["n3"].run("openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | enfilade node key release/app --policy keys --import -")
+        net["n3"].run("openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 -out project.pem")
+        line = net.do("n3", "node key release/app --policy keys --import project.pem")
         net.do("erin", f"secret put release/app --token-key {line.out}")
         net["web-1"].run(f"enfilade enroll; enfilade sign release/app --public >old.pem; {SIGN}")
 
