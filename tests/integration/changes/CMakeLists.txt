@@ -14,6 +14,9 @@ enf_test(changes.many_policies PYTHON many_policies_test.py TIMEOUT 1800 ENV COU
 if(LONG)
   enf_test(changes.many_policies.full PYTHON many_policies_test.py TIMEOUT 3600 ENV ENFILADE_FULL_SIZE=1 COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 endif()
+enf_test(changes.large_network PYTHON large_network_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG} COUNT_BYTES=$<TARGET_FILE:count_bytes>)
+enf_test(changes.large_policies PYTHON large_policies_test.py TIMEOUT 1800)
+enf_test(changes.large_mixed PYTHON large_mixed_test.py TIMEOUT 1800) # may have to build release 0.8
 enf_test(changes.lift_all PYTHON lift_all_test.py TIMEOUT 300)
 enf_test(changes.away PYTHON away_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG} ${SHIFT})
 enf_test(changes.old_program PYTHON old_program_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG}) # may have to build release 0.5
