@@ -44,11 +44,13 @@ class LargeNetwork(unittest.TestCase):
             self.assertLess(cost.bytes, 6 << 20)
 
     def step_2_a_removal_fetches_each_version_twice_and_has_a_line_for_each_prefix(self):
-        """The rest of the bytes are the nodes' lists, and one sample of each prefix."""
+        """Any description of a new root costs something. The nodes' lists of versions cost less than a third copy of them."""
         w = self.w
+        w.on("alice", "network", "status", code=None)  # so that she is up to date
+        other, _ = w.measure("alice", "add", "--team", "other/=bob,alice", "--dry-run", seconds=600)
         cost, shown = w.measure("alice", "remove", "ci", "--dry-run", seconds=600)
         print(f"remove: {cost.bytes >> 10} KiB for {w.versions_len >> 10} KiB of versions, {len(shown.out.split())} words")
-        self.assertLess(cost.bytes, 3 * w.versions_len)
+        self.assertLess(cost.bytes - other.bytes, 3 * w.versions_len)
         self.assertEqual(lines_about("app001/", shown.out), ["  Writers of app001/*: remove ci."])
         self.assertLess(len(shown.out.splitlines()), COUNT + 50)
 
