@@ -397,14 +397,14 @@ class FirstYears(unittest.TestCase):
         self.check(then_days=30)
 
     def step_12_then_two_people_move_to_fido2_keys(self):
-        """Carol is an approver, and the only owner of some prefixes."""
+        """Carol is also an approver."""
         net = self.net
         hardware_keys.move(net, "alice", ("dave", "carol"))
         net.do("carol", f"connect {net.do('alice', 'invite').out.strip()} --key {hardware_keys.fido2(net['carol'])}")
         command = "add --replace carol=carol,approver/carol=carol"
         lines = net.typed_for(f"enfilade {command}")
-        for person, option in (("alice", ""), ("dave", ""), ("carol", ""), ("carol", " --key ~/.config/enfilade/key.pem")):
-            net.do(person, command + option, stdin=lines, seconds=90)
+        for person in ("alice", "dave", "carol"):
+            net.do(person, command, stdin=lines, seconds=90)
         net.await_agreement("alice")
         self.check(then_days=30)
 
