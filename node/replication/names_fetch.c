@@ -10,8 +10,10 @@
  * The copies give way to everything else. They do not count for pruning, and are deleted before mirroring would stop.
  */
 #include "common/base/log.h"
+#include "common/base/mutant.h"
 #include "node/ledger/names_window.h"
 #include "node/replication/inside.h"
+#include "proto/level.h"
 #include <stdlib.h>
 
 /* Percentages of the store. The rows of a gap are fetched only below the first, so that deleted ones stay deleted. */
@@ -191,6 +193,14 @@ static void on_taken(struct mesh_job *j)
     ask_next(m, f->delivery.true_bytes >= FULL_ANSWER_BYTES && !bytes_is_zero(BYTES_OF(f->window.asked)));
 }
 
+static bool has_older_peer(const struct mesh *m)
+{
+    for (uint32_t peer = 0; m->carrier != NULL && peer < gossip_count(m->gossip); peer++)
+        if (peer != MESH_ME && m->members[peer]->active && carrier_peer_level(m->carrier, peer) == LEVEL_NAMES)
+            return !mutant("NAMES_OLDER_PEER");
+    return false;
+}
+
 static void on_rows(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
@@ -207,6 +217,7 @@ static void on_rows(struct mesh_call *c, struct message *answer)
     f->delivery = (struct names_delivery){.network = m->node->config->network,
                                           .sender = m->members[c->peer]->name,
                                           .is_from_author = f->peer == f->seen.member,
+                                          .has_older_peer = has_older_peer(m),
                                           .now_ms = clock_now_ms(&m->node->clock),
                                           .rows = &answer->names};
     c->taken = true;

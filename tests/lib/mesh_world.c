@@ -94,7 +94,7 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
 unsigned carrier_peer_level(const struct carrier *c, uint32_t peer)
 {
     (void)c, (void)peer;
-    return LEVEL_NEWEST_CONNECTION;
+    return here->peer_level != 0 ? here->peer_level : LEVEL_NEWEST_CONNECTION;
 }
 
 unsigned carrier_request_level(const struct carrier *c, uint64_t request)
