@@ -10,7 +10,6 @@
  * The copies give way to everything else. They do not count for pruning, and are deleted before mirroring would stop.
  */
 #include "common/base/log.h"
-#include "common/base/mutant.h"
 #include "node/ledger/names_window.h"
 #include "node/replication/inside.h"
 #include "proto/level.h"
@@ -197,7 +196,7 @@ static bool has_older_peer(const struct mesh *m)
 {
     for (uint32_t peer = 0; m->carrier != NULL && peer < gossip_count(m->gossip); peer++)
         if (peer != MESH_ME && m->members[peer]->active && carrier_peer_level(m->carrier, peer) == LEVEL_NAMES)
-            return !mutant("NAMES_OLDER_PEER");
+            return true;
     return false;
 }
 

@@ -14,9 +14,9 @@ KIB_OF_COMMENTS = ("# " + "x" * 61 + "\n") * 16
 class Full(Applications):
     """Comments make the policies long, because rules would cost the nodes much more time."""
 
-    def __init__(self, name, sizes_kib, secrets=3):
+    def __init__(self, name, sizes_kib, secrets=3, **how):
         self.sizes_kib = list(sizes_kib)
-        super().__init__(name, len(sizes_kib), secrets)
+        super().__init__(name, len(sizes_kib), secrets, **how)
 
     def grow(self, *sizes_kib):
         self.sizes_kib += sizes_kib

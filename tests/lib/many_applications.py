@@ -88,8 +88,8 @@ def alternative(workload, pcrs):
 class Applications(ThreePeople):
     """The `first_owners` take turns at having the first key of a prefix. Carol must come first."""
 
-    def __init__(self, name, count, secrets=SECRETS, first_owners=(FIRST_OWNER,)):
-        super().__init__(name)
+    def __init__(self, name, count, secrets=SECRETS, first_owners=(FIRST_OWNER,), **how):
+        super().__init__(name, **how)
         self.applications, self.secrets, self.first_owners = [], secrets, first_owners
         self.on(FIRST_OWNER, "secret", "put", "shop/db", stdin=b"open sesame")
         self.connect("ci")

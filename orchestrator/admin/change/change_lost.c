@@ -127,7 +127,7 @@ void change_lost_record_and_mark(struct remote *r, const struct change_pending *
         struct err ignored = {.code = 0};
         if (!change_pending_is_finished(r, p))
             continue;
-        if (record(r, list, p, &ignored) != 0 || change_pending_mark_finished(r, p->change, &ignored) != 0)
+        if (record(r, list, p, &ignored) != 0 || change_pending_mark_finished(r, p, &ignored) != 0)
             return;
     }
 }

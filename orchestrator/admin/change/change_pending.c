@@ -7,6 +7,7 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_items.h"
@@ -19,6 +20,7 @@
 #define READERS_MAX 256u
 #define ITEM_LIFETIME_MS (CHANGE_RENEW_AHEAD_MS + 2 * DAY_MS)
 #define RESULT_LIFETIME_MS (10u * 60u * 1000u)
+#define REMOVAL_KEPT_MS (30u * DAY_MS)
 #define SUMMARY_NAMES_MAX 4u
 /* Changes that only one node lists, from each node. It may have invented them. This is more than an owner may post. */
 #define UNSHARED_MAX 512u
@@ -112,12 +114,32 @@ static bool is_unbegun(const struct pending_change *p)
     return p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY;
 }
 
+static bool has_removal_mark(const struct remote_item *change, const struct remote_item *end)
+{
+    const size_t len = strlen(change->topic);
+    for (const struct remote_item *item = change; item < end && strncmp(item->topic, change->topic, len) == 0; item++)
+        if (str_equal(item->topic + len, CHANGE_REMOVAL_TOPIC))
+            return true;
+    return false;
+}
+
+/* Every later root keeps the line of a removal, so that shows the change as applied however old it is. */
+static bool has_removal_of(const struct root *root, const struct change *c)
+{
+    const struct root *last = &c->phases[c->phase_count - 1].root->root;
+    for (size_t i = c->base_root->root.team_line_count; i < last->team_line_count && i < root->team_line_count; i++)
+        if (last->team_lines[i].role == TEAM_REMOVED)
+            return hash_equal(last->team_lines[i].list_hash, root->team_lines[i].list_hash);
+    return false;
+}
+
 static int read_change(struct change_pending *list, const struct remote_item *item, const struct remote_item *end,
                        const struct remote *r, const struct shelf *live)
 {
     struct pending_change p = {.change = NULL};
     const struct document *root = shelf_root(live);
-    if (root != NULL && change_is_superseded(item->body, root->version)) {
+    const bool is_removal = root != NULL && has_removal_mark(item, end);
+    if (root != NULL && !is_removal && change_is_superseded(item->body, root->version)) {
         if (list->superseded_count < CHANGE_SUPERSEDED_MAX)
             words_copy(list->superseded[list->superseded_count++], CHANGE_ID_LEN + 1, item->topic + strlen(PREFIX));
         return 0;
@@ -140,6 +162,9 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     else if (is_unbegun(&p) && is_dated_ahead(p.change, live))
         p.progress =
             (struct change_progress){.state = CHANGE_OUTDATED, .why = "it was planned by a clock that was ahead"};
+    else if (p.progress.state == CHANGE_OUTDATED && is_removal && has_removal_of(&root->root, p.change) &&
+             change_signatures_are_complete(&p.signatures))
+        p.progress = (struct change_progress){.state = CHANGE_APPLIED, .phases_done = p.change->phase_count};
 
     p.is_from_role = root != NULL && change_pending_is_from_role(root, item);
     list->at[list->count++] = p;
@@ -537,7 +562,14 @@ bool change_pending_is_finished(const struct remote *r, const struct pending_cha
     return state == CHANGE_APPLIED;
 }
 
-int change_pending_mark_finished(struct remote *r, const struct change *c, struct err *err)
+int change_pending_mark_finished(struct remote *r, const struct pending_change *p, struct err *err)
 {
+    const struct change *c = p->change;
+    const struct root *last = &c->phases[c->phase_count - 1].root->root;
+    const struct msg_item removal = {.expires_ms = clock_system_now_ms() + REMOVAL_KEPT_MS};
+    if (p->progress.state == CHANGE_APPLIED && change_team_removes(&c->base_root->root, last, NULL))
+        TRY(put(r, c, CHANGE_REMOVAL_TOPIC, removal, err));
+    if (c->text.len > CHANGE_LARGE_LEN)
+        TRY(put(r, c, CHANGE_LARGE_TOPIC, (struct msg_item){.body = BYTES_NONE}, err));
     return put(r, c, CHANGE_FINISHED_TOPIC, (struct msg_item){.body = BYTES_NONE}, err);
 }

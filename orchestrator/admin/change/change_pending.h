@@ -18,6 +18,10 @@
 
 #define CHANGE_SUPERSEDED_MAX 8u
 #define CHANGE_FINISHED_TOPIC "/finished"
+/* These marks tell the signer service how long to keep a finished change, which it no longer downloads. */
+#define CHANGE_REMOVAL_TOPIC "/removal" /* it has removed a member; the mark expires when nothing can be undone */
+#define CHANGE_LARGE_TOPIC "/large"
+#define CHANGE_LARGE_LEN (512u * 1024u)
 #define CHANGE_LOST_MAX 64u
 
 struct remote;
@@ -91,6 +95,6 @@ MUST_CHECK int change_pending_report(struct remote *r, const struct change_signa
                                      struct err *err);
 /* Returns true if the change can never be applied again, and the network's level allows marking it. */
 bool change_pending_is_finished(const struct remote *r, const struct pending_change *p);
-MUST_CHECK int change_pending_mark_finished(struct remote *r, const struct change *c, struct err *err);
+MUST_CHECK int change_pending_mark_finished(struct remote *r, const struct pending_change *p, struct err *err);
 
 #endif

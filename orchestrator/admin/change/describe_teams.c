@@ -135,8 +135,8 @@ static void comparison_done(struct comparison *c)
 static void describe_omitted(const struct leaver *k, const char *names)
 {
     change_words_add(k->words, WORDS_SECRETS,
-                     "The change does not keep what %s has signed for %s. Nodes set that aside, and a holder can "
-                     "adopt a value.",
+                     "The change does not keep what %s has signed for %s. Such a secret goes back to its previous "
+                     "version, or closes if it has none. A holder can adopt the value.",
                      k->name, names);
 }
 
@@ -173,12 +173,12 @@ static void compare(const struct leaver *k, const struct leaver_document *d, str
 
 static void describe_exceptions(const struct leaver *k, struct comparison *c)
 {
-    change_words_add(k->words, WORDS_SECRETS,
-                     "Nodes refuse whatever %s has signed or will sign, except: %zu version%s of secrets%s%s%s%s.",
-                     k->name, c->version_count, description_plural(c->version_count),
-                     c->policies.count > 0 ? "; the signature on policy " : "", names_text(&c->policies),
-                     c->records.count > 0 ? "; the last removal, restore or rollback of " : "",
-                     names_text(&c->records));
+    change_words_add(
+        k->words, WORDS_SECRETS,
+        "Nodes refuse whatever %s has signed or will sign for %s*, except: %zu version%s of secrets%s%s%s%s.", k->name,
+        k->line->prefix, c->version_count, description_plural(c->version_count),
+        c->policies.count > 0 ? "; the signature on policy " : "", names_text(&c->policies),
+        c->records.count > 0 ? "; the last removal, restore or rollback of " : "", names_text(&c->records));
     if (c->omitted.count > 0)
         describe_omitted(k, names_text(&c->omitted));
 }
@@ -246,8 +246,8 @@ static void describe_granted(const struct leaver *k)
 
     if (granted.count > 0)
         change_words_add(k->words, WORDS_ACCESS,
-                         "The members whom %s has added stay: %s. Remove those whom you distrust too.", k->name,
-                         names_text(&granted));
+                         "The members whom %s has added to %s* stay: %s. Remove those whom you distrust too.", k->name,
+                         k->line->prefix, names_text(&granted));
 }
 
 static void describe_removal(struct leaver *k, struct remote *r)
@@ -361,10 +361,11 @@ void describe_teams(const struct change *c, const struct change_document *root, 
     CLEANUP(change_leaver_teams_done) struct leaver_teams teams = {NULL};
     w->has_many_removals = w->is_brief && (count_removals(c) > DETAILED_REMOVALS_MAX || only_moves(c, root));
     if (w->has_many_removals)
-        change_words_add(
-            w, WORDS_SECRETS,
-            "What a leaver has signed so far stays valid, unless a line below says otherwise. If you distrust "
-            "it, --full lists it with the commands that undo it, later also in `enfilade change show`.");
+        change_words_add(w, WORDS_SECRETS,
+                         "The change keeps the versions and removals that a leaver had signed when it was proposed. If "
+                         "you distrust those, `enfilade change show %s --full` lists them with the commands that undo "
+                         "them.",
+                         c->id);
 
     describe_trusted_leavers(c, root, live, w);
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {

@@ -144,7 +144,8 @@ struct description capacity_change_advice(const struct shelf *s)
 
     description_add(&text, "",
                     "The policies have %zu KiB, and the longest are %s. Remove unused ones with `enfilade remove "
-                    "policy/NAME`, or replace long lists of workloads with a pattern such as web-*. Put new "
+                    "policy/NAME`, or replace long lists of workloads in a policy's file with a pattern such as web-*, "
+                    "which also admits later workloads. Put new "
                     "applications into another network",
                     capacity_policies_len(s) / 1024, names.text);
     return text;

@@ -65,7 +65,8 @@ class LargeNetwork(unittest.TestCase):
         w.on("ci", "secret", "put", "app001/s00", "--allow-outage", stdin=b"late")
         refused = adding.run(w, "bob", "remove ci", code=5)
         self.assertEqual(lines_about("app001/s", refused.out),
-                         ["  The change does not keep what ci has signed for app001/s00. Nodes set that aside, and a holder can adopt a value."])
+                         ["  The change does not keep what ci has signed for app001/s00. "
+                          "Such a secret goes back to its previous version, or closes if it has none. A holder can adopt the value."])
 
         applied = re.search(r"Change (\w+) is applied", adding.agree(w, ["bob"], "remove ci --force")[0])[1]
         self.assertIn("ci has put version 1 of app001/s02. ", w.on("bob", "change", "show", applied, "--full", seconds=600).out)

@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 # large_policies_test: policies never grow until nobody can be removed, and a network that is fuller already has a way out.
+import json
 import re
 import unittest
 from unittest import mock
 
 import adding
 import many_applications
+import world
 from full_network import CHANGE_KIB, Full
 from story import story
 
@@ -89,6 +91,35 @@ class OverFull(Case):
         advised = re.search(r"`enfilade (remove member/app000/carol)`", self.error_of("remove carol --force"))[1]
         adding.agree(w, SIGNERS, advised)
         adding.agree(w, SIGNERS, "remove carol --force")
+
+
+class FinishedChanges(Case):
+    def listed(self):
+        return {row["id"] for row in json.loads(self.w.on("alice", "change", "list", "--all", "--json").out)["changes"]}
+
+    def cancelled(self, command):
+        before = self.listed()
+        adding.run(self.w, "alice", command)
+        [change] = self.listed() - before
+        self.w.on("alice", "change", "cancel", change)
+        return change
+
+    def test_large_ones_make_room_and_a_removal_stays(self):
+        """A change of the root carries the policies, and so is large here."""
+        w = self.w = Full("finished", [8, 8, 8, 520], fake_clock=True)
+        self.addCleanup(w.close)
+        said = adding.agree(w, SIGNERS, "remove ci")[-1]
+        show = re.search(r"`enfilade (change show \w+ --full)`", said)[1]
+        first, *others = [self.cancelled(f"add --team new{i}/=bob,alice") for i in range(3)]
+
+        def is_deleted():
+            w.jump(120)
+            return first not in self.listed()
+        world.until(is_deleted, 120, "the signer deletes the oldest large change")
+        self.assertLessEqual(set(others), self.listed())
+
+        w.grow(*[8] * 10)
+        self.assertRegex(w.on("bob", *show.split()).out, r"(?s)ci has put version 1 of app000/s02.*Undo: .*is applied")
 
 
 if __name__ == "__main__":

@@ -98,7 +98,7 @@ class Moving(unittest.TestCase):
         with Opening(net, ("alone",), name="solo/key"):
             said = self.add("bob", "--replace alice=alice").out
             self.assertRegex(said, "To keep the secrets of solo/.*--key and the old key")
-            self.assertIn("If you distrust it, --full lists it", said)
+            self.assertRegex(said, r"If you distrust those, `enfilade change show \w+ --full` lists them")
             self.assertNotIn("Undo:", said)
             self.assertIn("alice with the new key", self.add("carol", "--replace alice=alice").out.splitlines()[-1])
             self.assertEqual(self.add("alice", "--replace alice=alice").out.splitlines()[-1], "Still to sign: alice with the old key.")

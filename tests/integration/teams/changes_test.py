@@ -90,7 +90,7 @@ class Membership(unittest.TestCase):
         self.assertRegex(shown, wording.RECENT_ACTIONS.format(30) + r", frank has removed shop/old\.")
         self.assertRegex(shown, wording.RECENT_ACTIONS.format(30) + r", frank has put shop/frank, shop/old\.")
         self.assertRegex(shown, r"except: 2 versions of secrets; the signature on policy frank; the last removal, restore or rollback of shop/old\.")
-        self.assertIn("The members whom frank has added stay: heidi, ci.", shown)
+        self.assertIn("The members whom frank has added to shop/* stay: heidi, ci.", shown)
         w.put("frank", "shop/late", "after the plan", "--allow-outage")
         self.assertIn("does not keep what frank has signed for shop/late.", w.on("bob", "change", "show", w.planned).out)
         self.assertNotEqual(w.on("frank", "change", "cancel", w.planned, code=None).code, 0)

@@ -107,13 +107,14 @@ static int explain_lists(const struct planning *p, struct err *err)
 int plan_size_finish(const struct planning *p, const struct change_draft *d, struct change **ret, struct err *err)
 {
     const int rc = change_draft_finish(d, p->now_ms, ret, err);
-    if (rc != ERR_FULL || p->root == NULL)
+    if (rc != ERR_FULL)
         return rc;
 
-    const bool changes_policy_role = !shelf_roots_have_same_role(plan_current(p, DOCUMENT_ROOT), p->root, ROLE_POLICY);
-    if (changes_policy_role && current_len(p) > CHANGE_MAX)
+    const bool changes_policy_role =
+        p->root != NULL && !shelf_roots_have_same_role(plan_current(p, DOCUMENT_ROOT), p->root, ROLE_POLICY);
+    if ((changes_policy_role || d->has_attestation) && current_len(p) > CHANGE_MAX)
         return err_set(
             err, ERR_FULL, "this change must carry the policies, and they are up to %zu KiB too long for that. %s",
             (current_len(p) - CAPACITY_CHANGE_MAX + 1023) / 1024, capacity_change_advice(p->live->shelf).text);
-    return p->removal_count > 0 ? explain_lists(p, err) : rc;
+    return p->root != NULL && p->removal_count > 0 ? explain_lists(p, err) : rc;
 }

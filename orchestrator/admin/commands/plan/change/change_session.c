@@ -496,7 +496,7 @@ int change_session_show(struct change_session *s, struct err *err)
         returning_node_describe(p->change, s->loader.remote, &s->words);
         TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
     } else {
-        change_words_add(&s->words, WORDS_SECRETS, "They are checked only before a change is applied.");
+        change_words_add(&s->words, WORDS_SECRETS, "Its effect on secrets is checked only before a change is applied.");
     }
 
     if (s->is_compared)

@@ -149,6 +149,35 @@ static bool is_closed_change(const struct remote *r, const struct change_pending
     return str_equal(suffix, CHANGE_FINISHED_TOPIC) && item->holder_count >= r->majority;
 }
 
+static bool has_mark(const struct remote *r, const struct remote_items *items, const char *id, const char *mark)
+{
+    char topic[sizeof("change/" CHANGE_REMOVAL_TOPIC) + CHANGE_ID_LEN];
+    (void)snprintf(topic, sizeof(topic), "change/%s%s", id, mark);
+    for (size_t i = 0; i < items->count; i++)
+        if (str_equal(items->at[i].topic, topic) && change_pending_is_from_role(shelf_root(r->shelf), &items->at[i]))
+            return true;
+    return false;
+}
+
+struct closed_counts {
+    size_t all, large, removals;
+};
+
+/* Call this for each closed change, the newest first. */
+static bool is_kept(const struct remote *r, const struct remote_items *items, const struct change_pending *pending,
+                    const char *id, struct closed_counts *counts)
+{
+    if (has_mark(r, items, id, CHANGE_REMOVAL_TOPIC) && counts->removals++ < SIGNER_REMOVALS_KEPT)
+        return true;
+
+    const struct pending_change *p = change_pending_find(pending, id);
+    const bool is_large =
+        p != NULL ? p->change->text.len > CHANGE_LARGE_LEN : has_mark(r, items, id, CHANGE_LARGE_TOPIC);
+    if (is_large && counts->large++ >= SIGNER_LARGE_CHANGES_KEPT)
+        return false;
+    return counts->all++ < SIGNER_CLOSED_CHANGES_KEPT;
+}
+
 int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const struct change_pending *pending,
                           struct err *err)
 {
@@ -157,13 +186,10 @@ int signer_items_clean_up(struct signer_cleanup *c, struct remote *r, const stru
     qsort(items.at, items.count, sizeof(*items.at), newest_first);
 
     struct signer_cleanup next = {.marked_count = 0};
-    size_t closed_count = 0;
+    struct closed_counts counts = {0};
     for (size_t i = 0; i < items.count; i++) {
         char id[CHANGE_ID_LEN + 1];
-        if (!is_closed_change(r, pending, &items.at[i], id))
-            continue;
-        closed_count++;
-        if (closed_count <= SIGNER_CLOSED_CHANGES_KEPT)
+        if (!is_closed_change(r, pending, &items.at[i], id) || is_kept(r, &items, pending, id, &counts))
             continue;
 
         if (is_marked(c, id))

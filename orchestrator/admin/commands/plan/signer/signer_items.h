@@ -4,7 +4,10 @@
 
 #include "orchestrator/admin/change/change_pending.h"
 
+/* Together, these must leave room for new changes in the 32 MiB that nodes allow one proposer. */
 #define SIGNER_CLOSED_CHANGES_KEPT 16u
+#define SIGNER_LARGE_CHANGES_KEPT 2u   /* among those */
+#define SIGNER_REMOVALS_KEPT 4u        /* besides those, because their descriptions say what to undo */
 #define SIGNER_DELETED_CHANGES_MAX 64u /* in one call */
 
 /* Returns true if the nodes reported different items at the last remote_sync. */
