@@ -8,7 +8,7 @@
 #include "common/documents/team.h"
 #include <string.h>
 
-#define GRANT_MAX (ED25519_PUBLIC_LEN + SIGNATURE_MAX_LEN)
+#define GRANT_FIELD_MAX (ED25519_PUBLIC_LEN + SIGNATURE_MAX_LEN)
 #define GRANTS_PER_LINE 80u /* release 0.1 reads signature lines of up to 12288 bytes */
 #define EMPTY_PREFIX "/"
 
@@ -103,7 +103,7 @@ static int read_line(struct reader *r, struct bytes text, struct team_line *line
     if (line->role == TEAM_REMOVED) {
         TRY(read_hex(r, "team", next_word(&text, word), line->list_hash, HASH_LEN));
     } else if (text.len > 0) {
-        uint8_t grant[GRANT_MAX];
+        uint8_t grant[GRANT_FIELD_MAX];
         size_t len = 0;
         const int rc = base64_decode(bytes_str(next_word(&text, word)), grant, sizeof(grant), &len);
         if (rc != 0 || !set_grant(line, BYTES(grant, len)))
@@ -193,7 +193,7 @@ void team_lines_write(const struct root *root, struct buf *out)
             buf_str(out, " ");
             buf_hex(out, BYTES_OF(line->list_hash));
         } else if (line->has_grant) {
-            uint8_t grant[GRANT_MAX];
+            uint8_t grant[GRANT_FIELD_MAX];
             memcpy(grant, line->granter, ED25519_PUBLIC_LEN);
             memcpy(grant + ED25519_PUBLIC_LEN, line->signature.bytes, line->signature.len);
             buf_str(out, " ");
