@@ -119,7 +119,7 @@ class FinishedChanges(Case):
         self.assertLessEqual(set(others), self.listed())
 
         w.grow(*[8] * 10)
-        self.assertRegex(w.on("bob", *show.split()).out, r"(?s)ci has put version 1 of app000/s02.*Undo: .*is applied")
+        self.assertRegex(w.on("bob", *show.split()).out, r"(?s): applied\n.*ci has put version 1 of app000/s02.*`enfilade secret rm app000/s02`")
 
 
 if __name__ == "__main__":
