@@ -207,7 +207,9 @@ static int post(struct subscriber *l, struct bytes note, struct err *err)
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
     if (note_has_sshsig(note) && document_forms(shelf_root(b->node->shelf)) == SIGNATURE_PLAIN_ONLY)
-        return err_set(err, ERR_VERSION, "a hardware key needs level 9; an administrator must add your marked line");
+        return err_set(
+            err, ERR_VERSION,
+            "this network accepts no hardware key before level 9; an administrator must add your marked line");
     TRY(check_note(l, &a, now_ms, err));
 
     const struct approval *added = NULL;

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/crypto/hash.h"
+#include "common/crypto/signature.h"
 #include "common/net/alpn.h"
 #include "proto/message.h"
 #include "proto/shape.h"
@@ -45,9 +46,13 @@ static void a_reader_gets_no_field_of_a_higher_level(void **state)
     }
 }
 
-/* Level 5 has raised the limits of two lists of documents. Below that level, nodes send no more than before. */
+/* Level 5 has raised the limits of two lists of documents, and level 9 those of an approver's signatures. Below those
+ * levels, nodes send no more than before. */
 static size_t limit_at(const struct shape_field *f, unsigned level)
 {
+    if (f->max == SIGNATURE_MAX_LEN && level < LEVEL_SSHSIG)
+        return ED25519_SIGNATURE_LEN;
+
     const bool is_raised = f == &shape_find(MESSAGE_VIEW)->fields[0] || f == &shape_find(MESSAGE_FEED)->fields[0];
     return is_raised && level < 5 && f->max > 512 ? 512 : f->max;
 }

@@ -2,7 +2,6 @@
 #include "orchestrator/admin/change/change_hardware.h"
 #include "common/base/mutant.h"
 #include "common/crypto/note_keys.h"
-#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "proto/level.h"
 #include <string.h>
@@ -85,7 +84,7 @@ static const struct note_key *find_successor_of(const struct change *c, const ch
 bool change_hardware_has_moved(const struct change *c, const struct note_key *key)
 {
     const struct note_key *successor = find_successor_of(c, key->name);
-    return successor != NULL && !change_keys_include(successor, 1, key->public);
+    return successor != NULL && note_keys_find(successor, 1, key->public) == NULL;
 }
 
 const char *change_hardware_which_key(const struct change *c, const struct note_key *key)

@@ -73,5 +73,6 @@ int change_hardware_check_releases(struct remote *r, const struct change *c, boo
 
     if (steps.text[0] == '\0' || mutant("OLDER_RELEASES"))
         return needs_workloads ? rc : 0;
-    return err_set(err, code, "a hardware key needs level 9, at which release 0.8 cannot run. %.740s", steps.text);
+    return err_set(err, code, "this change raises the network to level 9, at which release 0.8 cannot run. %.720s",
+                   steps.text);
 }

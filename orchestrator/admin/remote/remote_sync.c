@@ -5,7 +5,6 @@
 #include "common/dial/want_hints.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_clock.h"
@@ -300,15 +299,18 @@ static bool is_confirmed(const struct remote *r, const struct remote_node *n)
 }
 
 /* A connection begins with Introduce, whose answer may have megabytes. Later, a node sends the newest root once more to
- * show that it has it, and then only what is new. Returns whether a node must be asked again in another way. */
-static bool ask_for_news(struct remote *r)
+ * show that it has it, and then only what is new. *ret_repeats says that a node must be asked again in another way. */
+static int ask_for_news(struct remote *r, bool *ret_repeats, struct err *err)
 {
     const struct message introduce = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(r->private->root_hash)}};
     struct news_question newest, newer;
     write_news_question(r, newest_root(r)->version, &newest);
     write_news_question(r, newest_root(r)->version + 1, &newer);
 
-    const struct message **questions = alloc_zeroed(r->count, sizeof(*questions));
+    const struct message **questions = calloc(r->count, sizeof(const struct message *));
+    if (questions == NULL)
+        return err_nomem(err);
+
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *n = r->nodes[i];
         const bool is_first = !n->connection->is_introduced && n->connection->sent_count == 0;
@@ -319,12 +321,12 @@ static bool ask_for_news(struct remote *r)
     }
     (void)remote_ask_each(r, questions, MESSAGE_DOCUMENTS, REMOTE_WAIT_MAJORITY);
 
-    bool is_refused = false;
+    *ret_repeats = false;
     for (size_t i = 0; i < r->count; i++)
         if (questions[i] != &introduce && r->nodes[i]->err.code == ERR_REFUSED)
-            r->nodes[i]->connection->lacks_polling = is_refused = true;
+            r->nodes[i]->connection->lacks_polling = *ret_repeats = true;
     free(questions);
-    return is_refused;
+    return 0;
 }
 
 static int sync_without_login(struct remote *r, struct err *err)
@@ -333,7 +335,7 @@ static int sync_without_login(struct remote *r, struct err *err)
     bool repeats = true;
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX && repeats; attempt++) {
         const uint64_t change_count = r->change_count;
-        repeats = ask_for_news(r);
+        TRY(ask_for_news(r, &repeats, err));
         TRY(remote_cache_take_introductions(r, err));
         repeats |= change_count != r->change_count;
     }

@@ -280,7 +280,6 @@ class FirstYears(unittest.TestCase):
         (net.programs / "release.pem").write_text(public)
         net.import_key("n3", "n4")
         net.given["web-1"].add(KEY)
-        net.warnings.append("^carol alone can destroy a secret under policy release")  # she operates both of the key's nodes
         self.check(then_days=90)
 
     def step_05_a_workload_gets_a_second_prefix_and_kernels_are_updated(self):
