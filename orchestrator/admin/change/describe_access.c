@@ -16,6 +16,7 @@
 #include "orchestrator/admin/change/describe_compared.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/change/describe_pcrs.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include <stdlib.h>
 #include <string.h>

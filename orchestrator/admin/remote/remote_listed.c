@@ -67,7 +67,8 @@ static int compare_name(const void *name, const void *entry)
     return strcmp(name, name_of(e->owner, e->id).text);
 }
 
-void remote_listed_prune(const struct remote *r, const uint8_t *owner, const struct remote_envelopes *list)
+void remote_listed_prune(const struct remote *r, const uint8_t *owner, const struct remote_envelope *listed,
+                         size_t count)
 {
     char start[OWNER_DIGITS + 1] = "";
     if (owner != NULL)
@@ -79,7 +80,7 @@ void remote_listed_prune(const struct remote *r, const uint8_t *owner, const str
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         if (strlen(e->d_name) != NAME_LEN || !bytes_start_with(bytes_str(e->d_name), start))
             continue;
-        if (list->count == 0 || bsearch(e->d_name, list->at, list->count, sizeof(*list->at), compare_name) == NULL)
+        if (count == 0 || bsearch(e->d_name, listed, count, sizeof(*listed), compare_name) == NULL)
             (void)unlinkat(dirfd(dir), e->d_name, 0);
     }
     (void)closedir(dir);

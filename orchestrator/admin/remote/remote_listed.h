@@ -5,12 +5,13 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_LISTED_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_LISTED_H
 
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/remote/remote_batches.h"
 
 /* Like remote_batches_fetch, but it downloads only what is not cached. */
 MUST_CHECK int remote_listed_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
                                    remote_envelope_visit visit, void *arg, struct err *err);
 /* Deletes the envelopes of the secrets that are not in this complete list of one owner, or of all if owner is NULL. */
-void remote_listed_prune(const struct remote *r, const uint8_t *owner, const struct remote_envelopes *list);
+void remote_listed_prune(const struct remote *r, const uint8_t *owner, const struct remote_envelope *listed,
+                         size_t count);
 
 #endif

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/spare_nodes.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -380,7 +381,7 @@ static void fetch(struct survey *s)
 {
     struct remote_envelopes list = {0};
     if (remote_envelopes_list(s->remote, NULL, NULL, &list, &s->secrets_error) == 0)
-        remote_listed_prune(s->remote, NULL, &list);
+        remote_listed_prune(s->remote, NULL, list.at, list.count);
 
     size_t listed = 0;
     for (size_t i = 0; i < list.count; i++)

@@ -4,6 +4,7 @@
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/cli/warnings.h"
 

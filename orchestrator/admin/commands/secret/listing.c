@@ -14,6 +14,7 @@
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_withdrawn.h"
 #include "orchestrator/cli/description.h"
@@ -175,7 +176,7 @@ static int fetch_closed(struct listing *l, struct remote_envelopes *held, struct
 static int fetch_current(struct listing *l, const uint8_t *owner, const struct remote_envelopes *held, struct err *err)
 {
     if (l->prefix[0] == '\0')
-        remote_listed_prune(l->remote, owner, held);
+        remote_listed_prune(l->remote, owner, held->at, held->count);
     return remote_listed_fetch(l->remote, held->at, held->count, add_row, l, err);
 }
 

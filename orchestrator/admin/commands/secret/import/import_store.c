@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/key/hardware_key.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "proto/level.h"
