@@ -396,15 +396,15 @@ class FirstYears(unittest.TestCase):
         self.check(then_days=30)
 
     def step_12_then_two_people_move_to_fido2_keys(self):
-        """Carol is also an approver."""
+        """Both are also approvers."""
         net = self.net
-        hardware_keys.move(net, "alice", ("dave", "carol"))
-        net.do("carol", f"connect {net.do('alice', 'invite').out.strip()} --key {hardware_keys.fido2(net['carol'])}")
-        command = "add --replace carol=carol,approver/carol=carol"
-        lines = net.typed_for(f"enfilade {command}")
-        for person in ("alice", "dave", "carol"):
-            net.do(person, command, stdin=lines, seconds=90)
-        net.await_agreement("alice")
+        for mover, other in (("alice", "carol"), ("carol", "alice")):
+            net.do(mover, f"connect {net.do('dave', 'invite').out.strip()} --key {hardware_keys.fido2(net[mover])}")
+            command = f"add --replace {mover}={mover},approver/{mover}={mover}"
+            lines = net.typed_for(f"enfilade {command}")
+            for person in (other, "dave", mover):
+                net.do(person, command, stdin=lines, seconds=90)
+            net.await_agreement("dave")
         self.check(then_days=30)
 
     def step_13_a_year_later_a_prefix_is_taken_away(self):
