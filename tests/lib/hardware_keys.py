@@ -76,7 +76,8 @@ def move(net, person, others):
 
 
 def await_request(net, approver):
-    [request] = until(lambda: [row["id"] for row in json.loads(net.do(approver, "approve --json").out) if row["waits_for_you"]], 30, "a request waits")
+    [request] = until(lambda: [row["id"] for row in json.loads(net.do(approver, "approve --json").out) if row["waits_for_you"]],
+                      30, "a request waits")
     return request
 
 

@@ -274,7 +274,8 @@ class Applications(ThreePeople):
 
         if not self.applications:
             config = self.etc("web-1") / "client.yaml"
-            config.write_text(config.read_text().replace("owners:\n", f'owners:\n  - {json.dumps({"prefix": "app000/", "owner": self.vkey(FIRST_OWNER)})}\n'))
+            row = json.dumps({"prefix": "app000/", "owner": self.vkey(FIRST_OWNER)})
+            config.write_text(config.read_text().replace("owners:\n", f"owners:\n  - {row}\n"))
         self.applications += added
         self.settle()
         for who in ("bob", "carol"):

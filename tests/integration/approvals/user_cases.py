@@ -136,8 +136,8 @@ def keys_of_ssh_and_in_a_token(fx):
     (fx.w.dir / "wrong").touch(0o600)
     (fx.w.dir / "wrong").write_text("000000")
     token = ["--module", SOFTHSM, "--pin-file"]
-    for options, words in ((["--key", fx.w.dir / "ecdsa"], "not a plain Ed25519 key"),
-                           (["--key", fx.w.dir / "ecdsa.pub"], "not a plain Ed25519 key"),
+    for options, words in ((["--key", fx.w.dir / "ecdsa"], "not an Ed25519 key"),
+                           (["--key", fx.w.dir / "ecdsa.pub"], "not an Ed25519 key"),
                            ([*token, fx.w.dir / "wrong"], wording.WRONG_PIN),
                            ([*token, fx.w.dir / "pin", "--token", "other"], "0 tokens match"),
                            ([*token, fx.w.dir / "pin", "--key-label", "other"], "no private Ed25519 key"),

@@ -62,10 +62,11 @@ class Keys(unittest.TestCase):
         keys = {"fido2": hardware_keys.fido2(alice), "card-256": "card.pub"}
         alice.run("ssh-keygen -q -t ed25519 -N '' -f card; ssh-add -q card; rm card")
         vkeys = {kind: alice.run(f"enfilade document vkey --key {path} --name {kind}").out.strip() for kind, path in keys.items()}
+        marks = "".join(f"# hardware-key: {note.vkey_read(vkey).public.hex()} {kind}\n" for kind, vkey in vkeys.items())
+        roles = "".join(f"  - {{role: {role}, threshold: 2, keys: [{', '.join(vkeys.values())}]}}\n"
+                        for role in ("root", "roster", "inventory", "policy", "status"))
         text = ("enfilade: root/v1\nnetwork: example.org\nversion: 1\nissued: 2026-01-01T00:00:00Z\nexpires: 2126-01-01T00:00:00Z\n"
-                "# accept-sshsig: level 9\n" + "".join(f"# hardware-key: {note.vkey_read(vkey).public.hex()} {kind}\n" for kind, vkey in vkeys.items()) +
-                "tag_profile: 1\nroles:\n" + "".join(f"  - {{role: {role}, threshold: 2, keys: [{', '.join(vkeys.values())}]}}\n"
-                                                    for role in ("root", "roster", "inventory", "policy", "status")) + "device_cas: []\n")
+                f"# accept-sshsig: level 9\n{marks}tag_profile: 1\nroles:\n{roles}device_cas: []\n")
         alice.run("cat >root.yaml", stdin=text.encode())
 
         theirs = {"enfilade": "", "git": ""}

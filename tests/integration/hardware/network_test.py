@@ -107,7 +107,8 @@ class People:
         net.do("carol", "secret put glass/root", stdin=b"approved")
         self.assertEqual(self.touches("approve"), 1)
         self.assertEqual(self.approved("glass/root"), "approved")
-        self.assertRegex(net.do("alice", "audit report --secret glass/root", seconds=120).out, "(?s)approved by example.net/bob.*approved by example.net/carol")
+        self.assertRegex(net.do("alice", "audit report --secret glass/root", seconds=120).out,
+                         "(?s)approved by example.net/bob.*approved by example.net/carol")
 
     def step_7_services_say_that_they_need_touches_and_end_without_one(self):
         net = self.net

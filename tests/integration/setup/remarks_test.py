@@ -13,7 +13,8 @@ from world import until
 KEY_OPTION = re.search(r"add `(--key \S+)` to `connect`", PAGE)[1]
 # Only the agent keeps the private key, so no command can ask for a passphrase.
 KEY_FILE = KEY_OPTION.split()[1].removesuffix(".pub")  # an ordinary SSH key; the directory `hardware` tests FIDO2 keys
-LOAD_KEY = f"mkdir -p ~/.ssh; ssh-keygen -q -t ed25519 -N '' -f {KEY_FILE}; ssh-agent -a $SSH_AUTH_SOCK >/dev/null; ssh-add -q {KEY_FILE}; rm {KEY_FILE}"
+LOAD_KEY = (f"mkdir -p ~/.ssh; ssh-keygen -q -t ed25519 -N '' -f {KEY_FILE}; ssh-agent -a $SSH_AUTH_SOCK >/dev/null; "
+            f"ssh-add -q {KEY_FILE}; rm {KEY_FILE}")
 
 
 class WithSshKeys(setup_page.Network):
