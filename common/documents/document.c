@@ -212,12 +212,24 @@ static int count_signers(enum signature_forms forms, struct bytes note, const st
     return rc;
 }
 
+enum signature_forms document_text_forms(struct bytes text)
+{
+    struct bytes line;
+    if (document_type_of(text) != DOCUMENT_ROOT)
+        return SIGNATURE_PLAIN_ONLY;
+
+    for (struct cursor c = {text}; cursor_line(&c, &line) == 0;)
+        if (bytes_start_with(line, ROOT_SSHSIG_LINE))
+            return SIGNATURE_ANY_FORM;
+    return SIGNATURE_PLAIN_ONLY;
+}
+
 /* The keys of the root before it sign the root that raises the level, and a card among them may need the form. */
 static enum signature_forms forms_of_role(struct bytes note, const struct root *root, enum role role)
 {
     if (role == ROLE_STATUS && !mutant("SSHSIG_STATUS"))
         return SIGNATURE_PLAIN_ONLY;
-    return role == ROLE_ROOT && root->forms == SIGNATURE_PLAIN_ONLY ? root_text_forms(note) : root->forms;
+    return role == ROLE_ROOT && root->forms == SIGNATURE_PLAIN_ONLY ? document_text_forms(note) : root->forms;
 }
 
 int document_check_role(struct bytes note, const struct root *root, enum role role, struct err *err)

@@ -65,7 +65,7 @@ void change_draft_document(struct change_draft *d, struct bytes text)
 {
     open_phase(d);
     write_block("document", text, &d->phases);
-    d->raises_level |= root_text_forms(text) > document_forms(shelf_root(d->base));
+    d->raises_level |= document_text_forms(text) > document_forms(shelf_root(d->base));
 
     d->has_root |= bytes_start_with(text, "enfilade: root/");
     name_text name = "";
