@@ -214,14 +214,7 @@ static int count_signers(enum signature_forms forms, struct bytes note, const st
 
 enum signature_forms document_text_forms(struct bytes text)
 {
-    struct bytes line;
-    if (document_type_of(text) != DOCUMENT_ROOT)
-        return SIGNATURE_PLAIN_ONLY;
-
-    for (struct cursor c = {text}; cursor_line(&c, &line) == 0;)
-        if (bytes_start_with(line, ROOT_SSHSIG_LINE))
-            return SIGNATURE_ANY_FORM;
-    return SIGNATURE_PLAIN_ONLY;
+    return document_type_of(text) == DOCUMENT_ROOT ? root_text_forms(text) : SIGNATURE_PLAIN_ONLY;
 }
 
 /* The keys of the root before it sign the root that raises the level, and a card among them may need the form. */

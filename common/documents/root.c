@@ -14,6 +14,7 @@
 #define DEVICE_CAS_MAX 16
 #define AUDITOR_LINE "# auditor-key: "
 #define OWNER_LINE "# owner-key: "
+#define SSHSIG_LINE "# accept-sshsig: level 9"
 #define FOUNDING_LINE "# founding-root: yes"
 #define ENROLLED_KEYS_LINE "# admit-enrolled-keys"
 #define RESETS_LINE "# clock-resets: "
@@ -174,6 +175,11 @@ static int read_hardware_keys(struct reader *r, struct root *root)
     return 0;
 }
 
+enum signature_forms root_text_forms(struct bytes text)
+{
+    return count_lines(text, SSHSIG_LINE) > 0 ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
+}
+
 static int read_root(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_root *raw = raw_;
@@ -183,7 +189,7 @@ static int read_root(struct reader *r, const void *raw_, struct document *d)
     TRY(read_auditors(r, root));
     TRY(read_owners(r, root));
     TRY(read_hardware_keys(r, root));
-    root->forms = document_text_forms(r->text);
+    root->forms = root_text_forms(r->text);
     TRY(team_lines_read(r, d));
     root->is_founding = count_lines(r->text, FOUNDING_LINE) > 0;
     root->admits_enrolled_keys = count_lines(r->text, ENROLLED_KEYS_LINE) > 0;
@@ -213,7 +219,7 @@ static void write_comments(const struct root *root, struct buf *out)
     if (root->clock_resets > 0)
         buf_printf(out, RESETS_LINE "%u\n", root->clock_resets);
     if (root->forms == SIGNATURE_ANY_FORM)
-        buf_str(out, ROOT_SSHSIG_LINE "\n");
+        buf_str(out, SSHSIG_LINE "\n");
     for (size_t i = 0; i < root->hardware_key_count; i++) {
         buf_str(out, HARDWARE_LINE);
         buf_hex(out, BYTES_OF(root->hardware_keys[i].public));

@@ -43,9 +43,9 @@ MUST_CHECK int schema_check_text(struct bytes text, enum document_type type, str
 MUST_CHECK int schema_read(const struct schema *schema, struct document *d, bool skips_certificates, const char *source,
                            struct err *err);
 
-#define ROOT_SSHSIG_LINE "# accept-sshsig: level 9"
 /* Reads root.forms from a text or note without parsing it. Other documents get SIGNATURE_PLAIN_ONLY. */
 enum signature_forms document_text_forms(struct bytes text);
+enum signature_forms root_text_forms(struct bytes text); /* the same, for a text that is known to be a root */
 /* Did enough distinct holders of this role sign? ERR_SIGNATURE, ERR_THRESHOLD, ERR_FORMAT. */
 MUST_CHECK int document_check_role(struct bytes note, const struct root *root, enum role role, struct err *err);
 
