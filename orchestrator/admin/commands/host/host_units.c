@@ -86,6 +86,13 @@ static int start_unit(const char *unit, struct err *err)
     return SYSTEMCTL(err, "start", "--no-block", unit);
 }
 
+static int start_service(const struct host *h, const char *unit, enum host_program program, struct err *err)
+{
+    if (host_units_exist(h))
+        return start_unit(unit, err);
+    return host_background_start(h, program, err);
+}
+
 int host_units_start_signer(const struct host *h, struct err *err)
 {
     if (!has_signer(h))
@@ -128,11 +135,16 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
     return wait_until_active(h, err);
 }
 
+int host_units_start_without_waiting(const struct host *h, struct err *err)
+{
+    if (h->is_hsm)
+        TRY(start_service(h, TOKEND, HOST_TOKEND, err));
+    return start_service(h, NODE, HOST_NODE, err);
+}
+
 int host_units_start_waiting(const struct host *h, struct err *err)
 {
-    if (host_units_exist(h))
-        return start_unit(WAITER, err);
-    return host_background_start(h, HOST_WAITER, err);
+    return start_service(h, WAITER, HOST_WAITER, err);
 }
 
 void host_units_end_waiting(const struct host *h)

@@ -15,6 +15,8 @@ MUST_CHECK int host_units_stop(struct host *h, struct err *err);
  * restarted if is_changed is set, and otherwise reloaded. Waits until the node serves. Errors: ERR_DEADLINE,
  * ERR_CONFIG. */
 MUST_CHECK int host_units_start(struct host *h, bool is_changed, struct err *err);
+/* Enables and starts the node and tokend unless they are running, and returns at once. */
+MUST_CHECK int host_units_start_without_waiting(const struct host *h, struct err *err);
 /* Starts only the signer, if a connected host has a status key. It works without the host's node. */
 MUST_CHECK int host_units_start_signer(const struct host *h, struct err *err);
 MUST_CHECK int host_units_stop_signer(const struct host *h, struct err *err);

@@ -150,6 +150,40 @@ static int wait_for(struct host *h, bool also_first_change, struct err *err)
     }
 }
 
+/* Returns the roster's entry for this node if the pending one changes only its addresses or labels. */
+static const struct roster_node *listed_with_same_keys(const struct host *h)
+{
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
+    if (listed == NULL)
+        return NULL;
+
+    struct roster_node me = h->me.node;
+    me.addresses = listed->addresses;
+    me.address_count = listed->address_count;
+    me.attestation = listed->attestation;
+    WORDS_COPY(me.gossip, listed->gossip);
+    WORDS_COPY(me.region, listed->region);
+    WORDS_COPY(me.operator_, listed->operator_);
+    WORDS_COPY(me.vendor, listed->vendor);
+
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
+    return roster_entry_differs(listed, &me, fields) ? NULL : listed;
+}
+
+/* `node join` may have been meant for another host. */
+static void say_how_to_keep_entry(const struct host *h)
+{
+    const struct roster_node *listed = listed_with_same_keys(h);
+    if (listed == NULL)
+        return;
+
+    node_command_progress(h->command,
+                          "warning: this host is node %s of the network already, and asks to change its entry. If "
+                          "that is a mistake, take it back with `enfilade node join %s INVITATION --address %s "
+                          "--region %s --operator %s`, and add any other options that %s has joined with",
+                          h->name, h->name, listed->addresses[0], listed->region, listed->operator_, h->name);
+}
+
 static int start_or_post_entry(struct host *h, struct err *err)
 {
     const struct node_command_result result = {.node = h->name, .state = "pending", .change = host_command_change(h)};
@@ -158,6 +192,7 @@ static int start_or_post_entry(struct host *h, struct err *err)
     if (check_listed(h, NULL) == 0) {
         TRY(start(h, err));
     } else {
+        say_how_to_keep_entry(h);
         TRY(host_units_start_signer(h, err)); /* the change that admits this entry may need it */
         TRY(host_network_post_entry(h, err));
         if (!waits_here)
@@ -211,15 +246,30 @@ int start_or_write_entry(struct host *h, struct err *err)
     return 0;
 }
 
+/* Nobody may ever sign the pending entry, so the node serves under its present one meanwhile, as it does after a boot.
+ * This waits only briefly, because its present address may no longer work. */
+static int start_while_pending(struct host *h, struct err *err)
+{
+    if (check_listed(h, NULL) == 0 || listed_with_same_keys(h) == NULL)
+        return 0;
+
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
+    TRY(check_identity(h, err));
+    TRY(host_units_start_without_waiting(h, err));
+    (void)await_catching_up(h); /* a small network needs it to store the request */
+    return 0;
+}
+
 static int start_run(struct host *h, struct err *err)
 {
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
 
-    if (host_network_is_used(h))
-        return start_or_post_entry(h, err);
-    return start(h, err);
+    if (!host_network_is_used(h))
+        return start(h, err);
+    TRY(start_while_pending(h, err));
+    return start_or_post_entry(h, err);
 }
 
 static int start_stop(struct host *h, struct err *err)
@@ -246,7 +296,8 @@ const struct command command_node_start = {
     HOST_COMMAND(start_options),
     .description = "The command first imports the newest documents. A host that joined with an invitation fetches them "
                    "itself. If it has no systemd, or with --dir, its programs run in the background.\n\n"
-                   "The exit code is 4 while the roster lacks the node's entry or its mirrors do not answer.",
+                   "The exit code is 4 if the node's mirrors do not answer. While the roster lacks the node's entry, a "
+                   "host that joined with an invitation prints its lines again, and any other exits with 4.",
     .example = "enfilade node start",
     .run = run_start,
 };
