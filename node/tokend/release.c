@@ -145,7 +145,8 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
     const struct owner_key *key = vault_owner_key(v, r->input.use, r->key_id);
     if (key == NULL)
         return err_set(err, ERR_KEYS,
-                       "no key to %s with for this owner, policy and envelope: see `enfilade-tokend key`",
+                       "no key to %s with for this owner, policy and envelope. It was removed, or the node was "
+                       "restored from an earlier backup; see `enfilade node key --help`",
                        context_use_name(r->input.use));
 
     /* Other owners' keys fit the same mechanisms, so a stale handle could use one of them without an error. */

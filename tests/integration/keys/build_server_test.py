@@ -109,6 +109,25 @@ class BuildServer(unittest.TestCase):
         status = self.status()
         self.assertLessEqual({("carol", "token-key"), ("carol", "erase")}, {(way["who"], way["way"]) for way in status["access"]["alone"]})
         self.assertEqual([row["text"] for row in status["findings"] if row["state"] != "ok" and "back" not in row["text"]], [])
+        self.assertNotIn("trial values", json.dumps(status["access"]))
+
+    def step_5_a_new_key_needs_a_new_backup(self):
+        def is_unsaved():
+            return any(re.search(r"keys of .*n3.* were never backed up", row["text"]) for row in self.status()["findings"])
+
+        net = self.net
+        net.do("n3", "node backup before", seconds=90)
+        net.do("n3", "node key release/app --policy release")  # it exists
+        net.do("n3", "node backup --check before")
+        self.assertFalse(is_unsaved())
+
+        net.do("n3", "node key release/new --policy release")
+        self.assertIn("lacks keys that n3 has now", net.do("n3", "node backup --check before", code=5).err)
+        self.assertTrue(is_unsaved())
+
+        net.do("n3", "node backup after", seconds=90)
+        net.do("n3", "node backup --check after")
+        self.assertFalse(is_unsaved())
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/host/host_tokens.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/cli/json.h"
@@ -78,7 +79,17 @@ static void compare_status_key(const struct host *here, const char *directory, s
         buf_printf(&d->faults, "the backup lacks the status key that %s has now: make a new one\n", here->name);
 }
 
-static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, bool needs_hsm,
+/* The roster does not list the keys of `node key`. An older backup has no list of its labels, and only root gets the
+ * token's. */
+static bool lacks_token_key(const struct host *here, const char *directory, struct bytes saved_places)
+{
+    CLEANUP(buf_done) struct buf places = {0};
+    if (!here->is_hsm || !path_exists(directory, BACKUP_PLACES) || host_tokens_list(here, &places, NULL) != 0)
+        return false;
+    return backup_places_has_new(buf_view(&places), KEY_PLACE_CONFIGURED, saved_places);
+}
+
+static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct bytes places,
                          struct backup_damage *d)
 {
     struct host here;
@@ -91,11 +102,12 @@ static void compare_keys(const struct host *saved, const char *directory, struct
                    present != NULL ? "compared with the roster that this machine fetched last"
                                    : "not compared with the present ones");
     } else {
-        compare_pin(&here, directory, needs_hsm, d);
+        compare_pin(&here, directory, backup_places_has(places, KEY_PLACE_HSM), d);
         compare_status_key(&here, directory, d);
     }
 
-    if (present != NULL && !backup_keys_cover(keys, present))
+    const bool lacks_node_key = present != NULL && !backup_keys_cover(keys, present);
+    if (lacks_node_key || (is_on_host && lacks_token_key(&here, directory, places)))
         buf_printf(&d->faults, "the backup lacks keys that %s has now: make a new one\n", saved->name);
     loader_close(&cache);
     host_close(&here);
@@ -135,7 +147,7 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
 
     struct buf keys;
     if (file_read(path_in(directory, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &keys, NULL) == 0)
-        compare_keys(saved, directory, buf_view(&keys), backup_places_has(buf_view(&places), KEY_PLACE_HSM), d);
+        compare_keys(saved, directory, buf_view(&keys), buf_view(&places), d);
     else
         buf_str(&d->notices, "the backup does not say which keys it holds, so they may be outdated\n");
     buf_done(&keys);

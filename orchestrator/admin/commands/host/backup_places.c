@@ -23,6 +23,24 @@ bool backup_places_has(struct bytes places, const char *place)
     return backup_places_next(&(struct cursor){places}, place, &(struct bytes){0});
 }
 
+static bool has_label(struct bytes places, const char *place, struct bytes wanted)
+{
+    struct bytes label;
+    for (struct cursor rest = {places}; backup_places_next(&rest, place, &label);)
+        if (bytes_equal(label, wanted))
+            return true;
+    return false;
+}
+
+bool backup_places_has_new(struct bytes places, const char *place, struct bytes earlier)
+{
+    struct bytes label;
+    for (struct cursor rest = {places}; backup_places_next(&rest, place, &label);)
+        if (!has_label(earlier, place, label))
+            return true;
+    return false;
+}
+
 static const char *place_of(const struct host_token *t, const struct path *module)
 {
     const char *name = strrchr(module->text, '/');

@@ -17,5 +17,7 @@ MUST_CHECK int backup_places_read(const struct host *saved, const char *backup, 
 /* Finds the next key in this place. Returns false if there is none. */
 bool backup_places_next(struct cursor *places, const char *place, struct bytes *ret_label);
 bool backup_places_has(struct bytes places, const char *place);
+/* Does `places` have a key in this place that `earlier` does not have there? */
+bool backup_places_has_new(struct bytes places, const char *place, struct bytes earlier);
 
 #endif

@@ -5,11 +5,13 @@
 #include "common/crypto/key_type.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/commands/host/backup.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/key_policy.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/host/host_tokens.h"
 #include "orchestrator/cli/json.h"
 #include <string.h>
 #include <unistd.h>
@@ -117,6 +119,26 @@ static void warn_of_former_owners(const struct host *h, const struct key_command
     }
 }
 
+/* If the token does not list its keys, it counts as having a new one. */
+static bool has_new_key(const struct host *h, struct bytes earlier_places)
+{
+    CLEANUP(buf_done) struct buf places = {0};
+    return host_tokens_list(h, &places, NULL) != 0 || places.len > earlier_places.len;
+}
+
+/* Status warns of a new key until the next backup. */
+static int run_tokend_and_note_key(const struct host *h, const struct key_command *o, const struct note_key *owner,
+                                   struct buf *ret_public, struct err *err)
+{
+    CLEANUP(buf_done) struct buf places = {0};
+    (void)!host_tokens_list(h, &places, NULL);
+    TRY(run_tokend(h, o, owner, ret_public, err));
+
+    if (!o->remove && has_new_key(h, buf_view(&places)))
+        backup_record_keys(h, bytes_str("\n"));
+    return 0;
+}
+
 static int key_run(struct host *h, struct err *err)
 {
     const struct key_command *o = (const struct key_command *)h->command;
@@ -142,7 +164,7 @@ static int key_run(struct host *h, struct err *err)
     CLEANUP(buf_done) struct buf reference;
     buf_init(&reference, OUTPUT_MAX);
     buf_printf(&reference, "%s:%s:%s:%s:", o->host.word, o->policy, o->use, h->name);
-    TRY(run_tokend(h, o, &owner->key, &reference, err));
+    TRY(run_tokend_and_note_key(h, o, &owner->key, &reference, err));
     if (o->remove)
         warn_of_former_owners(h, o, &owner->key);
     if (buf_cstr(&reference) == NULL)
