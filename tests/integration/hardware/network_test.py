@@ -123,6 +123,18 @@ class People:
             self.assertEqual(self.touches(command, code=2), 1)
             hardware_keys.allow_touches(net["carol"], None)
 
+    def step_7_then_approve_follows_a_node_to_another_address(self):
+        """Carol's cache keeps the old address, because `approve` spares her the touch for a login."""
+        net = self.net
+        net.do("alice", "invite")
+        net.do("n1", f"node join {net.invitation} --address 10.0.0.11:7601 --gossip 10.0.0.11:7700 --region west --operator alice")
+        net.each(("alice", "bob"), "add --nodes n1=alice")
+        until(lambda: self.touches("approve") == 1 and "n1" not in self.done.err, 10, "n1 answers")
+        net.do("n4", "node stop")
+        self.assertIn("Requests may be missing", net.do("carol", "approve").out)
+        net.do("n4", "node start", seconds=120)
+        renewing.await_node(net, "n4")
+
     def step_8_a_node_is_replaced(self):
         net = self.net
         renewing.replace(net, "n1", "n5", 15, "alice")

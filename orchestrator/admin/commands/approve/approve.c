@@ -24,11 +24,27 @@ static bool is_interactive(const struct approve_run *d)
 
 /* ---- listing */
 
-static int refresh(struct approve_run *d, bool respects_backoff, struct err *err)
+static int read_boards(struct approve_run *d, bool respects_backoff, struct err *err)
 {
     TRY(board_client_update(&d->client, respects_backoff, err));
     hardware_key_follow(shelf_root(depot_shelf(d->client.depot)));
     return inbox_fill(&d->inbox, &d->client, err);
+}
+
+static uint64_t roster_version(const struct approve_run *d)
+{
+    const struct document *roster = shelf_roster(depot_shelf(d->client.depot));
+    return roster != NULL ? roster->version : 0;
+}
+
+/* The nodes that answer may send a newer roster, with further nodes or other addresses. */
+static int refresh(struct approve_run *d, bool respects_backoff, struct err *err)
+{
+    const uint64_t known = roster_version(d);
+    TRY(read_boards(d, respects_backoff, err));
+    if (roster_version(d) == known)
+        return 0;
+    return read_boards(d, false, err);
 }
 
 /* Describes why the list may be incomplete. */
@@ -69,6 +85,14 @@ static void print_json(struct inbox_item *const *items, size_t count, bool as_li
     (void)cli_print(&out);
 }
 
+static bool has_silent_node(const struct board_client *r)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->board == NULL)
+            return true;
+    return false;
+}
+
 static int do_list(struct approve_run *d, struct err *err)
 {
     size_t mine = 0;
@@ -87,6 +111,8 @@ static int do_list(struct approve_run *d, struct err *err)
 
     (void)puts(mine == 0 ? "No request is waiting for you."
                          : "Answer with `enfilade approve yes ID`, or `enfilade approve no ID --comment TEXT`.");
+    if (has_silent_node(&d->client))
+        (void)puts("Requests may be missing, because not all nodes have answered.");
     return 0;
 }
 
