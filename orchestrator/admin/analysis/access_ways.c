@@ -2,6 +2,7 @@
 #include "orchestrator/admin/analysis/access_ways.h"
 #include "common/base/macros.h"
 #include "common/factors/evidence.h"
+#include "orchestrator/admin/analysis/policy_first.h"
 #include <string.h>
 
 /* ---- what a group has */
@@ -219,6 +220,11 @@ static bool by_next_shares(const struct access_question *q)
            by_shares(&(struct access_question){.access = q->access, .envelope = q->access->next, .group = q->group});
 }
 
+static bool by_next_shares_beside_keys(const struct access_question *q)
+{
+    return policy_first_is_for_keys(q->access->policy) && by_next_shares(q);
+}
+
 /* A token key is not split. Each member of the last stage has all of it. */
 static struct shares count_token_keys(const struct access_question *q)
 {
@@ -377,6 +383,10 @@ static const struct access_way ways[] = {
     {"root-roster", ACCESS_READS_LATER, NULL, "by using their rights as administrators to add nodes of their own",
      THRESHOLD_FIX("root"), by_appointed_roster},
     {"next-shares", ACCESS_READS_LATER, NULL, "by using the shares that their nodes would get",
+     "That policy is for signing keys, with which the operator of a key's node can sign alone. Put no ordinary secrets "
+     "there",
+     by_next_shares_beside_keys},
+    {"next-shares", ACCESS_READS_LATER, NULL, "by using the shares that their nodes would get",
      "Put only trial values there until it needs nodes of several operators (manual: Fit a policy to the network)",
      by_next_shares},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
@@ -419,7 +429,7 @@ bool access_ways_is_intended(const struct access_way *way)
     static bool (*const intended[])(const struct access_question *q) = {
         by_issuer,       by_verifier,  by_pcr11_key,         by_own_keys,
         by_build,        by_recovery,  by_erasing_own_stage, by_erasing_token_key,
-        by_single_share, by_token_key, by_next_shares};
+        by_single_share, by_token_key, by_next_shares,       by_next_shares_beside_keys};
     for (size_t i = 0; i < COUNT_OF(intended); i++)
         if (way->is_open == intended[i])
             return true;

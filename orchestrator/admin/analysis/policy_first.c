@@ -45,7 +45,7 @@ bool policy_first_is_empty(const struct document *policy, const struct root *roo
     return json_equal(expected, actual) || mutant("EMPTY_POLICY");
 }
 
-bool policy_first_is_for_keys(const struct document *policy)
+bool policy_first_is_for_keys(const struct policy *policy)
 {
-    return policy->policy.operation_count == 1 && str_equal(policy->policy.operations[0], KEY_OPERATION);
+    return policy->operation_count == 1 && str_equal(policy->operations[0], KEY_OPERATION);
 }

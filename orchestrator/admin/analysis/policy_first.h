@@ -21,6 +21,6 @@ bool policy_first_awaits_owner(const struct document *policy);
  * policy hides nothing, so its owner may sign it, or a version that follows from it, without reading it. */
 bool policy_first_is_empty(const struct document *policy, const struct root *root, const struct document *roster);
 
-bool policy_first_is_for_keys(const struct document *policy); /* Is signing its only operation? */
+bool policy_first_is_for_keys(const struct policy *policy); /* Is signing its only operation? */
 
 #endif

@@ -58,7 +58,7 @@ static bool survives_less(const struct policy_template *t, const struct document
 bool policy_fit_is_weaker(const struct document *policy, const struct document *roster, const struct policy_shape *best)
 {
     const struct policy_template *t = policy->policy.templates;
-    if (policy_first_is_for_keys(policy))
+    if (policy_first_is_for_keys(&policy->policy))
         return false;
 
     if (best->separates_operators && !separates_operators(t))

@@ -25,9 +25,10 @@ void prefix_policies_add(struct prefix_policies *s, const struct document *polic
     s->at[s->count++] = (struct prefix_policy){policy, policy_prefix_of(policy), is_planned};
 }
 
-static bool is_halted(const struct document *status, const char *policy)
+bool prefix_policies_is_halted(const struct document *status, const char *policy)
 {
-    return status_lists_policy_halt(status, policy) || revoked_is_removed_policy(status, bytes_str(policy));
+    return status != NULL &&
+           (status_lists_policy_halt(status, policy) || revoked_is_removed_policy(status, bytes_str(policy)));
 }
 
 static void open_policies(struct prefix_policies *s, const struct shelf *shelf, bool has_halted)
@@ -36,7 +37,7 @@ static void open_policies(struct prefix_policies *s, const struct shelf *shelf, 
     prefix_policies_init(s, shelf, shelf_root(shelf));
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct document *policy = shelf_policy_of_entry(shelf, &status->status.documents[i]);
-        if (policy != NULL && (has_halted || !is_halted(status, policy->name)))
+        if (policy != NULL && (has_halted || !prefix_policies_is_halted(status, policy->name)))
             prefix_policies_add(s, policy, false);
     }
 }

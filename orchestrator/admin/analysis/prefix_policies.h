@@ -64,4 +64,7 @@ bool prefix_policies_is_further(const struct prefix_policies *s, const struct pr
 bool prefix_policies_may_serve(const struct prefix_policies *s, const struct prefix_policy *p,
                                const struct root_owner *o);
 
+/* Is this policy halted by its name, or removed? A removal begins with such a halt. */
+bool prefix_policies_is_halted(const struct document *status, const char *policy);
+
 #endif

@@ -94,8 +94,8 @@ static void describe_version(void *arg, const struct guard_version *v)
             return;
         k->removed_count++;
         if (k->removed_count <= GUARD_NAMED_MAX)
-            add_line(k->words, WORDS_SECRETS, v, "is removed, and can no longer be restored afterwards: %s",
-                     v->why.text);
+            add_line(k->words, WORDS_SECRETS, v,
+                     "has a removed or withdrawn version that can no longer be restored afterwards: %s", v->why.text);
     } else if (v->effect != IMPACT_NONE) {
         describe_closing(k, v);
     } else if (change_guard_lists(k->change, v->envelope)) {

@@ -149,7 +149,7 @@ bool change_can_sign_later(const struct change *c, const struct change_document 
 {
     const bool is_new = d->before == NULL && claimed != NULL && !c->base_root->root.is_founding &&
                         root_find_prefix(&c->base_root->root, claimed->prefix) == NULL;
-    return is_new && d->next->policy.approver_set_count == 0 && !policy_first_is_for_keys(d->next) &&
+    return is_new && d->next->policy.approver_set_count == 0 && !policy_first_is_for_keys(&d->next->policy) &&
            policy_devices_admits_nobody(d->next);
 }
 

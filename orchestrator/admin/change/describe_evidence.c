@@ -99,10 +99,13 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
     const char *source = describe_evidence_source(k, p, workload);
     found->has_enrolled_values |= source == NULL;
     found->has_further_values |= source == NULL && was != NULL;
+    const struct document *status = k->network[AFTER].status;
+    const bool is_revoked = status != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(workload));
     if (source != NULL)
         change_words_add(w, was != NULL ? WORDS_WEAKER : WORDS_ACCESS,
-                         "Policy %s accepts %s with the PCR values that policy %s has for it.", p->version[AFTER]->name,
-                         workload, source);
+                         "Policy %s accepts %s with the PCR values that policy %s has for it.%s",
+                         p->version[AFTER]->name, workload, source,
+                         is_revoked ? " That has no effect, because the workload is removed or revoked." : "");
 }
 
 void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w)

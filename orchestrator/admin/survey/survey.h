@@ -117,6 +117,7 @@ struct survey {
     struct remote_consents consents;
     struct change_pending changes;
     struct err changes_error;
+    size_t waiting_record_count;    /* changes of single secrets that wait for the policy role */
     struct survey_expiry *expiries; /* the earliest first */
     size_t expiry_count;
 

@@ -71,7 +71,7 @@ class Lost(unittest.TestCase):
 
     def step_3_the_report_counts_the_openings_without_names(self):
         self.assertGreater(self.lost_count, 0)
-        self.assertIn(f"note: {self.lost_count} of the listed openings lack their names", self.audit(NEW, "report --json --without n1").err)
+        self.assertIn(f"note: {self.lost_count} of the openings lack their names", self.audit(NEW, "report --json --without n1").err)
         self.assertNotIn("names", self.audit(OLD, "report --json --without n1").err)
 
     def step_4_the_lost_log_spoils_only_its_own_period(self):

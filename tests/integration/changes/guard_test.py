@@ -127,7 +127,7 @@ class Guard(Case):
         w = self.w
         w.on("frank", "secret", "withdraw", "shop/db", "--before", "2")
         change = self.without_n1("--dry-run")
-        self.says(change, "secrets", "Secret shop/db of frank is removed, and can no longer be restored afterwards")
+        self.says(change, "secrets", "Secret shop/db of frank has a removed or withdrawn version that can no longer be restored")
         self.assertEqual(change["outages"], 0)
         made = world.execute([world.BIN / "enfilade-bridge", "key", "shop/vault", "--policy", "narrow"], w.env_of("frank"), cwd=w.home("frank"))
         self.assertEqual(made.code, 0, made)

@@ -141,6 +141,37 @@ class Sites(unittest.TestCase):
         report = net.report("carol")
         self.assertEqual([row["bears"] for row in report["secrets"]], [1])
         self.assertNotIn("alone can read", json.dumps(report["findings"]))
+        self.assertEqual(report["access"]["alone"], [])
+        self.assertRegex(net.printed["carol", "cat check/network.yaml"], r"(?s)name: carol.*name: n1.*name: laptop")
+        self.assertRegex(net.printed["carol", "enfilade add --fit shop/"], "accepts laptop .* removed or revoked")
+        self.check_the_withdrawn_version(net)
+
+    def check_the_withdrawn_version(self, net):
+        net.do("bob", "secret withdraw shop/db --before 2")
+        audit = net.do("bob", "audit report", seconds=90)
+        self.assertIn("withdraw", audit.out)
+        self.assertNotRegex(audit.out + audit.err, "rollback|may be missing")
+        self.assertIn("Its policy alice is halted or removed", net.do("bob", "secret history shop/db").out)
+
+        net.do("bob", "secret restore shop/db", code=3)
+        [change] = json.loads(net.do("carol", "change list --json").out)["secrets"]
+        self.assertIn("no workload can open this version", change["report"])
+        status = net.do("carol", "network status", code=None, seconds=90).out
+        self.assertIn("1 change waits for the policy role", status)
+        self.assertNotIn("Pending changes: none", status)
+
+    def test_join_on_the_wrong_host(self):
+        net = Alone(FIRST_HALF)
+        net.do("laptop", "invite")
+        said = net.do("n1", f"node join {net.invitation} --address n2.example.net --listen 0.0.0.0 --region east --operator bob").err
+        net["n1"].power_off()
+        net["n1"].boot()
+        self.assertIn("pending", net.do("n1", "node start").out)
+        self.assertEqual(net["laptop"].run(f"enfilade secret get {NAME} --wait=60s", seconds=90).out, VALUE)
+
+        back = re.search("take it back with `enfilade ([^`]+)`", said)[1]
+        self.assertIn("serving", net.do("n1", back.replace("INVITATION", net.invitation) + " --listen 0.0.0.0", seconds=90).out)
+        self.assertEqual(net["laptop"].run(f"enfilade secret get {NAME} --wait=60s", seconds=90).out, VALUE)
 
 
 if __name__ == "__main__":

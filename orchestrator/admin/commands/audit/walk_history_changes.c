@@ -138,6 +138,16 @@ static uint64_t date_of(const struct walk_history *c, const struct walk_record *
     return d->issued_ms <= c->pruned_ms || walk_history_may_be_late_copy(c, p) ? d->issued_ms : logged_ms;
 }
 
+/* A new node logs these before it knows the network's level, and so without details. */
+static bool is_root_or_roster(const struct walk_history *c, const uint8_t hash[HASH_LEN])
+{
+    const struct rosters *rosters = &c->history.rosters;
+    for (size_t i = 0; i < rosters->count; i++)
+        if (hash_equal(rosters->at[i]->hash, hash))
+            return true;
+    return shelf_find_hash(c->shelf->shelf, DOCUMENT_ROOT, hash) != NULL;
+}
+
 void walk_history_changes_add(struct walk_history *c, const struct walk_record *p)
 {
     const struct log_event *first = p->events[0];
@@ -166,7 +176,8 @@ void walk_history_changes_add(struct walk_history *c, const struct walk_record *
     memcpy(change.document_hash, first->link_hash, HASH_LEN);
 
     c->stats.false_details_count += p->has_false_details;
-    c->stats.unknown_change_count += change.action == NULL && !p->has_row && !p->is_hidden;
+    const bool lacks_details = change.action == NULL && !p->has_row && !p->is_hidden;
+    c->stats.unknown_change_count += lacks_details && !is_root_or_roster(c, first->link_hash);
 
     const char *wanted = c->filter.secret;
     bool is_excluded = wanted != NULL && (change.secret == NULL || !str_equal(change.secret, wanted));

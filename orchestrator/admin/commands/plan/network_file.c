@@ -226,8 +226,10 @@ static int check_holder(struct network_file *f, size_t i, struct err *err)
                        field_of("holders", i, ".key", field));
     for (size_t k = 0; k < i; k++)
         if (memcmp(f->holders[k].parsed.public, h->parsed.public, ED25519_PUBLIC_LEN) == 0)
-            return err_set(err, ERR_CONFIG, "%s: %s has the same key; list each key once",
-                           field_of("holders", i, ".key", field), f->holders[k].name);
+            return err_set(err, ERR_CONFIG,
+                           "%s: %s has the same key as %s. List each key once; a second key on one machine needs "
+                           "`enfilade connect` with another --config",
+                           field_of("holders", i, ".key", field), f->holders[k].name, h->name);
 
     h->parsed_hardware = hardware_kind_from(bytes_str(h->hardware));
     if (h->hardware != NULL && h->parsed_hardware == HARDWARE_NONE)

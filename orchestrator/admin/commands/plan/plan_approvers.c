@@ -209,7 +209,7 @@ static void require_at_last_stage(const json_t *template, json_t *approvals)
 static void require_approvals(const struct document *d, json_t *rules)
 {
     const struct policy *policy = &d->policy;
-    const char *text = policy_first_is_for_keys(d) ? "Signs with a key of " : "Opens a secret of ";
+    const char *text = policy_first_is_for_keys(&d->policy) ? "Signs with a key of " : "Opens a secret of ";
     const uint64_t within_s = min_u64(FIRST_WITHIN_S, policy->chain_lifetime_ms / 1000);
     json_auto_t *approvals =
         json_pack("{s{so ss ss+ so}}", "approvals", "count", json_sprintf("%u", FIRST_COUNT), "of", FIRST_SET, "text",

@@ -283,7 +283,7 @@ static int check_kept(const struct planning *p, const struct root_owner *o, cons
 {
     if (own == NULL || plan_has_files(p))
         return 0;
-    if (asks_for_keys(p, o) && !policy_first_is_for_keys(own))
+    if (asks_for_keys(p, o) && !policy_first_is_for_keys(&own->policy))
         return err_set(err, ERR_CONFIG,
                        "the names %s* have policy %s already, which is not for signing keys. Give the keys a prefix "
                        "of their own",

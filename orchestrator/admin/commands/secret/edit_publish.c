@@ -229,10 +229,26 @@ static int write_record(struct edit_job *j, struct err *err)
     }
 }
 
+/* A further record would close nothing, and the nodes would log it as a rollback. It is written all the same unless
+ * every node has the last one, because the last command may have ended before the withdrawal was in effect. */
+static bool is_withdrawn_already(const struct edit_job *j)
+{
+    const struct secret_bounds before = j->held.state.bounds, after = j->state.bounds;
+    if (j->edit.kind != EDIT_WITHDRAW)
+        return false;
+    if (j->edit.version == 1)
+        return true;
+
+    const bool is_same = before.withdrawn_below == after.withdrawn_below && before.removed_below == after.removed_below;
+    return is_same && j->held.list.record_holder_count >= j->remote->voter_count;
+}
+
 int edit_publish(struct edit_job *j, struct err *err)
 {
     if (!has_records(j))
         return withdraw_in_status(j, err);
+    if (is_withdrawn_already(j))
+        return 0;
 
     int rc = write_record(j, err);
     if (rc == 0 || !j->may_have_effect)

@@ -142,7 +142,7 @@ static void warn_of_unusual_policy(const struct remote *r, const struct put_plan
             "%s stays under the old policy %s, which is weaker than policy %s. An owner's put without --policy "
             "moves it there",
             plan->secret.name, policy, fitted);
-    if (policy_first_is_for_keys(plan->policy))
+    if (policy_first_is_for_keys(&plan->policy->policy))
         warnings_add("policy %s is for signing keys, so one operator may be able to read a value under it. Put values "
                      "under another prefix",
                      policy);

@@ -10,6 +10,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/named.h"
@@ -473,6 +474,9 @@ static void write_closed(const struct listing *l, struct buf *out)
             buf_str(out, " by a withdrawal in the status, which only the root role can lift.\n");
         else if (row->delete_ms != 0 && row->delete_ms <= now_ms())
             buf_str(out, ", and the nodes are deleting it.\n");
+        else if (prefix_policies_is_halted(shelf_last_status(l->remote->shelf), row->policy))
+            buf_printf(out, ". Its policy %s is halted or removed, so it would not open after a restore.\n",
+                       row->policy);
         else
             buf_printf(out, ". It can be restored until %s.\n", row->delete_ms != 0 ? until : "it is destroyed");
     }

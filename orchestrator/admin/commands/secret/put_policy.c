@@ -45,7 +45,7 @@ static struct candidates find_all(const struct prefix_policies *s, const struct 
 
 static bool can_serve(const struct document *policy, const char *name)
 {
-    return !policy_devices_admits_nobody(policy) && !policy_first_is_for_keys(policy) &&
+    return !policy_devices_admits_nobody(policy) && !policy_first_is_for_keys(&policy->policy) &&
            access_subjects_check_name(&policy->policy, name, NULL) == 0;
 }
 

@@ -1,6 +1,7 @@
 /* survey_access: asks the analysis about each policy in force, and about each secret that the survey has examined. */
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "common/base/cleanup.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include <string.h>
@@ -34,7 +35,8 @@ static int take_policy(struct survey *s, const struct document *policy, struct e
     CLEANUP(access_close) struct access a;
     TRY(access_open(&s->network, policy, &a, err));
 
-    access_findings_add_policy(&s->access, &a);
+    if (!prefix_policies_is_halted(s->status, policy->name)) /* nothing can be stored or opened under it */
+        access_findings_add_policy(&s->access, &a);
     for (size_t i = 0; i < s->secret_count; i++) {
         struct survey_secret *secret = &s->secrets[i];
         if (secret->policy != policy)

@@ -87,6 +87,11 @@ void survey_changes_find(struct survey *s)
         find_delay(s, &s->changes.at[i]);
     }
 
+    if (s->waiting_record_count > 0)
+        findings_add(
+            s, SURVEY_OK, NULL,
+            "%zu %s for the policy role to restore or destroy versions of a secret; see `enfilade change list`",
+            s->waiting_record_count, s->waiting_record_count == 1 ? "change waits" : "changes wait");
     if (s->changes_error.code == 0)
         find_unfinished_replacements(s);
     change_lost_each(&s->changes, s->remote->shelf, add_note, s);

@@ -88,8 +88,9 @@ static void put_totals(const struct survey *s, struct buf *out)
                                               : "copies of the scarcest large value",
                   out);
 
-    put_total("", s->changes_error.code == 0, count_open_changes(s),
-              count_open_changes(s) == 1 ? "pending change" : "pending changes", out);
+    const size_t pending_count = count_open_changes(s) + s->waiting_record_count;
+    put_total("", s->changes_error.code == 0, pending_count, pending_count == 1 ? "pending change" : "pending changes",
+              out);
 
     if (s->signer[0] != '\0')
         buf_str(out, "<p><b class=\"good\">active</b>status signer<small>");
@@ -145,8 +146,9 @@ static void put_changes(const struct survey *s, struct buf *out)
 {
     buf_str(out, "<section><h2>Pending changes</h2>\n");
     if (count_open_changes(s) == 0) {
+        const char *none = s->waiting_record_count > 0 ? "They concern only single secrets." : "There are none.";
         buf_printf(out, "<p class=\"dim\">%s</p></section>\n",
-                   s->changes_error.code != 0 ? "They could not be read." : "There are none.");
+                   s->changes_error.code != 0 ? "They could not be read." : none);
         return;
     }
 

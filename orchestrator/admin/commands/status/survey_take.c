@@ -2,10 +2,12 @@
 #include "orchestrator/admin/commands/status/survey_take.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/spec.h"
+#include "orchestrator/admin/change/change_record.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -96,6 +98,13 @@ static bool is_development(const struct survey *s)
     return str_equal(s->remote->network, SPEC_DEFAULT_NETWORK);
 }
 
+static int count_if_waiting(void *count, struct change_record *c, struct err *err)
+{
+    (void)err;
+    *(size_t *)count += c->state == CHANGE_WAITING;
+    return 0;
+}
+
 int survey_take(struct remote *r, const struct cli_list *without, struct survey *ret, struct err *err)
 {
     *ret = (struct survey){.remote = r};
@@ -106,6 +115,8 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
         survey_secrets_take(ret);
         remote_consents_list(r, &ret->consents);
         (void)!change_pending_read(r, r->shelf, &ret->changes, &ret->changes_error);
+        if (ret->changes_error.code == 0 && shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
+            (void)!change_record_each(r, NULL, NULL, count_if_waiting, &ret->waiting_record_count, &ret->changes_error);
     } else {
         (void)err_set(&ret->secrets_error, ERR_UNAVAILABLE, "no node answers");
         ret->changes_error = ret->secrets_error;

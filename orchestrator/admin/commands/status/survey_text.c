@@ -202,7 +202,7 @@ static void put_changes(const struct survey *s, struct buf *out)
         buf_str(out, "\n");
     }
 
-    if (count == 0)
+    if (count == 0 && s->waiting_record_count == 0)
         buf_printf(out, "Pending changes: %s\n", s->changes_error.code != 0 ? "unknown" : "none");
 }
 

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/change/change_record_command.h"
 #include "common/base/cleanup.h"
 #include "common/documents/secret_kind.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/change/change_record.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "proto/level.h"
@@ -44,7 +45,7 @@ static const char *effect_on(const struct change_record *c, const struct documen
     return NULL;
 }
 
-static void write_effects(const struct change_record *c, struct buf *out)
+static void write_effects(const struct remote *r, const struct change_record *c, struct buf *out)
 {
     const struct remote_secret *held = &c->held;
     const struct document *current = secret_state_current(&c->after, held->envelopes, held->count);
@@ -58,6 +59,8 @@ static void write_effects(const struct change_record *c, struct buf *out)
             continue;
         buf_printf(out, "  Version %" PRIu64 " (policy %s, operation %s%s%s) %s.\n", e->generation, e->policy_name,
                    e->operation, template[0] != '\0' ? ", weakest template " : "", template, effect);
+        if (prefix_policies_is_halted(shelf_last_status(r->shelf), e->policy_name))
+            buf_str(out, "    That policy is halted or removed, so no workload can open this version now.\n");
         if (c->record->record.destroys && secret_kind_of(e) == SECRET_KIND_DECRYPTING)
             buf_str(out, "    It is a key of enfilade-bridge. Data that is still encrypted with it is lost.\n");
     }
@@ -87,7 +90,7 @@ static void write_json(const struct remote *r, const struct change_record *c, st
     buf_init(&effects, DIAGNOSTICS_OUTPUT_MAX);
     write_summary(r, c, &summary);
     if (c->state == CHANGE_WAITING)
-        write_effects(c, &effects);
+        write_effects(r, c, &effects);
 
     json_text(j, "id", c->id);
     json_text(j, "state", change_state_name(c->state));
@@ -149,7 +152,7 @@ static int print(const struct change_session *s, const struct change_record *c, 
     else
         write_entry(s->loader.remote, c, &o.out);
     if (!s->json && c->state == CHANGE_WAITING)
-        write_effects(c, &o.out);
+        write_effects(s->loader.remote, c, &o.out);
     if (diagnostics_output_print(&o) != EXIT_DONE)
         return err_set(err, ERR_IO, "the change could not be printed");
     return 0;

@@ -268,10 +268,11 @@ static int parse_arguments(struct adding *a, struct err *err)
 static int use_line(struct adding *a, const char *list, const char *field, const char *name, struct err *err)
 {
     json_t *value = join_lines_take(a->lines, field, name);
+    const bool is_status_key = str_equal(field, "key") && json_object_get(a->edit.operators, name) != NULL;
     if (value == NULL)
         return err_set(err, ERR_USAGE,
-                       "no line has the %s of %s; get it from its own sender, and give it on standard input", field,
-                       name);
+                       "no line has the %s of %s; get it from its own sender, and give it on standard input%s", field,
+                       name, is_status_key ? ". A node prints that line if `enfilade node join` has --status-key" : "");
     (void)json_object_set_new(network_edit_row(a->edit.file, list, name), field, value);
     return 0;
 }
