@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+# old_manual_test: the commands in the manual of release 0.8 give the same exit codes and JSON with that release's programs and with today's.
+"""`old_manual_test.py PART` follows some pages once with each release, and compares the calls of `enfilade`. It ignores all text.
+
+  development   The ```sh blocks, each page on a development network of its own.
+  a story       The ```sh host blocks of its pages, one page after the other on setup.md's network.
+  remaining     The commands of all other ```sh host blocks, which need hardware, a cloud or other programs. They run without a network,
+                so this shows only that both releases accept their options, and then fail alike."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import textwrap
+from unittest import mock
+
+import guides_test
+import machines
+import recorded_calls
+import releases
+import setup_page
+import world
+from old_readers import Readers
+from recorded_calls import RECORDER, Call
+
+OLD = "0.8"
+STORIES = {
+    "changes": ["changes"],
+    "nodes": ["nodes"],
+    "incidents": ["emergencies/halt", "emergencies/workload", "emergencies/lost-data", "emergencies/administrator-key", "leaving/member"],
+    "replace_nodes": ["emergencies/replace-nodes", "emergencies/restored-copy"],
+    "status_key": ["emergencies/status-key"],
+    "administrator": ["guides/break-glass", "leaving/administrator", "leaving/approver"],
+    "signer": ["leaving/signer"],
+}
+# These follow each page, and compare the state that it has left.
+INSPECTION = """enfilade network status --all
+enfilade secret list --all
+enfilade secret show shop/db
+enfilade secret history shop/db
+enfilade change list --all
+enfilade device list
+"""
+
+
+def manual(directory):
+    """Returns the old release's pages by their names."""
+    archive = subprocess.check_output(["git", "-c", "safe.directory=*", "-C", world.TOP, "archive", releases.COMMITS[OLD], "deploy/manual", "README.md"])
+    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
+    return {str(page.relative_to(directory)).removeprefix("deploy/manual/").removesuffix(".md"): page for page in sorted(directory.rglob("*.md"))}
+
+
+def host_blocks(page):
+    return [textwrap.dedent(block) for block in re.findall(r"(?ms)^ *```sh host\n(.*?)^ *```$", page.read_text())]
+
+
+def programs_of(release):
+    return setup_page.programs_of(OLD) if release == OLD else contextlib.nullcontext()
+
+
+def new_records(page):
+    records = pathlib.Path("/mnt/records", page.replace("/", "-"))
+    records.mkdir(parents=True)
+    return records
+
+
+def record_development(pages, release):
+    calls = {}
+    with tempfile.TemporaryDirectory(prefix="enf-prefix-") as prefix:
+        with mock.patch.object(world, "BIN", releases.programs(OLD) if release == OLD else world.BIN):
+            guides_test.make_prefix(pathlib.Path(prefix))
+
+        for name, page in pages.items():
+            if any(guides_test.commands(page)):
+                records = new_records(name)
+                if "enfilade dev stop" not in page.read_text():
+                    page.write_text(page.read_text() + f"```sh\nset +e; trap - ERR\n{INSPECTION}```\n")
+                with mock.patch.dict(os.environ, BASH_ENV=str(RECORDER), RECORDS=str(records)), mock.patch.object(guides_test, "LAST_STATUS", ""):
+                    _, output = guides_test.run(page, pathlib.Path(prefix))
+                assert "FAILED: " not in output, f"{name} fails with the programs of {release}:\n{output}"
+                calls[name] = recorded_calls.read(records)
+    return calls
+
+
+def record_story(pages, names):
+    setup = new_records("setup")
+    readers = Readers(pages["setup"].read_text(), setup)
+    calls = {"setup": recorded_calls.read(setup)}
+    for name in names:
+        records = new_records(name)
+        readers.follow_further_page(host_blocks(pages[name]), records)
+        readers.follow_script("carol", INSPECTION)
+        calls[name] = recorded_calls.read(records)
+    return calls
+
+
+def record_remaining(pages):
+    machine, calls = machines.Site().add("alone", 10), {}
+    followed = {"setup", *(name for story in STORIES.values() for name in story)}
+    for name in (name for name in pages if name not in followed):
+        lines = "".join(host_blocks(pages[name])).replace("\\\n", "")
+        commands = re.findall(r"(?m)(?:^|\| |sudo |\$\()(enfilade [a-z](?:'[^']*'|\"[^\"]*\"|[^'\"|<>#&;)\n])*)", lines)
+        records = new_records(name)
+        for command in commands:
+            machine.run(f"RECORDS={records}; . /mnt/{RECORDER.name}; set +u; {command}", code=None)
+        calls[name] = recorded_calls.read(records)
+    return calls
+
+
+def record(part, release):
+    """Returns the calls of each page. This needs namespaces of its own."""
+    subprocess.run(f"mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade /mnt/manual && cp {RECORDER} /mnt", shell=True, check=True)
+    pages = manual(pathlib.Path("/mnt/manual"))
+    if part == "development":
+        return record_development(pages, release)
+    with programs_of(release):
+        return record_remaining(pages) if part == "remaining" else record_story(pages, STORIES[part])
+
+
+def recorded_apart(part, release):
+    with tempfile.NamedTemporaryFile("r", dir="/tmp") as file:
+        code = subprocess.run([sys.executable, "-B", __file__, part, release, file.name], check=False).returncode
+        if code != 0:
+            sys.exit(code)
+        return {page: [Call(*call) for call in calls] for page, calls in json.load(file).items()}
+
+
+def check_comparison(calls):
+    """The negative control: another exit code, a lost key and a lost call are each noticed."""
+    call = next(call for call in calls if call.facts)
+    for changed in ([call._replace(code=call.code + 1)], [call._replace(facts=call.facts[:-1])], []):
+        assert any(recorded_calls.differences([call], changed)), changed
+
+
+def compare(part):
+    old, new = recorded_apart(part, OLD), recorded_apart(part, "today")
+    faults = [f"{page}: enfilade {command}: {text}" for page in old for command, text in recorded_calls.differences(old[page], new[page])]
+
+    calls = [call for calls in old.values() for call in calls]
+    check_comparison(calls)
+    print(f"Compared {len(calls)} calls. With release {OLD}, {sum(call.code == 0 for call in calls)} of them exited with 0, "
+          f"and {sum(bool(call.facts) for call in calls)} printed JSON.", *faults, sep="\n")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    if len(sys.argv) == 2:
+        sys.exit(compare(sys.argv[1]))
+    machines.isolate()
+    pathlib.Path(sys.argv[3]).write_text(json.dumps(record(*sys.argv[1:3])))

@@ -1,0 +1,129 @@
+# old_readers: people who type the ```sh host blocks of release 0.8's manual on that release's setup.md network, with each call recorded.
+"""They go on after a command that fails, and read JSON where the pages show text."""
+import json
+import re
+import subprocess
+
+import cases
+import machines
+import recorded_calls
+import setup_page
+from world import TOP, until
+
+SAVE_DATA = re.search(r"(?m)^ExecStart=(.*)", (TOP / "deploy/systemd/enfilade-backup.service").read_text())[1]
+REPAIR = "enfilade repair\n"
+CHANGES_THE_NETWORK = r"enfilade (add|remove|change|revoke|halt|repair)\b"
+
+
+def message_from(document):
+    """Returns the invitation and the lines that a person would pass on."""
+    name = document.get("node") or document.get("workload") or document.get("name")
+    key = document.get("status_key") or ("name" in document and document.get("key"))
+    lines = [document.get("invitation"), key and f"- {{name: {name}, key: {key}}}",
+             "fingerprint" in document and f"- {{name: {name}, fingerprint: {document['fingerprint']}}}",
+             document.get("state") == "applied" and "Change X is applied."]
+    return "".join(f"{line}\n" for line in lines if line)
+
+
+class Readers(setup_page.Network):
+    def __init__(self, setup, records):
+        self.records = records
+        self.backup_key = subprocess.run(["age-keygen"], capture_output=True, text=True, check=True).stdout
+        super().__init__(setup)
+
+    def recorded(self, script):
+        return f"RECORDS={self.records}; . /mnt/{recorded_calls.RECORDER.name}; {script}"
+
+    def follow(self, machine, line):
+        super().follow(machine, self.recorded(line))
+
+    def notice(self, result):
+        said = "".join(message_from(document) for document in recorded_calls.documents(result.out) if isinstance(document, dict))
+        super().notice(machines.Result(0, said or result.out, result.err, 0))
+        return result
+
+    def enroll(self, machine, line):
+        self.tpm_of(machine)
+        job = machine.start(line)
+        until(lambda: "fingerprint" in job.output() or job.has_ended(), 10, f"{machine.name} prints its line")
+        self.notice(machines.Result(0, job.read(1), job.read(2), 0))
+        self.enrolling.append(job)
+
+    # ---- further pages
+
+    def answer(self, name, command):
+        """Returns the JSON of a call that is not recorded."""
+        return json.loads(self[name].run(f"enfilade {command} --json", code=None, seconds=90).out or "{}")
+
+    def fill_in(self, name, script):
+        words = {"INVITATION": lambda: self.invitation, "NAME": lambda: setup_page.NAME, "VERSION": lambda: "1",
+                 "RECIPIENT": lambda: re.search(r"age1\w+", self.backup_key)[0],
+                 "CHANGE": lambda: "".join(change["id"] for change in self.answer(name, "change list")["changes"][-1:]),
+                 "ID": lambda: until(lambda: self.answer(name, "approve"), 30, "a request waits")[0]["id"]}
+        script = script.replace("status.change", "/mnt/status.change")  # People pass this file on.
+        return re.sub(rf"(?<![/\w])({'|'.join(words)})\b", lambda word: words[word[0]](), script)
+
+    def prepare(self, name, script):
+        """Does what the page's text has happen before this script."""
+        if name not in self.machines:
+            address = re.search(r"--address 10\.0\.0\.(\d+)", script)
+            self.add(name, int(address[1]) if address else 100 + len(self.machines)).run("apt-get install enfilade-node")
+
+        if "plan --admit web-1" in script:
+            self["web-1"].run(f"(unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}); enfilade secret get shop/db", code=3)
+        if re.search(r"(--check|import) /mnt/enfilade", script):
+            self["c1"].run(SAVE_DATA, seconds=90)
+        if "secret restore shop/backup" in script:
+            self[name].run("echo old | enfilade secret put shop/backup; enfilade secret rm shop/backup --yes")
+        if "--lift-revocation web-1" in script and "bob" in self.answer(name, "network status")["signer"]:
+            self["bob"].run("enfilade revoke web-1; enfilade halt network")  # what the thief of a status key has done
+        if "operator.key" in script:
+            self[name].run("cat >operator.key", stdin=self.backup_key.encode())
+        if "node restore keys" in script:
+            self.carry("n2", "keys.age", name)
+            self["n2"].power_off()
+            self.machines["n2"] = self[name]
+        if "connect INVITATION --name bob" in script:
+            self["bob"].run("rm -r .config/enfilade")
+        if script == REPAIR and any(command.endswith(REPAIR) for command, _ in self.transcript):
+            for host, consent in re.findall(cases.CONSENT, self[name].run(REPAIR, code=3, seconds=90).out):
+                self[host].run(consent)
+
+    def follow_script(self, name, script):
+        self.prepare(name, script)
+        script = self.fill_in(name, script)
+        line = self.recorded(f"set +e\n{script}")
+
+        if re.match(r"enfilade enroll enfilade:\S+( --name \S+)?\n$", script):
+            self.enroll(self[name], line)
+        elif script == "enfilade signer\n":
+            self[name].start(line)
+            self.await_agreement(name)
+        elif "--reason" in script:  # It waits for approvals.
+            self.enrolling.append(self[name].start(line))
+        else:
+            done = self.notice(self[name].run(line, code=None, stdin=self.typed_for(script), seconds=90))
+            if done.code != 0:
+                print(f"{name}: {script}exits with {done.code}: {done.err}", flush=True)
+            if script == REPAIR and done.code == 0:
+                until(lambda: not self.answer(name, "change list")["changes"], 30, "the old node has left")
+            if re.search(CHANGES_THE_NETWORK, script) and "status.change" not in script:  # no signer runs until the next step
+                self.settle(re.findall(r"(\w+)=", "".join(re.findall(r"--nodes (\S+)", script))))
+
+    def settle(self, new_nodes):
+        """Waits until the nodes agree, and until those that a fully signed change adds have started."""
+        def serving():
+            return {node["node"] for node in self.answer("carol", "network status")["nodes"] if node["state"] == "serving"}
+
+        if not any(change["state"] == "waiting" for change in self.answer("carol", "change list")["changes"]):
+            until(lambda: set(new_nodes) <= serving(), 20, f"{new_nodes} serve")
+        self.await_agreement("carol")
+
+    def follow_further_page(self, blocks, records):
+        self.records = records
+        self.do("carol", "invite", code=None)
+        for block in blocks:
+            for names, script in re.findall(r"(?m)^(?:# on (.*)\n)?((?:[^#].*\n)+)", block):
+                for name in (names or "new-host").split(", "):
+                    self.follow_script(name, script)
+        self.finish_enrolling()

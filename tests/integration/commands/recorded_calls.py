@@ -1,0 +1,80 @@
+# recorded_calls: reads the calls that record_calls.sh has recorded, and compares those of two releases.
+"""Two networks have different keys, times and counts, and their workloads choose nodes at random. So this compares a JSON document by its *facts*:
+each path with the type of its value, and with the value itself if that is a boolean or a single word, such as a state or an error's name."""
+import json
+import pathlib
+import re
+from typing import NamedTuple
+
+RECORDER = pathlib.Path(__file__).with_name("record_calls.sh")
+GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"  # invitations, keys, IDs and temporary files
+
+
+class Call(NamedTuple):
+    command: str
+    code: int
+    facts: list
+
+
+def documents(text):
+    """Returns the JSON documents that begin on a line of this text."""
+    found, end = [], 0
+    for start in re.finditer(r"(?m)^[\[{]", text):
+        if start.start() >= end:
+            try:
+                document, end = json.JSONDecoder().raw_decode(text, start.start())
+                found.append(document)
+            except ValueError:
+                pass
+    return found
+
+
+def leaves(value, path=""):
+    """Yields each value with its path. All elements of an array have the same path."""
+    yield path, value
+    if isinstance(value, dict):
+        for key, member in value.items():
+            yield from leaves(member, f"{path}.{key}")
+    if isinstance(value, list):
+        for element in value:
+            yield from leaves(element, f"{path}[]")
+
+
+def fact(path, value):
+    if isinstance(value, bool) or (isinstance(value, str) and re.fullmatch(r"[a-z_-]*[g-z][a-z_-]*", value)):
+        return f"{path} = {json.dumps(value)}"
+    return f"{path} is {'number' if isinstance(value, (int, float)) else type(value).__name__}"
+
+
+def read_call(directory):
+    """A call that was still running at the end has the code -1."""
+    def text(name):
+        return (directory / name).read_text(errors="replace") if (directory / name).exists() else ""
+
+    facts = {fact(path, value) for stream in ("out", "err") for document in documents(text(stream)) for path, value in leaves(document, stream)}
+    return Call(re.sub(GENERATED, "…", text("command")), int(text("code") or -1), sorted(facts))
+
+
+def read(records):
+    """Returns the calls in the order of their start. Of a call that a script repeats until it succeeds, only the last counts."""
+    calls = []
+    for call in map(read_call, sorted(records.iterdir())):
+        is_repeated = calls and calls[-1].command == call.command and call.command.startswith("approve --key")
+        calls[len(calls) - bool(is_repeated):] = [call]
+    return calls
+
+
+def differences(old_calls, new_calls):
+    """Yields (command, text) for all that a script could notice. Further keys and further elements of arrays are allowed."""
+    remaining = list(new_calls)
+    for old in old_calls:
+        new = next((call for call in remaining if call.command == old.command), None)
+        if new is None:
+            yield old.command, "was not reached"
+            continue
+
+        remaining.remove(new)
+        if new.code != old.code:
+            yield old.command, f"exits with {new.code}, not {old.code}"
+        else:
+            yield from ((old.command, f"lacks {lost}") for lost in old.facts if lost not in new.facts)
