@@ -11,7 +11,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -49,7 +48,8 @@ enfilade device list
 
 def manual(directory):
     """Returns the old release's pages by their names."""
-    archive = subprocess.check_output(["git", "-c", "safe.directory=*", "-C", world.TOP, "archive", releases.COMMITS[OLD], "deploy/manual", "README.md"])
+    git = ["git", "-c", "safe.directory=*", "-C", world.TOP]
+    archive = subprocess.check_output([*git, "archive", releases.COMMITS[OLD], "deploy/manual", "README.md"])
     subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
     return {str(page.relative_to(directory)).removeprefix("deploy/manual/").removesuffix(".md"): page for page in sorted(directory.rglob("*.md"))}
 

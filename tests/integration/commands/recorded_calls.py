@@ -7,7 +7,8 @@ import re
 from typing import NamedTuple
 
 RECORDER = pathlib.Path(__file__).with_name("record_calls.sh")
-GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"  # invitations, keys, IDs and temporary files
+# Invitations, keys, IDs and temporary files differ in each run.
+GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"
 
 
 class Call(NamedTuple):
