@@ -72,9 +72,9 @@ systemctl reset-failed
 rm /usr/local/bin/curl
 S
 
-# The audit's service feeds the journal with a key that is only an auditor's.
-run web-1 'enfilade connect INVITATION --config /var/lib/enfilade-audit/client.yaml --name audit-feed --no-passphrase'
-add '--auditors audit-feed' "$(line_of audit-feed key)"
+# The audit's service feeds the journal with a key that is only an auditor's. setup.md's feed on c1 has the name audit-feed.
+run web-1 'enfilade connect INVITATION --config /var/lib/enfilade-audit/client.yaml --name web-feed --no-passphrase'
+add '--auditors web-feed' "$(line_of web-feed key)"
 on web-1 <<'S'
 is_auditor() { enfilade audit status --config /var/lib/enfilade-audit/client.yaml; }
 eventually is_auditor
