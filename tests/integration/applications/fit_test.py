@@ -120,8 +120,9 @@ class Conditions(Fitting):
 
     def approve(self, name, *approvers):
         opening = self.net["web-1"].start(f"enfilade secret get {name}")
+        request = until(lambda: re.search(r"request (\w+) waits", opening.output()), 20, "the request waits")[1]
         for who in approvers:
-            request = until(lambda who=who: re.search(r"\b[0-9a-f]{8,}\b", self.net.do(who, "approve").out), 20, "the request")[0]
+            until(lambda who=who: request in self.net.do(who, "approve").out, 20, f"{who} sees the request")
             self.net.do(who, f"approve yes {request}")
         return opening.wait().out
 
