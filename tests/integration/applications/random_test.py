@@ -48,6 +48,10 @@ class Changes:
     def used(self):
         return {name: policy for name, policy in self.policies.items() if policy.secret}
 
+    def admitted(self):
+        """This is what descriptions name. It includes a workload whose new kernel the policy does not accept yet."""
+        return {(workload, policy.secret) for policy in self.used().values() for workload in policy.kernels}
+
     def expected(self):
         return {(workload, policy.secret) for policy in self.used().values() for workload, accepted in policy.kernels.items()
                 if self.kernels[workload] in accepted}
@@ -294,6 +298,8 @@ class Changes:
                 assert f"Policy {name} admits the PCR values of {workload} " in read[0], read[0]
             if re.search(rf"Publish version \d+ of policy {name},", read[0]):
                 policy.kernels[workload].add(self.kernels[workload])
+            elif name in refusing:
+                assert re.search(rf"Policy {name} of .* does not get the new PCR values of {workload},", read[0]), read[0]
         return read
 
 
@@ -317,20 +323,19 @@ class Random(unittest.TestCase):
         net = grown.first_day()
         self.addCleanup(net.close)
         changes, counts = Changes(net), collections.Counter()
-        opened = changes.observed()
+        self.assertEqual(changes.observed(), changes.expected())
 
         while counts.total() < STEP_COUNT:
             kind, = changes.random.choices(list(WEIGHTS), list(WEIGHTS.values()))
-            earlier = changes.used()
+            earlier, before = changes.used(), changes.admitted()
             read = getattr(changes, f"do_{kind}")()
             if read is None:
                 continue
 
             counts[kind] += 1
             print(f"ENFILADE_SEED={SEED}, step {counts.total()}: {kind}", flush=True)
-            before, opened = opened, changes.observed()
-            self.assertEqual(opened, changes.expected())
-            self.assert_described(read, {name: policy for name, policy in changes.used().items() if name in earlier}, before, opened)
+            self.assertEqual(changes.observed(), changes.expected())
+            self.assert_described(read, {name: policy for name, policy in changes.used().items() if name in earlier}, before, changes.admitted())
 
         print(dict(counts))
         if STEP_COUNT >= 200:
