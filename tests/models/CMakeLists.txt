@@ -4,4 +4,4 @@ add_test(NAME models.results COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/run 
 enf_test(models.formulas PYTHON formulas_test.py)
 enf_test(models.enrolment PYTHON enrolment_test.py)
 set_tests_properties(models.enrolment models.spin models.results models.formulas PROPERTIES LABELS model TIMEOUT 900)
-set_tests_properties(models.spin PROPERTIES TIMEOUT 3000) # with an empty cache, and beside three other tests
+set_tests_properties(models.spin PROPERTIES TIMEOUT 5400) # with an empty cache, and beside three other tests
