@@ -123,7 +123,10 @@ class Founded(world.World):
     def finish(self, host):
         """Returns the last result of the command that `begin` started, or None if it printed only one."""
         process = self.waiting[host]
-        until(lambda: process.poll() is not None, 30, f"the command on {host} ends")
+        try:
+            until(lambda: process.poll() is not None, 30, f"the command on {host} ends")
+        except world.Late as late:
+            raise world.Late(f"{late}\n{(self.home(host) / 'waiting.log').read_text()}") from None
         out = self.waiting.pop(host).communicate()[0].decode()
         assert process.returncode == 0, f"{host}: {(self.home(host) / 'waiting.log').read_text()}"
         return json.loads(out.splitlines()[-1]) if out else None
