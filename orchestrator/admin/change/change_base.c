@@ -64,6 +64,10 @@ static void write_replaced_parts(const struct change_document *d, struct buf *ou
 
 void change_base_write(const struct change *c, const struct shelf *live, struct buf *out)
 {
+    /* A restore has its whole base, and the hosts that wait for its file do not read these blocks. */
+    if (c->restore_since_ms != 0)
+        return;
+
     for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
         if (d->rows != NULL && d->before->parts != NULL)
             write_replaced_parts(d, out);
