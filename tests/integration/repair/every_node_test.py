@@ -79,7 +79,7 @@ class EveryNode(unittest.TestCase):
         if how == "living":
             self.await_signer(f"to move the shares of {old}")
             self.assertEqual(self.state(), ["applying"])
-        consents = re.findall(r"on the host of (\w+): (.*)", shown)
+        consents = re.findall(r"on the host of (\w+): `(.*)`", shown)
         if how == "hurried":
             consents = [(row["node"], row["command"]) for row in asked["consents"]]
         self.assertEqual({node for node, _ in consents}, {row["node"] for row in asked["consents"]})
