@@ -10,7 +10,6 @@ import testnet
 import world
 from root_chain import RootChain
 
-RECENT = 8
 ROTATIONS = 300
 
 
@@ -65,14 +64,14 @@ class OldImage(unittest.TestCase):
     def test_a_guest_with_an_empty_cache_keeps_only_the_roots_that_it_needs(self):
         shutil.rmtree(self.state)
         self.opens("guest")
-        self.assertEqual(len(self.stored_roots()), 1 + ROTATIONS + RECENT)
+        self.assertEqual(len(self.stored_roots()), 2 + ROTATIONS)  # with the first and the newest
         before = self.chain.version
         self.chain.renew(20)
         self.serve(before)
         self.await_roots("c1")  # the guest brings them to the others
         self.opens("guest")
-        self.assertEqual(self.stored_roots()[-RECENT:], list(range(self.chain.version - RECENT + 1, self.chain.version + 1)))
-        self.assertLessEqual(len(self.stored_roots()), 2 + ROTATIONS + RECENT)
+        self.assertEqual(self.stored_roots()[-1], self.chain.version)
+        self.assertLessEqual(len(self.stored_roots()), 3 + ROTATIONS)
         self.opens("guest")
 
     def test_a_guest_whose_cache_is_old_and_read_only(self):
