@@ -192,8 +192,9 @@ class Watch(unittest.TestCase):
         self.assertRegex(webhook.get(timeout=LONG_S)[2]["text"], f"^Change {first} waits for signatures")
         until(lambda: 0 < self.metric("change_waiting_seconds") < 600, 10, "the metric has its age")
 
-        # Each watcher's next line shows that it has reported nothing else meanwhile.
-        second = self.propose("carol", "add --team pay/=ivan")
+        # Each watcher's next line shows that it has reported nothing else meanwhile. The prefix gets two owners, because a change
+        # does not wait for a sole one.
+        second = self.propose("carol", "add --team pay/=ivan,bob")
         self.assertEqual([json.loads(line())["id"] for line in (alice, bob)], [second, second])
         self.assertIn(second, webhook.get(timeout=LONG_S)[2]["text"])
         shown = "".join(ivan() for _ in range(3))
