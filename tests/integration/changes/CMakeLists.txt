@@ -18,7 +18,8 @@ enf_test(changes.large_network PYTHON large_network_test.py TIMEOUT 3600 ENV ENF
 enf_test(changes.large_policies PYTHON large_policies_test.py TIMEOUT 1800)
 enf_test(changes.large_mixed PYTHON large_mixed_test.py TIMEOUT 1800) # may have to build release 0.8
 enf_test(changes.lift_all PYTHON lift_all_test.py TIMEOUT 300)
-enf_test(changes.away PYTHON away_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG} ${SHIFT})
+enf_test(changes.away PYTHON away_test.py ARGS Away TIMEOUT 1800 ENV ENFILADE_LONG=${LONG} ${SHIFT})
+enf_test(changes.away.restore PYTHON away_test.py ARGS AwayDuringRestore TIMEOUT 600 ENV ${SHIFT})
 enf_test(changes.old_program PYTHON old_program_test.py TIMEOUT 3600 ENV ENFILADE_LONG=${LONG}) # may have to build release 0.5
 enf_test(changes.refused PYTHON refused_test.py TIMEOUT 1800 ENV ${SHIFT}) # and release 0.4
 enf_test(changes.status_keys PYTHON status_keys_test.py TIMEOUT 1800) # may have to build release 0.6

@@ -15,7 +15,7 @@ AWAY = "n4"
 ONLY_ONCE = {"rotate_keys", "add_node", "add_standby"}  # they are never the next change
 
 
-class Away(unittest.TestCase):
+class ReturningNode(unittest.TestCase):
     def assert_serves(self, w):
         """The secret opens without the other members of the node's stage."""
         def is_current():
@@ -43,6 +43,8 @@ class Away(unittest.TestCase):
         w.state(AWAY).mkdir(mode=0o700)
         self.assert_serves(w)
 
+
+class Away(ReturningNode):
     def miss(self, pairs):
         w = kinds.network("away")
         self.addCleanup(w.close)
@@ -103,6 +105,8 @@ class Away(unittest.TestCase):
         until(has_pruned, 60, "the others prune the log of n1")
         self.assert_cure_works(w, "pruned")
 
+
+class AwayDuringRestore(ReturningNode):
     def test_after_a_restore_of_the_network_the_status_names_the_cure(self):
         """The host with the backups survives, so its last run has failed. The restore needs consent for that."""
         w = kinds.network("restored", fake_clock=True)
@@ -122,9 +126,13 @@ class Away(unittest.TestCase):
         for node in ("c1", AWAY):
             w.begin(node, "network", "restore", shared)
         w.interrupt(AWAY)
+
+        # Without this copy, the change carries one root. Bob still knows two, and the hosts must be able to read the file that he writes.
+        (w.etc("c1") / "cache/root-1.note").unlink(missing_ok=True)
         self.assertIn("--allow-incomplete", w.on("c1", "plan", "--restore", shared, code=5).err)
         w.on("c1", "plan", "--restore", shared, "--allow-incomplete", "--sign", "--yes")
         self.assertIn("The backups are incomplete: the last backup failed", w.on("alice", "change", "sign", shared / "restore.change").out)
+        self.assertNotIn("\nversion: 1\n", (shared / "restore.change").read_text().partition("enfilade: roster/")[0])
         w.sign("bob", change=shared / "restore.change")
         for node in ("c1", *lost):
             w.finish(node)
