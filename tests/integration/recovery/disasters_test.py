@@ -216,7 +216,7 @@ class Disasters(unittest.TestCase):
             case.follow(2, sends="status.change")
             case.follow(3)
             self.assert_outage("n2", "n3", "n4")
-            self.assertRegex(case.follow(4), r"(?s)n2, n3 and n4 is revoked.*\nweb-1 [^\n]*# revoked")
+            self.assertRegex(case.follow(4), r"(?s)n2 is revoked.*n3 is revoked.*n4 is revoked.*\nweb-1 [^\n]*# revoked")
 
             case.follow(5, options={"web-1": "n2 --lift-revocation n3"})
             self.assertIn("Revoked nodes still vote", self.net.do("carol", "network status", code=4, seconds=90).out)
