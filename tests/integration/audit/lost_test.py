@@ -51,7 +51,10 @@ class Lost(unittest.TestCase):
         period = f"--policy carol --since 1d --until {moment(self.now() + 1)}"
         renewing.restore(self.net, "n2", "bob", program=NEW)  # 0.7 refuses the lines of a signer's host
 
-        until(lambda: self.audit(NEW, f"report --proof week.proof {period}", code=None).code == 0, 30, "the proof is complete")
+        try:
+            until(lambda: self.audit(NEW, f"report --proof week.proof {period}", code=None).code == 0, 30, "the proof is complete")
+        except world.Late as late:
+            self.fail(f"{late}\n{self.audit(NEW, f'report --proof week.proof {period}', code=None).err}{self.audit(NEW, 'show n2').out}")
         self.assertIn("grants of n2 lack their salts", self.audit(OLD, f"report --proof week.proof {period}", code=4).err)
 
     def step_2_a_log_is_lost_and_the_network_is_upgraded(self):
