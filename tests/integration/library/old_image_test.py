@@ -119,7 +119,7 @@ class Image(unittest.TestCase):
         self.addCleanup(self.w.localnet, "start")
         self.assertIn("is not n1", self.open(config).err)
         self.assertEqual(sorted(file.name for file in (config.parent / "state").iterdir()),
-                         ["root-1.note", "root-2.note", "root-3.note", "roster.note"])
+                         ["root-1.note", "root-3.note", "roster.note"])  # the second root changes no key, so it is not sent
 
 
 if __name__ == "__main__":
