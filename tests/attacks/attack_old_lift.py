@@ -60,8 +60,11 @@ class OldLift(unittest.TestCase):
         self.assert_still_revoked(lift)
         self.assertEqual(keys.offer("n1", keys.status(successor, version=1, revoked=["web-1"], root_version=old_root_version)), "stale")
 
-        self.assert_honest_status_follows(successor, version=1)
+        # The others are asked last. Without the defence, gossip could bring them the lift before they are offered this status.
+        honest = keys.status(successor, version=1, revoked=["web-1"])
+        keys.offer_all(honest, nodes=["n1"])
         self.assert_still_revoked(lift, keys.status(successor, version=version_of(lift) + 1))
+        keys.offer_all(honest)
 
     def test_through_an_expired_status(self):
         """A node whose status has expired accepts a newer one that has expired too."""
