@@ -63,8 +63,9 @@ def read(records):
     """Returns the calls in the order of their start. Of a call that a script repeats until it succeeds, only the last counts."""
     calls = []
     for call in map(read_call, sorted(records.iterdir())):
-        is_repeated = calls and calls[-1].command == call.command and call.command.startswith("approve --key")
-        calls[len(calls) - bool(is_repeated):] = [call]
+        if call.command.startswith("approve --key"):  # The request runs in the background, so it may start between two such calls.
+            calls[-2:] = [earlier for earlier in calls[-2:] if earlier.command != call.command]
+        calls.append(call)
     return calls
 
 
