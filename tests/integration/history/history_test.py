@@ -203,14 +203,24 @@ class Run:
         world.until(lambda: all_have("clock jumped"), 10, "all nodes see the jump")
         world.until(signer_believes, 10, "the signer believes its clock")
 
+    def plan_clock_reset(self):
+        """Returns the change's id. If a node has settled later than the signer, it waits as the error says, and returns None."""
+        planned = self.net.person("root-a").run("plan", "--reset-clock", "--sign", "--yes", "--json", code=None)
+        if planned.code == 0:
+            return json.loads(planned.out)["id"]
+
+        assert "wait five minutes" in planned.err, planned.err
+        self.w.ahead_s += SETTLED_S
+        self.w.set_clock(0, self.w.ahead_s)
+        return None
+
     def clocks_ahead(self):
         """All clocks are weeks ahead for so long that the clients work again. The root role then resets them."""
         self.settle_clocks(20 * testnet.DAY)
         self.read(self.clients[0], self.names[0])
         self.mixed_commands("paused")
         self.settle_clocks(0)
-        planned = self.net.person("root-a").run("plan", "--reset-clock", "--sign", "--yes", "--json")
-        self.net.person("root-b").run("change", "sign", json.loads(planned.out)["id"])
+        self.net.person("root-b").run("change", "sign", world.until(self.plan_clock_reset, 10, "all nodes believe their clocks"))
         world.until(lambda: wording.ALL_FIVE_SERVE in self.net.person("root-a").run("network", "status", code=None).out, 10, "all serve again")
 
     def read(self, client, name, version=0):
