@@ -9,6 +9,8 @@ from typing import NamedTuple
 RECORDER = pathlib.Path(__file__).with_name("record_calls.sh")
 # Invitations, keys, IDs and temporary files differ in each run.
 GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"
+# The first `put` runs while the nodes start, and these arrays show which of them were ready. Only their presence is compared.
+DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
 
 
 class Call(NamedTuple):
@@ -56,6 +58,8 @@ def read_call(directory):
         return (directory / name).read_text(errors="replace") if (directory / name).exists() else ""
 
     facts = {fact(path, value) for stream in ("out", "err") for document in documents(text(stream)) for path, value in leaves(document, stream)}
+    if text("command").startswith("secret put"):
+        facts = {one for one in facts if not one.startswith(DEPENDS_ON_TIMING)}
     return Call(re.sub(GENERATED, "…", text("command")), int(text("code") or -1), sorted(facts))
 
 
