@@ -5,18 +5,6 @@ export HOME=$d/home ENFILADE_SYSFS=/nonexistent
 unset ENFILADE_CONFIG
 trap 'stop_hosts; stop_tpms; stop_background' EXIT
 
-# eventually FAILURE COMMAND...: repeats the command until it succeeds
-eventually() {
-    local deadline=$((SECONDS + 60))
-    until "${@:2}"; do
-        [ $SECONDS -lt $deadline ] || fail "$1"
-        sleep 0.3
-    done
-}
-
-# output_of PERSON ARGUMENT...: prints only the stdout of this person's command, whatever its exit code is
-output_of() { back_then enfilade "${@:2}" --config "people/$1/client.yaml" 2>errors </dev/null || :; }
-
 # opens_only WORKLOAD NAME[@VERSION]...: the workload gets these secrets, and is refused the others that need no approval
 opens_only() {
     local config=(--config "workloads/$1/client.yaml") secret command
@@ -38,19 +26,9 @@ opens_only() {
     [ "$1" = laptop-alice ] || exits 3 secret get glass/root --wait-for-approval 0 "${config[@]}"
 }
 
-# request_is_approved_by PERSON...: a request waits for Carol, and has exactly these approvals. Its id goes to the file `request`.
-request_is_approved_by() {
-    output_of carol approve --json | python3 -c '
-import json, sys
-[request] = [row for row in json.load(sys.stdin) if row["waits_for_you"]]
-print(request["id"])
-sys.exit([name.rpartition("/")[2] for name in request["approved_by"]] != sys.argv[1:])' "$@" >request 2>/dev/null
-}
-
 # Alice's laptop asks. Her own approval does not count, and one other is not enough.
 break_glass() {
-    in_background enfilade secret get glass/root --wait-for-approval 3m --config workloads/laptop-alice/client.yaml >glass 2>glass.out
-    eventually "nobody is asked to approve glass/root" request_is_approved_by
+    ask_for_glass laptop-alice
 
     output_of alice approve yes "$(cat request)" >/dev/null
     as bob approve yes "$(cat request)" </dev/null
@@ -58,9 +36,7 @@ break_glass() {
     [ ! -s glass ] || fail "glass/root opens without two other people"
 
     as carol approve yes "$(cat request)" </dev/null
-    wait "${started[@]}" || fail "glass/root stays closed: $(tail -n 1 glass.out)"
-    started=()
-    [ "$(sha256sum <glass | cut -c1-64)" = "$(cat kept/glass-root.sha256)" ] || fail "glass/root does not have the stored value"
+    await_glass
 }
 
 check_secrets() {
