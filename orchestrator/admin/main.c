@@ -1,4 +1,5 @@
 /* main: the program `enfilade-admin`, which `enfilade` executes for the administration commands. */
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/dispatch.h"
 
@@ -23,8 +24,17 @@ static int refuse(char **argv)
                      argv[1]);
 }
 
+static bool may_ask(void)
+{
+    for (const char *const *name = dispatch_given_options(); *name != NULL; name++)
+        if (str_equal(*name, "yes") || str_equal(*name, "json"))
+            return false;
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     static const struct dispatch_program program = {"enfilade-admin", commands, refuse};
+    hardware_key_allow_retries(may_ask);
     return dispatch_main(&program, argc, argv);
 }

@@ -3,12 +3,16 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "orchestrator/admin/key/terminal.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define TRIAL_HEAD "enfilade: trial/v1\n"
-#define TRIAL_LONG_LEN (64u * 1024u) /* more than any card holds, and less than ssh-agent's limit */
+#define TRIAL_LONG_LEN                                                                                                 \
+    (32u * 1024u) /* more than any card holds, and less than the limits of ssh-agent and gpg-agent                     \
+                   */
+#define RETRY_ANSWER_MS 60000
 #define SHOWN_MAX 200
 #define CHANGE_ID_SHOWN 32
 
@@ -24,6 +28,8 @@ static struct {
     bool is_known;
     struct root root; /* only its forms and its hardware keys, which are a copy */
 } network;
+
+static bool (*may_ask)(void);
 
 /* ---- texts */
 
@@ -117,16 +123,43 @@ static int check_new(const struct hardware *h, struct bytes text, const struct s
                    "%s. Create a key with `ssh-keygen -t ed25519-sk`, and without -O no-touch-required", why.text);
 }
 
+static bool wants_retry(const struct err *why)
+{
+    char question[ERR_TEXT_MAX + 128];
+    (void)snprintf(question, sizeof(question),
+                   "enfilade: %s\nTry this signature again? The earlier ones are kept. [y/N] ", why->text);
+    return may_ask != NULL && may_ask() && terminal_confirm_within(question, RETRY_ANSWER_MS);
+}
+
+/* The device signs `message`, which stands for `text`. Each attempt could use up a try of its PIN, so only the person
+ * can ask for another. */
+static int ask_device(const struct hardware *h, struct bytes text, struct bytes message, struct signature *ret,
+                      struct err *err)
+{
+    const enum hardware_kind kind = kind_of(h);
+    for (;;) {
+        if (kind != HARDWARE_NONE)
+            say_what(kind, text);
+
+        struct err why = {0};
+        const int rc = h->backend.signer.sign(h->backend.signer.holder, message, ret, &why);
+        if (rc == 0)
+            return 0;
+        if (kind == HARDWARE_NONE || !wants_retry(&why))
+            return err_set(err, rc, "%s", why.text);
+    }
+}
+
 static int sign_plain(const struct hardware *h, struct bytes text, struct signature *ret, struct err *err)
 {
-    TRY(h->backend.signer.sign(h->backend.signer.holder, text, ret, err));
+    TRY(ask_device(h, text, text, ret, err));
     return check_new(h, text, ret, err);
 }
 
 static int sign_sshsig(const struct hardware *h, struct bytes text, struct signature *ret, struct err *err)
 {
     uint8_t message[SSHSIG_MESSAGE_LEN];
-    TRY(h->backend.signer.sign(h->backend.signer.holder, signature_sshsig_message(text, message), ret, err));
+    TRY(ask_device(h, text, signature_sshsig_message(text, message), ret, err));
     if (ret->len == ED25519_SIGNATURE_LEN)
         signature_wrap_card(ret);
     return check_new(h, text, ret, err);
@@ -153,6 +186,11 @@ static int advise_connect(int rc, size_t len, struct err *err)
         return rc;
 
     const struct err why = *err;
+    if (len > TRIAL_LONG_LEN)
+        return err_set(err, rc,
+                       "%.500s. Some agents, such as gpg-agent, cannot sign these %zu bytes. In that case, give the "
+                       "key's private file with --key",
+                       why.text, len);
     return err_set(err, rc,
                    "%.500s. A smart card may be unable to sign these %zu bytes. In that case, run `enfilade connect` "
                    "again, and have the administrators give its line to `enfilade add --replace NAME=NAME`",
@@ -167,8 +205,6 @@ static int sign_once(const struct hardware *h, struct bytes text, struct signatu
     if (kind == HARDWARE_FIDO2 && !is_sshsig)
         return refuse_fido2(type, err);
 
-    if (kind != HARDWARE_NONE)
-        say_what(kind, text);
     if (is_sshsig)
         return sign_sshsig(h, text, ret, err);
 
@@ -229,9 +265,19 @@ void hardware_key_follow(const struct document *root)
     network.is_known = true;
 }
 
+void hardware_key_allow_retries(bool (*is_allowed)(void))
+{
+    may_ask = is_allowed;
+}
+
 enum hardware_kind hardware_key_kind(const struct ed25519_signer *key)
 {
     return key->sign == sign ? kind_of(key->holder) : HARDWARE_NONE;
+}
+
+bool hardware_key_signs_plain(const struct ed25519_signer *key, size_t len)
+{
+    return len <= plain_max[hardware_key_kind(key)];
 }
 
 int hardware_key_check(const struct ed25519_signer *key, struct err *err)
@@ -242,12 +288,26 @@ int hardware_key_check(const struct ed25519_signer *key, struct err *err)
 
 /* ---- the trial */
 
+int hardware_key_try_plain(const struct ed25519_signer *key, size_t len, struct err *err)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, NOTE_MAX);
+    buf_str(&text, TRIAL_HEAD);
+    while (buf_ok(&text) && text.len < len)
+        buf_u8(&text, '\n');
+    if (!buf_ok(&text))
+        return err_nomem(err);
+
+    struct signature signature;
+    if (key->sign == sign)
+        return sign_plain(key->holder, buf_view(&text), &signature, err);
+    return key->sign(key->holder, buf_view(&text), &signature, err);
+}
+
+/* A card that the root marks is tried like any other, so that no expected failure becomes a question. */
 static bool signs_plain(const struct hardware *h, size_t len)
 {
-    static char text[TRIAL_LONG_LEN] = TRIAL_HEAD;
-    struct signature signature;
-    memset(text + strlen(TRIAL_HEAD), '\n', sizeof(text) - strlen(TRIAL_HEAD));
-    return sign_plain(h, BYTES(text, len), &signature, &(struct err){0}) == 0;
+    return hardware_key_try_plain(&h->backend.signer, len, &(struct err){0}) == 0;
 }
 
 /* The short text comes first. Once it is signed, the PIN is right, and a later failure is due to the length. */
@@ -258,10 +318,16 @@ int hardware_key_try(const struct ed25519_signer *key, enum hardware_kind *ret, 
         return 0;
 
     const struct hardware *h = key->holder;
+    if (!h->backend.is_fido2 && h->backend.is_absent != NULL && h->backend.is_absent(h->backend.signer.holder)) {
+        (void)fputs("enfilade: warning: ssh-agent does not have your key, so it was not tried. Load it with `ssh-add` "
+                    "before you use it. If it is in a smart card, do not send this line: plug the card in, and run "
+                    "this command again\n",
+                    stderr);
+        return 0;
+    }
+
     struct signature signature;
-    if (h->backend.is_fido2)
-        say_what(HARDWARE_FIDO2, bytes_str(TRIAL_HEAD));
-    else
+    if (!h->backend.is_fido2)
         (void)fputs("enfilade: your key signs up to three trial texts; if it is in a card that waits, touch it\n",
                     stderr);
     TRY(sign_sshsig(h, bytes_str(TRIAL_HEAD), &signature, err));

@@ -15,11 +15,20 @@ MUST_CHECK int hardware_key_wrap(struct user_key *key, struct err *err);
  * loaded. `root` may be NULL, and is not kept. */
 void hardware_key_follow(const struct document *root);
 
+/* After a hardware key has failed to sign, a person at the terminal is asked whether to try again, if `is_allowed`
+ * returns true then. Without this call, nobody is asked. */
+void hardware_key_allow_retries(bool (*is_allowed)(void));
+
 /* Returns HARDWARE_NONE for a key that is neither a FIDO2 key nor marked in that root. */
 enum hardware_kind hardware_key_kind(const struct ed25519_signer *key);
+/* Returns false if that kind rules out the plain form for a text of this length, which is above 0. */
+bool hardware_key_signs_plain(const struct ed25519_signer *key, size_t len);
 /* Finds the kind by up to three trial signatures. It fails unless the key makes a valid one in the SSHSIG form. A key
- * in a file is not tried. */
+ * in a PEM file is not tried. Nor is one that its agent does not have, unless it is a FIDO2 key; that gets a warning.
+ */
 MUST_CHECK int hardware_key_try(const struct ed25519_signer *key, enum hardware_kind *ret, struct err *err);
+/* Has any key sign a trial text of `len` bytes in the plain form, and discards the signature. */
+MUST_CHECK int hardware_key_try_plain(const struct ed25519_signer *key, size_t len, struct err *err);
 
 /* These print nothing for a key of HARDWARE_NONE. The first says how many signatures `work` needs, as in "the import".
  * The second tells a service that runs unattended how often it needs one, as in "every hour", and what to use instead.

@@ -105,19 +105,36 @@ bool terminal_confirm(const char *question)
     return terminal_ask(question, line, sizeof(line)) && terminal_read_answer(line) == TERMINAL_YES;
 }
 
-static bool declines(int fd, const char *question)
+/* A wait_ms of -1 waits without a limit. */
+static bool gets_yes(int fd, const char *question, int wait_ms)
 {
-    if (isatty(fd) != 1 || isatty(STDERR_FILENO) != 1)
-        return false;
-
     char line[TERMINAL_ANSWER_MAX] = "";
     (void)tcflush(fd, TCIFLUSH);
     (void)fputs(question, stderr);
-    if (read(fd, line, sizeof(line) - 1) > 0 && terminal_read_answer(line) == TERMINAL_YES)
-        return false;
+    if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, wait_ms) != 1)
+        (void)fputs("\n", stderr);
+    else if (read(fd, line, sizeof(line) - 1) > 0 && terminal_read_answer(line) == TERMINAL_YES)
+        return true;
 
     (void)tcflush(fd, TCIFLUSH); /* a value that was pasted too early must not reach the shell */
-    return true;
+    return false;
+}
+
+static bool declines(int fd, const char *question)
+{
+    return isatty(fd) == 1 && isatty(STDERR_FILENO) == 1 && !gets_yes(fd, question, -1);
+}
+
+bool terminal_confirm_within(const char *question, int wait_ms)
+{
+    const int fd = isatty(STDERR_FILENO) == 1 ? open("/dev/tty", O_RDONLY | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return false;
+
+    /* The terminal would stop a background job that reads from it. */
+    const bool is_yes = tcgetpgrp(fd) == getpgrp() && gets_yes(fd, question, wait_ms);
+    (void)close(fd);
+    return is_yes;
 }
 
 bool terminal_declines(const char *question)

@@ -14,6 +14,8 @@ bool terminal_is_there(void);  /* Are both stdin and stdout terminals? */
  * discarded. Returns false at the end of the input, and if several lines were pasted, which it discards. */
 bool terminal_ask(const char *question, char *ret, size_t ret_size);
 bool terminal_confirm(const char *question); /* Returns true if the answer is "y" or "yes". */
+/* The same on the controlling terminal and stderr. Returns false without them, and if no answer comes in time. */
+bool terminal_confirm_within(const char *question, int wait_ms);
 /* Asks on stderr, because stdout may be JSON. Returns true if there is a terminal and the answer is not yes. */
 bool terminal_declines(const char *question);
 /* The same for a command that reads data from stdin. It takes the answer from the controlling terminal. */

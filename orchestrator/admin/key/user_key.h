@@ -6,8 +6,8 @@
 
 /* For the `.notes` of a command that takes a KEY. */
 #define USER_KEY_HELP                                                                                                  \
-    "A KEY is an Ed25519 key in a PEM or OpenSSH file, with or without a passphrase; an SSH public key file whose "    \
-    "key is in ssh-agent, also a FIDO2 key; or a key in a token, as in "                                               \
+    "A KEY is an Ed25519 key in a PEM or OpenSSH file, with or without a passphrase, which may be the file of a "      \
+    "FIDO2 key; an SSH public key file whose key is in ssh-agent; or a key in a token, as in "                         \
     "pkcs11:token=LABEL;object=LABEL?module-path=LIBRARY."
 
 struct user_key_source { /* the command-line options; each may be NULL */
@@ -18,7 +18,8 @@ struct user_key_source { /* the command-line options; each may be NULL */
 struct user_key {
     struct ed25519_signer signer;
     void (*close)(void *holder);
-    bool is_fido2; /* set by a backend */
+    bool is_fido2;                   /* set by a backend */
+    bool (*is_absent)(void *holder); /* set by a backend whose key need not be there yet when it is opened */
 };
 
 /* Opens a KEY. It may ask for a passphrase or PIN on the terminal. ERR_USAGE, ERR_CONFIG, ERR_NOT_FOUND, ERR_TOKEN,

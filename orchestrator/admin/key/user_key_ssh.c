@@ -21,10 +21,13 @@
 #include <unistd.h>
 
 #define BLOB_MAX 512u
-#define MESSAGE_MAX 8192u
+#define MESSAGE_MAX (64u * 1024u)  /* the list of an agent's keys is the longest answer */
 #define REQUEST_MAX (256u * 1024u) /* OpenSSH's agent closes the connection on a longer request */
 #define NOT_ED25519                                                                                                    \
     "%s is not an Ed25519 key; create one with `ssh-keygen -t ed25519`, or with `-t ed25519-sk` for FIDO2"
+#define DEVICE_FAULTS                                                                                                  \
+    "is not plugged in, was not touched in time, or got no PIN or a wrong one. OpenSSH asks for a PIN through "        \
+    "SSH_ASKPASS"
 
 enum { REQUEST_IDENTITIES = 11, IDENTITIES_ANSWER = 12, SIGN_REQUEST = 13, SIGN_RESPONSE = 14 };
 
@@ -136,13 +139,23 @@ static int agent_sign(void *holder, struct bytes text, struct signature *ret, st
                        REQUEST_MAX / 1024, text.len / 1024);
     if (rc == ERR_IO)
         return err_set(err, ERR_IO, "ssh-agent does not answer");
-    if (rc != 0 || take_string(&answer, &signature) != 0 || !read_signature(a, signature, ret))
-        return err_set(
-            err, ERR_CONFIG,
-            "ssh-agent does not sign with this key: does `ssh-add -l` list it? %s is not plugged in, was not "
-            "touched in time, or got no PIN or a wrong one. The agent asks for a PIN through SSH_ASKPASS",
-            a->is_fido2 ? "If so, the device" : "If it is in a card, perhaps the device");
-    return 0;
+    if (rc == 0 && take_string(&answer, &signature) == 0 && read_signature(a, signature, ret))
+        return 0;
+
+    if (a->own > 0)
+        return err_set(err, ERR_CONFIG, "your key has not signed: its device " DEVICE_FAULTS);
+    return err_set(err, ERR_CONFIG,
+                   "ssh-agent does not sign with this key: does `ssh-add -l` list it? %s the device " DEVICE_FAULTS,
+                   a->is_fido2 ? "If so," : "If it is in a card, perhaps");
+}
+
+/* *ret stands before the first key of the list. Errors: those of ask. */
+static int list_keys(struct agent *a, struct cursor *ret)
+{
+    static const uint8_t question[] = {REQUEST_IDENTITIES};
+    uint32_t count = 0;
+    TRY(ask(a, BYTES_OF(question), IDENTITIES_ANSWER, ret));
+    return cursor_u32be(ret, &count);
 }
 
 /* ---- opening and closing */
@@ -200,18 +213,39 @@ static int read_public(struct bytes file, struct agent *a)
 }
 
 /* Connects to the agent on first use, because printing the public key does not need one. */
+static int reach_users_agent(struct agent *a, struct err *err)
+{
+    const char *path = getenv("SSH_AUTH_SOCK");
+    if (path == NULL)
+        return err_set(err, ERR_CONFIG,
+                       "a public key signs through ssh-agent, but SSH_AUTH_SOCK is not set. Start an agent and run "
+                       "`ssh-add`, or name the private key's file");
+    return a->socket < 0 ? agent_connect(a, path, err) : 0;
+}
+
+/* An agent that does not list its keys may still have this one. */
+static bool users_agent_lacks_key(void *holder)
+{
+    struct agent *a = holder;
+    if (reach_users_agent(a, &(struct err){0}) != 0)
+        return true;
+
+    struct cursor list;
+    if (list_keys(a, &list) != 0) {
+        disconnect(a);
+        return false;
+    }
+
+    for (struct bytes blob, comment; take_string(&list, &blob) == 0 && take_string(&list, &comment) == 0;)
+        if (bytes_equal(blob, BYTES(a->blob, a->blob_len)))
+            return false;
+    return true;
+}
+
 static int users_agent_sign(void *holder, struct bytes text, struct signature *ret, struct err *err)
 {
     struct agent *a = holder;
-    const char *path = getenv("SSH_AUTH_SOCK");
-    if (path == NULL)
-        return err_set(
-            err, ERR_CONFIG,
-            "a public key signs through ssh-agent, but SSH_AUTH_SOCK is not set. Start an agent and run `ssh-add`, "
-            "or name the private key if it is an ordinary one");
-
-    if (a->socket < 0)
-        TRY(agent_connect(a, path, err));
+    TRY(reach_users_agent(a, err));
 
     /* Some agents close the connection after a text that is too long. */
     const int rc = agent_sign(a, text, ret, err);
@@ -226,6 +260,7 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
     if (a == NULL)
         return err_nomem(err);
     ret->signer.sign = users_agent_sign;
+    ret->is_absent = users_agent_lacks_key;
 
     CLEANUP(buf_done) struct buf file;
     TRY(file_read(path, MESSAGE_MAX, &file, err));
@@ -264,14 +299,10 @@ static int add_key(const char *socket_path, const char *key_path, struct err *er
 
 static int find_key(struct agent *a)
 {
-    static const uint8_t question[] = {REQUEST_IDENTITIES};
-    struct cursor answer;
+    struct cursor list;
     struct bytes blob;
-    uint32_t count = 0;
-
-    TRY(ask(a, BYTES_OF(question), IDENTITIES_ANSWER, &answer));
-    TRY(cursor_u32be(&answer, &count));
-    TRY(take_string(&answer, &blob));
+    TRY(list_keys(a, &list));
+    TRY(take_string(&list, &blob));
     if (blob.len > sizeof(a->blob))
         return ERR_TOO_LONG;
 
