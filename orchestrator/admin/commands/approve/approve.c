@@ -474,7 +474,8 @@ static int start(struct approve_run *d, struct err *err)
 
     bool is_updated = false;
     const int rc = open_inbox(d, false, &is_updated, err);
-    if (rc == 0 || is_updated || d->config == NULL)
+    const bool is_no_approver = d->client.has_reached_node && (rc == ERR_APPROVALS || rc == ERR_TLS);
+    if (rc == 0 || is_no_approver || is_updated || d->config == NULL)
         return rc;
 
     TRY(hardware_key_check(&d->user_key.signer, err));

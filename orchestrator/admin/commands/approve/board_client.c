@@ -55,12 +55,13 @@ static void ask(struct board_node *s, const struct message *m, enum message_type
 static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 {
     struct board_node *s = arg;
-    const struct board_client *r = s->client;
+    struct board_client *r = s->client;
     const struct message m = {
         .type = MESSAGE_WATCH,
         .watch = {BYTES_OF(r->user_key->signer.public), r->pass_ends_ms, signature_view(&r->pass)}};
     struct err err = {0};
     (void)peer;
+    r->has_reached_node = true;
     if (tls_level(conn_tls(conn)) >= LEVEL_APPROVALS) {
         ask(s, &m, MESSAGE_BOARD);
         return;

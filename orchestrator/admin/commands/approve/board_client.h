@@ -33,6 +33,7 @@ struct board_client {
     const struct user_key *user_key;
     struct board_node *nodes[BOARD_CLIENT_NODES_MAX];
     size_t count;
+    bool has_reached_node; /* one has shown the identity that the roster gives it */
 
     /* private to board_client.c */
     struct signature pass;
