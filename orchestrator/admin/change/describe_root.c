@@ -82,6 +82,13 @@ static void describe_role(const struct document *before, const struct document *
                          "Only one status key remains, so all secrets stop opening within days if its signer stops.");
 
     const bool is_repeated = repeats_root_role(before, role) && repeats_root_role(next, role);
+    const bool has_more_signers = role != ROLE_STATUS && b->count > a->count && b->threshold == a->threshold;
+    if (has_more_signers && !before->root.is_founding && !is_repeated)
+        change_words_add(w, WORDS_WEAKER,
+                         "%s get more keys, and their threshold stays: any %u of %zu can sign, instead of %u of %zu. "
+                         "Each key counts, so do not sign if one person would have two of them.",
+                         role_words[role].people, b->threshold, b->count, a->threshold, a->count);
+
     const bool is_enough = new_count >= b->threshold;
     if (new_count > 0 && !before->root.is_founding && !is_repeated)
         change_words_add(w, is_enough ? WORDS_WEAKER : change_words_typed(w), "%s have %zu new key%s%s.",
