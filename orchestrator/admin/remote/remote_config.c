@@ -172,7 +172,7 @@ static int update(const struct remote_config *c, const struct document *root, st
 
 int remote_config_write(const struct remote_config *c, struct err *err)
 {
-    const struct document *root = shelf_root(c->shelf);
+    const struct document *root = c->root != NULL ? c->root : shelf_root(c->shelf);
     struct buf text;
     if (root == NULL || shelf_roster(c->shelf) == NULL)
         return err_set(err, ERR_DOCUMENTS, "a connected configuration needs the root and the roster");

@@ -8,13 +8,14 @@
 
 struct remote_config {
     const char *path;          /* of the client.yaml; missing directories are created */
-    const struct shelf *shelf; /* needs a root and a roster; the newest root is pinned */
+    const struct shelf *shelf; /* needs a root and a roster */
     const char *key;           /* a KEY; NULL on a node's host. A relative path is relative to the client.yaml */
     const char *earlier_key;   /* the KEY that `key` replaces in `existing`, which a comment line keeps; may be NULL */
     const char *cache;         /* the directory for `documents`, likewise; NULL: "cache" */
     const char *extra;         /* more lines of YAML, such as `nodes` or `owners`; may be NULL */
     /* If set, this is the file at `path`. It keeps its cache and all its lines, except the root and a given key. */
     const struct client_config *existing;
+    const struct document *root; /* the shelf's root that is pinned; NULL: the newest */
 };
 
 /* Writes the pinned root next to the file, the shelf's documents into the cache, and then the file itself. An existing

@@ -31,7 +31,7 @@ struct connecting {
     struct invitation invitation;
     struct remote *remote;          /* without a login */
     struct client_config *existing; /* the configuration that is kept, or NULL */
-    struct path directory, key_path;
+    struct path directory, key_path, replaced_key;
     struct ed25519_key *new_key;
     bool is_encrypted; /* the new key */
     bool is_changed;   /* a key was created, or the configuration is new or names another key */
@@ -40,6 +40,7 @@ struct connecting {
     name_text name;
     struct buf vkey;
     uint64_t rights;
+    bool lacks_status; /* the login has worked, and the pinned root has verified none */
     char ca_fingerprint[JOIN_FINGERPRINT_LEN + 1];
 };
 
@@ -102,6 +103,27 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
                     shelf_find_hash(r->shelf, DOCUMENT_ROOT, newest->hash) != NULL);
     remote_close(r);
     return is_same;
+}
+
+static bool is_uri(const char *key)
+{
+    return strncasecmp(key, "pkcs11:", strlen("pkcs11:")) == 0;
+}
+
+/* The key in KEY_FILE stays in any case. A restored copy of a network has the same name and the same people. */
+static void keep_replaced_key(struct connecting *c)
+{
+    struct client_config *old = NULL;
+    if (c->key_option != NULL || c->no_passphrase || config_load(c->config, &old, &(struct err){0}) != 0)
+        return;
+
+    const bool has_key = old->is_connected && old->key != NULL && (is_uri(old->key) || path_is_file(old->key));
+    if (has_key && str_equal(old->network, c->invitation.network) &&
+        !str_equal(old->key, path_in(c->directory.text, KEY_FILE).text)) {
+        WORDS_COPY(c->replaced_key.text, old->key);
+        c->key_option = c->replaced_key.text;
+    }
+    config_free(old);
 }
 
 static int check_existing(struct connecting *c, struct err *err)
@@ -212,9 +234,8 @@ static int choose_key(struct connecting *c, const char **ret_setting, struct err
     char here[PATH_MAX];
     *ret_setting = NULL;
     if (c->key_option != NULL) {
-        bool is_uri = strncasecmp(c->key_option, "pkcs11:", strlen("pkcs11:")) == 0;
         c->key_path = path_in(getcwd(here, sizeof(here)) != NULL ? here : ".", c->key_option);
-        *ret_setting = is_uri ? c->key_option : c->key_path.text;
+        *ret_setting = is_uri(c->key_option) ? c->key_option : c->key_path.text;
         return user_key_open(c->key_option, &c->key, err);
     }
 
@@ -278,6 +299,7 @@ static int try_login(struct connecting *c, struct err *err)
             c->rights |= bit;
     }
 
+    c->lacks_status = rc == 0 && shelf_last_status(r->shelf) == NULL;
     if (rc != 0 && rc != ERR_REFUSED)
         (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
     remote_close(r);
@@ -333,6 +355,8 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     (void)!remote_sync(c->remote, NULL); /* the first node to answer may be out of date; try_login reports problems */
     TRY(check_existing(c, err));
 
+    if (c->replaces)
+        keep_replaced_key(c);
     TRY(choose_key(c, &key_setting, err));
     if (c->name[0] == '\0')
         TRY(take_name_of_key(c, err));
@@ -341,11 +365,11 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
 
     if (c->replaces)
         TRY(set_cache_aside(c, err));
-    const struct remote_config config = {.path = c->config,
-                                         .shelf = c->remote->shelf,
-                                         .key = key_setting,
-                                         .earlier_key = find_earlier_key(c, key_setting),
-                                         .existing = c->existing};
+    struct remote_config config = {.path = c->config,
+                                   .shelf = c->remote->shelf,
+                                   .key = key_setting,
+                                   .earlier_key = find_earlier_key(c, key_setting),
+                                   .existing = c->existing};
     TRY(remote_config_write(&config, err));
     c->is_changed = c->new_key != NULL || c->existing == NULL || names_another_key(c->existing, key_setting);
 
@@ -357,7 +381,11 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
 
     if (c->makes_ca)
         TRY(post_ca(c, err));
-    return try_login(c, err);
+    TRY(try_login(c, err));
+
+    /* Until a new status key has signed, only the invitation's root can verify a status; see invite.c. */
+    config.root = shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, c->invitation.root_hash);
+    return c->lacks_status ? remote_config_write(&config, err) : 0;
 }
 
 static const struct {

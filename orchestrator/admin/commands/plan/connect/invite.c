@@ -1,7 +1,10 @@
 /* invite: `enfilade invite` prints the network's current invitation. */
+#include "common/documents/shelf_roots.h"
+#include "common/documents/status_order.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/json.h"
+#include <string.h>
 
 static int print_invitation(const struct invitation *invitation, bool json)
 {
@@ -25,6 +28,15 @@ static int print_invitation(const struct invitation *invitation, bool json)
     return cli_print(&out);
 }
 
+/* A root may have replaced all status keys before a new one has signed. The next change starts from the last status,
+ * which only an earlier root can verify. */
+static void name_root_of_status(const struct shelf *s, struct invitation *invitation)
+{
+    const uint64_t lost_at = shelf_last_status(s) != NULL ? status_order_lost_at(s, shelf_last_status(s)) : 0;
+    for (size_t i = 0; i < shelf_roots_count(s) && shelf_roots_at(s, i)->version < lost_at; i++)
+        memcpy(invitation->root_hash, shelf_roots_at(s, i)->hash, HASH_LEN);
+}
+
 struct arguments {
     const char *config;
     bool is_offline, json;
@@ -45,6 +57,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     TRY(loader_open(&source, &documents, err));
     int rc = invitation_from_shelf(documents.shelf, &invitation, err);
+    name_root_of_status(documents.shelf, &invitation);
     loader_close(&documents);
     return rc == 0 ? print_invitation(&invitation, a->json) : rc;
 }

@@ -101,7 +101,10 @@ int edit_session_open(struct edit_session *e, struct err *err)
 
     const struct shelf *live = s->loader.shelf;
     if (shelf_last_status(live) == NULL || shelf_roster(live) == NULL || shelf_inventory(live) == NULL)
-        return err_set(err, ERR_DOCUMENTS, "a change needs the network's roster, inventory and status");
+        return err_set(err, ERR_DOCUMENTS,
+                       "a change needs the network's roster, inventory and status. If the status keys were just "
+                       "replaced, run `enfilade connect` with an invitation from before that, or with a new one from a "
+                       "node's host that has this release");
     return 0;
 }
 
