@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_rows.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -19,11 +20,13 @@
 #include <string.h>
 
 #define STATUS_VERSION_MAX (INT64_MAX / 2) /* no network reaches this in ordinary use */
+#define STATUS_GROWTH_LEN 1024u            /* what a phase adds to the status, as a rule */
 
 _Static_assert(CHANGE_EDITS_MAX <= RENEW_CHANGES_MAX, "the edits of a phase fit one status");
 
 struct applying {
     struct remote *remote;
+    const struct user_key *key;
     const struct change_signatures *signatures;
     size_t phase;
     unsigned skips;
@@ -32,16 +35,15 @@ struct applying {
 
 /* ---- may the phase be published now? */
 
-bool change_apply_has_key(const struct remote *r, const struct change *c, size_t phase)
+bool change_apply_has_key(const struct remote *r, const struct user_key *key, const struct change *c, size_t phase)
 {
-    if (r->key == NULL)
-        return false;
-
     const struct role_keys *role = &change_root_for(c, phase, shelf_root(r->shelf))->root.role[ROLE_STATUS];
-    for (size_t i = 0; i < role->count; i++)
-        if (memcmp(role->keys[i].public, r->key->signer.public, ED25519_PUBLIC_LEN) == 0)
-            return true;
-    return false;
+    return key != NULL && role_keys_include(role, key->signer.public);
+}
+
+bool change_apply_replaces_status_keys(const struct change *c)
+{
+    return !succession_binds(&c->base_root->root, &c->phases[0].root->root, DOCUMENT_STATUS);
 }
 
 static bool has_status(const struct remote_node *node, const struct document *status)
@@ -136,7 +138,7 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
 static int sign_lifting_status(const struct applying *a, struct buf *note, struct err *err)
 {
     const struct role_keys *role = &a->signatures->change->phases[a->phase].root->root.role[ROLE_STATUS];
-    const struct ed25519_signer *key = &a->remote->key->signer;
+    const struct ed25519_signer *key = &a->key->signer;
     return signing_add_by(note, key, signing_find_name(role->keys, role->count, key->public), err);
 }
 
@@ -163,13 +165,19 @@ static bool is_in_phase(const void *arg, const struct status_entry *e)
     return false;
 }
 
-/* The old keys could delete the pending change or use up the status's numbers. The new root ends their rights. */
+/* The old keys could delete the pending change or use up the status's numbers. The new root ends their rights, and no
+ * secret opens from then until the new key has signed. The status has no number yet, so a trial text stands for it. */
 static int publish_root_first(const struct applying *a, const struct bytes *notes, size_t count, struct err *err)
 {
     const struct change *c = a->signatures->change;
-    const bool keeps_a_key = succession_binds(&c->base_root->root, &c->phases[a->phase].root->root, DOCUMENT_STATUS);
-    if ((a->skips & CHANGE_SKIP_OLD_KEYS) == 0 || a->phase > 0 || keeps_a_key)
+    if ((a->skips & CHANGE_SKIP_OLD_KEYS) == 0 || a->phase > 0 || !change_apply_replaces_status_keys(c))
         return 0;
+
+    const size_t len = shelf_last_status(a->remote->shelf)->text.len + STATUS_GROWTH_LEN;
+    struct err why = {0};
+    if (hardware_key_try_plain(&a->key->signer, len, &why) != 0)
+        return err_set(err, ERR_CONFIG, "the new status key has not signed a trial text of %zu bytes: %.400s. %s", len,
+                       why.text, "If it cannot, plan another change. " CHANGE_SIGNER_ADVICE);
     return remote_publish(a->remote, &(struct remote_batch){.notes = notes, .count = count}, NULL, err);
 }
 
@@ -256,6 +264,7 @@ static int publish_phase(struct applying *a, uint64_t span_ms, struct buf *signe
     for (size_t i = 0; i < phase->part_count; i++)
         notes[count++] = phase->parts[i];
     TRY(publish_root_first(a, notes, count, err));
+    remote_use_key(a->remote, a->key);
 
     const struct status_request request = {.changes = &changes,
                                            .span_ms = span_ms,
@@ -300,19 +309,23 @@ static void select_policies(struct remote *r, const struct change *c, const stru
         remote_policies_select_all(r);
 }
 
-int change_apply(struct remote *r, const struct change_signatures *s, uint64_t status_span_ms, unsigned skips,
-                 struct err *err)
+int change_apply(struct remote *r, const struct user_key *key, const struct change_signatures *s,
+                 uint64_t status_span_ms, unsigned skips, struct err *err)
 {
     select_policies(r, s->change, &s->change->phases[0]); /* a lift has one phase */
     TRY(remote_policies_sync(r, err));
 
     struct change_progress progress = change_progress_of(s, r->shelf);
-    struct applying a = {.remote = r, .signatures = s, .phase = progress.phases_done, .skips = skips};
+    struct applying a = {.remote = r, .key = key, .signatures = s, .phase = progress.phases_done, .skips = skips};
     TRY(check_state(&progress, err));
-    if (!change_apply_has_key(r, s->change, a.phase))
+    const struct document *root = change_root_for(s->change, a.phase, shelf_root(r->shelf));
+    TRY(change_hardware_check_signers(&root->root, CHANGE_SIGNER_ADVICE, err));
+    if (!change_apply_has_key(r, key, s->change, a.phase))
         return err_set(err, ERR_USAGE,
-                       "step %zu needs one of the status keys in root %llu; run the signer with that key", a.phase + 1,
-                       (unsigned long long)change_root_for(s->change, a.phase, shelf_root(r->shelf))->version);
+                       "step %zu needs one of the status keys in root %llu; give it with --key, or run the signer with "
+                       "that key",
+                       a.phase + 1, (unsigned long long)root->version);
+    TRY(status_publish_check_key(r, key, err));
 
     TRY(change_hardware_check_releases(r, s->change, true, err));
     if (a.phase > 0)

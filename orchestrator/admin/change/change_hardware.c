@@ -98,3 +98,28 @@ const char *change_hardware_words(enum hardware_kind kind)
 {
     return kind == HARDWARE_FIDO2 ? "a FIDO2 key" : "a smart card";
 }
+
+/* ---- the status role */
+
+bool change_hardware_is_useless_signer(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    return role_keys_include(&root->role[ROLE_STATUS], key) && root_hardware_kind(root, key) != HARDWARE_NONE;
+}
+
+int change_hardware_check_signers(const struct root *root, const char *advice, struct err *err)
+{
+    const struct role_keys *role = &root->role[ROLE_STATUS];
+    size_t able_count = role->count;
+    for (const struct note_key *key = role->keys; key < role->keys + role->count; key++) {
+        if (!change_hardware_is_useless_signer(root, key->public))
+            continue;
+
+        able_count--;
+        if (able_count < role->threshold)
+            return err_set(err, ERR_CONFIG,
+                           "the status key %.100s is %s, which cannot sign the status, and no secret opens without a "
+                           "status. %s",
+                           key->name, change_hardware_words(root_hardware_kind(root, key->public)), advice);
+    }
+    return 0;
+}

@@ -27,6 +27,20 @@ bool change_hardware_has_moved(const struct change *c, const struct note_key *ke
 const char *change_hardware_which_key(const struct change *c, const struct note_key *key);
 const char *change_hardware_words(enum hardware_kind kind); /* such as "a FIDO2 key" */
 
+/* ---- the status role. Nodes accept its signatures only in the plain form, and a status can outgrow any card. */
+
+#define CHANGE_SIGNER_ADVICE                                                                                           \
+    "Give that role to a key from `enfilade node join --status-key`, or to a temporary key file, as in steps 1 to 3 "  \
+    "of emergencies/status-key.md in the manual"
+#define CHANGE_RESTORE_SIGNER_ADVICE                                                                                   \
+    "Create a key file with `enfilade document key`, and plan the restore again with --status-key"
+
+/* Returns whether this is a marked key in the status role. A status with its signature is invalid, even if it has
+ * signed as an administrator. */
+bool change_hardware_is_useless_signer(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* ERR_CONFIG, with a text that ends in `advice`, if the other keys of that role are too few to sign a status. */
+MUST_CHECK int change_hardware_check_signers(const struct root *root, const char *advice, struct err *err);
+
 /* ---- change_releases.c */
 
 /* If the change raises the level, this returns ERR_VERSION with the nodes, signer services and enrolled workloads that

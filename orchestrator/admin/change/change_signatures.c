@@ -93,7 +93,21 @@ static int add_role(struct change_signatures *s, const struct document *root, en
     char what[sizeof(s->needs->what)];
     (void)snprintf(what, sizeof(what), "%s%s role",
                    role_keys_are_identical(who, &s->change->base_root->root.role[role]) ? "" : "new ", role_name(role));
-    return add_need(s, what, who, document, err);
+    if (document == NO_DOCUMENT || s->change->documents[document].next->type != DOCUMENT_STATUS)
+        return add_need(s, what, who, document, err);
+
+    struct role_keys able = {who->threshold, alloc_in(&s->memory, who->count + 1, sizeof(*who->keys)), 0};
+    if (able.keys == NULL)
+        return err_nomem(err);
+    for (size_t i = 0; i < who->count; i++)
+        if (!change_hardware_is_useless_signer(&root->root, who->keys[i].public))
+            able.keys[able.count++] = who->keys[i];
+    if (able.count < able.threshold)
+        return err_set(err, ERR_CONFIG,
+                       "too few keys of the %s could sign this change's status, because hardware keys cannot do so "
+                       "while they have the status role; give that role only to key files",
+                       what);
+    return add_need(s, what, &able, document, err);
 }
 
 /* Prefixes with one first key share their policies. Whoever has left one of those teams must not be needed for its

@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 
@@ -178,9 +179,26 @@ static void advise_to_upgrade(const struct pending_change *p, struct description
             p->change->id);
 }
 
+/* The change has replaced all status keys, and its root was published first. */
+static struct description advise_on_missing_status(const struct root *root)
+{
+    struct description text = {""};
+    if (change_hardware_check_signers(root, "", NULL) != 0)
+        description_add(&text, "", "It cannot be finished, because its status key is a hardware key. %s",
+                        CHANGE_SIGNER_ADVICE ". Give --file a new name there");
+    else
+        description_add(&text, "",
+                        "No secret opens until the holder of a new status key runs `enfilade change apply FILE --key "
+                        "KEY` again");
+    return text;
+}
+
 /* Of several pairs, this takes one whose new node has failed. */
 struct description change_waiting_advice(struct remote *r, const struct pending_change *p)
 {
+    if (r != NULL && p->progress.state == CHANGE_APPLYING && shelf_status(r->shelf) == NULL)
+        return advise_on_missing_status(&shelf_root(r->shelf)->root);
+
     struct description text = {""};
     const struct roster *first = &roster_after(p->change, 0)->roster;
     for (size_t i = 0; r != NULL && i < first->count; i++) {

@@ -16,6 +16,7 @@
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/restore_merge.h"
 #include "orchestrator/admin/join/roster_entry.h"
@@ -131,6 +132,8 @@ static int add_root(struct planning *p, struct err *err)
             return err_set(err, ERR_USAGE, "--status-key: give a public key as `enfilade document key` prints it");
         next.root.role[ROLE_STATUS] = (struct role_keys){.threshold = 1, .keys = &key, .count = 1};
     }
+
+    TRY(change_hardware_check_signers(&next.root, CHANGE_RESTORE_SIGNER_ADVICE, err));
     return add_document(p, next, err);
 }
 

@@ -8,6 +8,7 @@
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
@@ -126,6 +127,16 @@ static void repair_nodes(struct remote *r)
 
 /* ---- signing */
 
+int status_publish_check_key(const struct remote *r, const struct user_key *key, struct err *err)
+{
+    const struct document *last = shelf_last_status(r->shelf);
+    if (hardware_key_signs_plain(&key->signer, last != NULL ? last->text.len : 1))
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "your key is a hardware key, which cannot sign the status. Give a status key in a file with --key. "
+                   "If the network has no such key, `enfilade network status` says how to add one");
+}
+
 static int find_name(const struct attempt *a, const struct document *root, const char **ret, struct err *err)
 {
     const struct role_keys *role = &root->root.role[ROLE_STATUS];
@@ -135,7 +146,7 @@ static int find_name(const struct attempt *a, const struct document *root, const
 
     *ret = signing_find_name(role->keys, role->count, key->signer.public);
     if (*ret != NULL)
-        return 0;
+        return status_publish_check_key(a->remote, key, err);
     return err_set(err, ERR_USAGE, "your key is not a status key; the root lists %s%s", role->keys[0].name,
                    role->count > 1 ? " and others" : "");
 }
@@ -274,7 +285,7 @@ static int run(struct attempt *a, struct err *err)
     if (rc == ERR_THRESHOLD && a->request->on_incomplete != NULL)
         return a->request->on_incomplete(a->request->arg, &a->documents, buf_view(&a->note), err);
     if (rc != 0)
-        return err_set(err, ERR_USAGE, "%s; nothing was published", why.text);
+        return err_set(err, ERR_USAGE, "%s; this status was not published", why.text);
     return publish(a, shelf_status(a->documents.shelf), err);
 }
 

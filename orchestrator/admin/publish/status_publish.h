@@ -38,6 +38,8 @@ struct status_result {
  * renew_status, remote_reserve and remote_publish. */
 MUST_CHECK int status_publish(struct remote *r, const struct status_request *request, struct status_result *ret,
                               struct err *err);
+/* ERR_USAGE: this is a hardware key that cannot sign a text as long as the status in the plain form. */
+MUST_CHECK int status_publish_check_key(const struct remote *r, const struct user_key *key, struct err *err);
 /* ERR_CLOCK: the remote's watch has seen a jump of the clock that has not settled. No status is signed then. */
 MUST_CHECK int status_publish_check_jump(const struct remote *r, struct err *err);
 

@@ -30,11 +30,6 @@ int plan_hardware_keys(struct planning *p, struct root *next, bool *differs, str
         struct hardware_key mark = {.kind = h->parsed_hardware != HARDWARE_NONE ? h->parsed_hardware : old};
         if (mark.kind == HARDWARE_NONE || plan_root_find(next, h->parsed.public) == NULL)
             continue;
-        if (mark.kind != old && role_keys_include(&next->role[ROLE_STATUS], h->parsed.public))
-            return err_set(err, ERR_CONFIG,
-                           "the key of %s is %s, which cannot sign the status; give that role to a key from `enfilade "
-                           "node join --status-key`",
-                           h->name, change_hardware_words(mark.kind));
 
         memcpy(mark.public, h->parsed.public, sizeof(mark.public));
         next->hardware_keys[next->hardware_key_count++] = mark;
@@ -42,7 +37,7 @@ int plan_hardware_keys(struct planning *p, struct root *next, bool *differs, str
     }
 
     qsort(next->hardware_keys, next->hardware_key_count, sizeof(*next->hardware_keys), compare_keys);
-    return 0;
+    return change_hardware_check_signers(next, CHANGE_SIGNER_ADVICE, err);
 }
 
 /* ---- the level */
@@ -76,13 +71,16 @@ static bool needs_sshsig(const struct planning *p, const struct root *root, cons
     return mark->kind == HARDWARE_CARD_256 && approves(p, mark->public);
 }
 
-/* Only the root has marks, so a key that needs one must have a place there. */
+/* Only the root has marks, so a key that needs one must have a place there. Nothing may keep a person from being
+ * removed, so that does not hold for a key that loses its place. */
 static int check_approvers(const struct planning *p, const struct root *root, struct err *err)
 {
     for (size_t i = 0; i < p->file->holders_count; i++) {
         const struct file_holder *h = &p->file->holders[i];
         const bool needs_mark = h->parsed_hardware == HARDWARE_FIDO2 || h->parsed_hardware == HARDWARE_CARD_256;
-        if (needs_mark && plan_root_find(root, h->parsed.public) == NULL && approves(p, h->parsed.public))
+        const bool has_no_place = plan_root_find(root, h->parsed.public) == NULL &&
+                                  plan_root_find(&plan_current(p, DOCUMENT_ROOT)->root, h->parsed.public) == NULL;
+        if (needs_mark && has_no_place && approves(p, h->parsed.public))
             return err_set(err, ERR_CONFIG,
                            "the key of %s is %s, which can approve only if it has a role; also add %s to the auditors",
                            h->name, change_hardware_words(h->parsed_hardware), h->name);

@@ -542,8 +542,8 @@ static void find_unknown_versions(struct survey *s)
         findings_add(s, SURVEY_OUTAGE, NULL,
                      "the status names version %" PRIu64 " of the %s%s%s, which the nodes do not have. Either it is "
                      "still being published, or a stolen status key has made it up. In that case, replace the key. Its "
-                     "new holder then runs `enfilade document status --lift-halts --lift-revocations --out FILE`, and "
-                     "the administrators sign that file (manual: The status key is stolen)",
+                     "new holder then runs `enfilade document status --lift-halts --lift-revocations --key KEY --out "
+                     "FILE`, and the administrators sign that file (manual: The status key is stolen)",
                      e->version, document_type_name(e->type), e->name[0] != '\0' ? " " : "", e->name);
         return;
     }

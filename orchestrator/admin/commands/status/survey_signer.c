@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -135,13 +136,19 @@ void survey_signer_find(struct survey *s)
 
 static bool is_status_valid(const struct survey *s)
 {
-    return s->status != NULL && s->status->expires_ms > s->now_ms;
+    return s->status != NULL && s->status->expires_ms > s->now_ms && shelf_status(s->remote->shelf) != NULL;
 }
 
 void survey_signer_find_absence(struct survey *s)
 {
     static const char remedy[] = "on a host with a status key, run `enfilade node start`, and see `systemctl status "
-                                 "enfilade-signer`. If a person has that key, they leave `enfilade signer` running";
+                                 "enfilade-signer`. If a person has that key, they leave `enfilade signer` running, "
+                                 "with --key if it is not their own";
+    struct err why = {0};
+    if (change_hardware_check_signers(&shelf_root(s->remote->shelf)->root, CHANGE_SIGNER_ADVICE, &why) != 0) {
+        findings_add(s, is_status_valid(s) ? SURVEY_WARNING : SURVEY_OUTAGE, NULL, "%s", why.text);
+        return;
+    }
     if (s->signer[0] != '\0')
         return;
 
@@ -154,7 +161,10 @@ void survey_signer_find_absence(struct survey *s)
             "status expires at %s; %s",
             end, remedy);
     } else if (s->status != NULL) {
-        findings_add(s, SURVEY_OUTAGE, NULL, "no status signer is active, so the status has expired; %s", remedy);
+        findings_add(s, SURVEY_OUTAGE, NULL, "no status signer is active, so %s; %s",
+                     shelf_status(s->remote->shelf) != NULL ? "the status has expired"
+                                                            : "the new status keys have signed no status",
+                     remedy);
     } else {
         findings_add(s, SURVEY_WARNING, NULL, "no status signer is active, so changes and withdrawals wait; %s",
                      remedy);

@@ -80,6 +80,7 @@ static int print_cost_of_skipping(const struct change_session *s, const struct p
 
 struct applying {
     const struct pending_change *chosen;
+    const struct user_key *key;
     bool is_claimed; /* its next phase, when it was chosen */
     unsigned skips;
 };
@@ -91,7 +92,7 @@ static int apply_phases(struct remote *r, const struct applying *a, struct err *
     TRY(remote_sync(r, err));
     for (struct change_progress p; (p = change_progress_of(s, r->shelf)).state != CHANGE_APPLIED;) {
         const bool is_claimed = a->is_claimed && p.phases_done == a->chosen->progress.phases_done;
-        TRY(change_apply(r, s, 0, is_claimed ? a->skips | CHANGE_SKIP_GUARD : a->skips, err));
+        TRY(change_apply(r, a->key, s, 0, is_claimed ? a->skips | CHANGE_SKIP_GUARD : a->skips, err));
         fprintf(stderr, "enfilade: published step %zu of %zu\n", p.phases_done + 1, s->change->phase_count);
 
         TRY(remote_sync(r, err));
@@ -131,15 +132,40 @@ struct arguments {
     struct change_session session;
     const char *wait;
     bool skips_repair, allows_outage, json;
+    struct user_key key; /* that of --key, if it is open */
 };
 
-static int apply(struct change_session *s, const char *operand, uint64_t wait_ms, const struct arguments *given,
+/* The nodes refuse a new status key until they have its root, so the configuration's key publishes that. */
+static int open_file(struct change_session *s, const char *path, struct user_key *ret_key, struct err *err)
+{
+    if (s->key != NULL)
+        TRY(user_key_open_shared(s->key, ret_key, err));
+
+    const int rc = change_session_open_file(s, path, false, err);
+    if (rc != ERR_REFUSED || s->key == NULL || !change_apply_replaces_status_keys(s->own.change))
+        return rc;
+
+    loader_close(&s->loader);
+    s->key = NULL;
+    *err = (struct err){0};
+    return change_session_open_file(s, path, false, err);
+}
+
+static int explain_failure(const struct remote *r, const struct change *c, int rc, struct err *err)
+{
+    const bool has_root = hash_equal(shelf_root(r->shelf)->hash, c->phases[0].root->hash);
+    if (has_root && change_apply_replaces_status_keys(c) && shelf_status(r->shelf) == NULL)
+        return err_wrap(err, rc, "the new root is published, and no secret opens until this command succeeds");
+    return rc;
+}
+
+static int apply(struct change_session *s, const char *operand, uint64_t wait_ms, struct arguments *given,
                  struct err *err)
 {
     struct applying a = {.skips = (given->skips_repair ? CHANGE_SKIP_REPAIR : 0u) |
                                   (given->allows_outage ? CHANGE_SKIP_GUARD : 0u)};
     if (operand != NULL && !change_session_is_id(operand) && access(operand, F_OK) == 0) {
-        TRY(change_session_open_file(s, operand, false, err));
+        TRY(open_file(s, operand, &given->key, err));
         a.chosen = s->chosen;
         a.skips |= CHANGE_SKIP_OLD_KEYS;
     } else {
@@ -156,7 +182,11 @@ static int apply(struct change_session *s, const char *operand, uint64_t wait_ms
     TRY(check_signatures(a.chosen, err));
     if (given->skips_repair && change_pending_is_open(a.chosen))
         TRY(print_cost_of_skipping(s, a.chosen, err));
-    TRY(apply_and_wait(s->loader.remote, &a, wait_ms, err));
+
+    a.key = given->key.signer.holder != NULL ? &given->key : s->loader.remote->key;
+    const int rc = apply_and_wait(s->loader.remote, &a, wait_ms, err);
+    if (rc != 0)
+        return explain_failure(s->loader.remote, a.chosen->change, rc, err);
 
     CLEANUP(change_pending_done) struct change_pending now = {.count = 0};
     if (change_pending_read(s->loader.remote, s->loader.remote->shelf, &now, &(struct err){0}) == 0)
@@ -173,7 +203,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (a->wait != NULL)
         TRY(cli_span(a->wait, "wait", &wait_ms, err));
 
-    return change_session_finish(&a->session, apply(&a->session, operands.at[0], wait_ms, a, err));
+    const int rc = change_session_finish(&a->session, apply(&a->session, operands.at[0], wait_ms, a, err));
+    user_key_close(&a->key);
+    return rc;
 }
 
 static const struct command_option options[] = {
@@ -193,8 +225,10 @@ static const char description[] =
     "The change is published together with the next status. The signer service normally does this. Without an ID, the "
     "command applies the change that the service would apply next. It is safe to run it while the service is active, "
     "and to run it again after an interruption.\n\n"
-    "A FILE is from `enfilade plan --out`. If that change replaces all status keys, its root is published first, so "
-    "that a thief of the old keys cannot obstruct it. Nothing opens until the new status follows.";
+    "A FILE is from `enfilade add --file` or `enfilade plan --out`. If that change replaces all status keys, the new "
+    "key signs a trial text. The root is then published first, so that a thief of the old keys cannot obstruct it. "
+    "Nothing opens until the new status follows. If the nodes do not know the key of --key yet, the key in client.yaml "
+    "publishes that root.";
 
 const struct command command_change_apply = {
     .operands = "[ID|FILE]",

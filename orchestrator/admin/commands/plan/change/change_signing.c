@@ -5,16 +5,18 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
-#include "common/documents/succession.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/join/host_names.h"
+#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <stdlib.h>
@@ -136,6 +138,18 @@ static int check_documents(const struct change *c, struct remote *r, struct err 
                 TRY(remote_rosters_check_log_keys(earlier == d ? r : NULL, earlier->before, d->next, err));
     }
     return 0;
+}
+
+/* An earlier release may have planned the change, and its root has no mark for a key whose line has lacked one. */
+static int check_status_keys(const struct change *c, const struct ed25519_signer *key, struct err *err)
+{
+    const struct root *root = &c->phases[c->phase_count - 1].root->root;
+    const char *advice = c->restore_since_ms != 0 ? CHANGE_RESTORE_SIGNER_ADVICE : CHANGE_SIGNER_ADVICE;
+    const bool lacks_mark =
+        hardware_key_kind(key) == HARDWARE_FIDO2 && root_hardware_kind(root, key->public) == HARDWARE_NONE;
+    if (lacks_mark && role_keys_include(&root->role[ROLE_STATUS], key->public))
+        return err_set(err, ERR_CONFIG, "your key is a FIDO2 key, which cannot sign the status. %s", advice);
+    return change_hardware_check_signers(root, advice, err);
 }
 
 /* Warns of new host names that this machine cannot look up. Returns false if the other nodes are no majority. */
@@ -364,6 +378,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
+    TRY(check_status_keys(p->change, key, err));
     TRY(change_session_check_releases(s, err));
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
     const bool lacks_majority = s->loader.remote != NULL && !finds_majority(p->change);
@@ -401,11 +416,10 @@ void change_signing_say_missing(const struct change_session *s)
 
 void change_signing_say_last_step(const struct change_session *s, const char *file)
 {
-    const struct change *c = s->chosen->change;
-    if (succession_binds(&c->base_root->root, &c->phases[0].root->root, DOCUMENT_STATUS))
+    if (!change_apply_replaces_status_keys(s->chosen->change))
         change_session_say(s, "Then run `enfilade change send %s` on a connected machine.", file);
     else /* a thief of the old status key could delete a change that is only sent */
-        change_session_say(s, "Then run `enfilade change apply %s` with a new status key.", file);
+        change_session_say(s, "Then run `enfilade change apply %s --key KEY` with a new status key.", file);
 }
 
 static bool has_signer_service(const struct remote *r)

@@ -352,6 +352,7 @@ static int start(struct signer *s, const struct remote_source *source, const cha
     remote_voters_include_revoked(s->remote, true);
     if (s->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the signer needs a status key: give --key, or set `key` in %s", source->config);
+    TRY(status_publish_check_key(s->remote, s->remote->key, err));
 
     const char *key = source->key != NULL ? source->key : s->remote->config->key;
     if (path_is_file(key))

@@ -40,7 +40,7 @@ static bool is_any_signer_active(const struct remote *r)
 static bool is_mine(const struct remote *r, bool is_active, const struct change *c, size_t phase)
 {
     return is_active ||
-           (change_apply_has_key(r, c, phase) && (removes_status_key(c, phase) || !is_any_signer_active(r)));
+           (change_apply_has_key(r, r->key, c, phase) && (removes_status_key(c, phase) || !is_any_signer_active(r)));
 }
 
 static void log_phase(const struct pending_change *p, size_t phase)
@@ -75,7 +75,7 @@ static int apply_phase(struct signer_changes *c, struct remote *r, const struct 
     if (reads_envelopes && c->is_resting)
         return err_set(err, ERR_BUSY, "%s", c->last_check.text);
 
-    int rc = change_apply(r, &p->signatures, c->status_span_ms, is_claimed ? CHANGE_SKIP_GUARD : 0, err);
+    int rc = change_apply(r, r->key, &p->signatures, c->status_span_ms, is_claimed ? CHANGE_SKIP_GUARD : 0, err);
     const uint64_t spent_ms = clock_system_monotonic_ms() - began_ms;
     if (rc == 0) {
         log_phase(p, phase);
