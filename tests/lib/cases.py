@@ -23,7 +23,7 @@ from world import TOP, Late, until
 MANUAL = TOP / "deploy/manual"
 BLOCK = r"(?ms)^ *```([^\n]*)\n(.*?)^ *```$"
 STEP = r"(?m)^(\d+)\. (.*\n(?:(?: .*)?\n)*)"
-KEEPS_RUNNING = r"(?m)^enfilade (network restore .*|signer)$"
+KEEPS_RUNNING = r"(?m)^enfilade (network restore .*|signer( .*)?)$"
 ONLY_READS = r"enfilade (network status|secret get) "  # A person repeats these while the nodes settle.
 CONSENT = r"(?s)host of (n\d)\b.*?(enfilade node consent [^\n]*)"
 PRINTED_ROW = r"- \{name: ([\w-]+), key: KEY\}"

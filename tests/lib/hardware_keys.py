@@ -1,18 +1,25 @@
 # hardware_keys: gives a person on setup.md's network a FIDO2 key or a smart card.
-"""Each function returns the value of `--key`. The FIDO2 key is OpenSSH's test authenticator in its real ssh-agent. A card is a key in that agent
-or in SoftHSM, behind a layer that refuses long texts."""
+"""Each function returns the value of `--key`. The FIDO2 key is OpenSSH's test authenticator. As setup.md recommends, its private file is given,
+for which the program starts OpenSSH's real ssh-agent. A card is a key in the person's own agent or in SoftHSM, behind a layer that refuses long texts."""
 import json
 import pathlib
 import re
 import shutil
 
+import machines
 import pkcs11_tokens
 import setup_page
 from world import SHIMS, until
 
 AUTHENTICATOR = "/usr/lib/openssh/regress/misc/sk-dummy/sk-dummy.so"
 AGENT = "/run/agent"
-FIDO2_KEY = re.search(r"`--key (\S+_sk\S*\.pub)`", setup_page.PAGE)[1]
+CREATE_KEY, FIDO2_KEY = re.search(r"`(mkdir [^`]* ssh-keygen [^`]*)`,\sand add `--key (\S+)`", setup_page.PAGE).groups()
+# ssh-agent runs this program for each signature.
+FIDO2_HELPER = f"""#!/bin/sh
+mkdir -p {AGENT}; echo touch >>{AGENT}/requests
+[ ! -e {AGENT}/touches ] || [ "$(wc -l <{AGENT}/requests)" -le "$(cat {AGENT}/touches)" ] || exit 1
+exec /usr/lib/openssh/ssh-sk-helper "$@"
+"""
 
 
 def start_agent(machine, limit=""):
@@ -30,8 +37,19 @@ def add_fido2(machine, path, options="-t ed25519-sk"):
 
 
 def fido2(machine):
+    """Follows setup.md, and replaces the key that the machine has."""
+    helper = machine.site.programs / "bin/fido2-helper"
+    helper.write_text(FIDO2_HELPER)
+    helper.chmod(0o755)
+
+    machine.environment |= {"SSH_SK_PROVIDER": AUTHENTICATOR, "SSH_SK_HELPER": "/usr/local/bin/fido2-helper"}
+    machine.run(f"rm -f {FIDO2_KEY}; unset SSH_SK_HELPER; {CREATE_KEY} -q -N ''; mkdir -p {AGENT}; touch {AGENT}/requests")
+    return FIDO2_KEY
+
+
+def fido2_in_agent(machine):
     start_agent(machine)
-    return add_fido2(machine, FIDO2_KEY.removesuffix(".pub"))
+    return add_fido2(machine, "~/.ssh/id_sk")
 
 
 def card_in_agent(machine, limit=256):
@@ -57,7 +75,7 @@ def card_in_module(machine, options=""):
 
 
 def requests(machine):
-    """Returns how many signatures the machine's agent has been asked for."""
+    """Returns how many signatures the machine's device has been asked for."""
     return len(machine.run(f"cat {AGENT}/requests").out.split())
 
 
@@ -96,3 +114,22 @@ class Network(setup_page.Network):
         if line.startswith("enfilade connect ") and machine.name in self.devices:
             line += f" --key {self.devices[machine.name](machine)}"
         super().follow(machine, line)
+
+
+class Fido2Machine(machines.Machine):
+    """A person who connects for the first time creates a FIDO2 key, and adds `--key`. With `--no-passphrase`, they get a key file."""
+
+    def start(self, line, stdin=b""):
+        found = re.search(r"(?m)^enfilade connect (?!.*--(config|key|no-passphrase)\b).*", line)
+        if found and not (self.disk / "root/.config/enfilade/client.yaml").exists():
+            line = line.replace(found[0], f"{found[0]} --key {fido2(self)}")
+        return super().start(line, stdin)
+
+
+class Fido2Network(setup_page.Network):
+    """The network that setup.md recommends: everybody has a FIDO2 key, also those who join later."""
+    machine_type = Fido2Machine
+
+    def __init__(self, page=setup_page.PAGE):
+        super().__init__(page)
+        assert all("hardware: fido2" in self.rows[person, "key"] for person in ("alice", "bob", "carol"))

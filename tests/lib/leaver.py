@@ -3,12 +3,13 @@
 
 A row of WITH_KEY or ON_HOST has the arguments of one or more runs, which follow each other in the table's order. A row that begins with `!` is a
 whole line for the shell. The lines may use the variables of VARIABLES, and $ROUND, $INVITATION and $CHANGE."""
+import contextlib
 import re
 
-from world import TOP
+from world import TOP, until
 
 VARIABLES = """
-KEY=$(ls ~/.config/enfilade/key.pem /etc/enfilade/keys/status.pem 2>/dev/null || true)
+KEY=$(ls ~/.config/enfilade/{key.pem,id_sk} /etc/enfilade/keys/status.pem 2>/dev/null || true)
 CACHE=$(dirname "$(find ~/.config/enfilade /var/lib/enfilade-signer /var/cache -name roster.note 2>/dev/null | head -1)")
 export ENFILADE_CONFIG=$(ls ~/.config/enfilade/client.yaml /etc/enfilade/operator.yaml 2>/dev/null || true)
 NAME=example.net/$(hostname)
@@ -134,3 +135,14 @@ def listed():
 
 def lines(table):
     return [row[1:] if row.startswith("!") else f"enfilade {command} {row}" for command, rows in table.items() for row in rows]
+
+
+@contextlib.contextmanager
+def publishing(machine, options=""):
+    """Within this context, a status key on that machine signs one status after the other, as fast as it can. Each halts the network."""
+    job = machine.start(f"until test -e stop; do enfilade document status --halt-network {options} >/dev/null && echo published; done")
+    until(lambda: job.output().count("published\n") > 1, 20, "the status key publishes")
+    before = job.output().count("published\n")
+    yield
+    machine.run("touch stop")
+    assert job.wait(code=None).out.count("published\n") > before + 1, "it has not published while the others worked"

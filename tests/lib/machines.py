@@ -148,6 +148,8 @@ class Machine:
 
 
 class Site:
+    machine_type = Machine
+
     def __init__(self):
         self.top = pathlib.Path(os.environ["ENFILADE_ISOLATED"])
         subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0755", "tmpfs", self.top], check=True)
@@ -176,7 +178,7 @@ class Site:
         shutdown.report_logged_crashes(self.top / "disks")
 
     def add(self, name, number):
-        self.machines[name] = Machine(self, name, number)
+        self.machines[name] = self.machine_type(self, name, number)
         return self.machines[name]
 
     def __getitem__(self, name):

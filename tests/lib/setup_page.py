@@ -202,13 +202,13 @@ class Network(machines.Site):
         self[target].run("base64 -d | tar -x", stdin=packed.encode())
 
     def hand_over(self, block, file):
-        """Follows a block in which Bob writes a file, Carol signs it, and Bob may use it again."""
-        for step in re.findall(r"(?m)^# on .*\n.*\n", block):
-            if "carol" in step:
-                self.carry("bob", file, "carol")
-            self.follow_block(step)
-            if "carol" in step:
-                self.carry("carol", file, "bob")
+        """Follows a block in which each person passes a file on to the next."""
+        previous = None
+        for name, line in steps(f"```sh host\n{block}```"):
+            if previous not in (None, name):
+                self.carry(previous, file, name)
+            self.follow_block(f"# on {name}\n{line}\n")
+            previous = name
 
     def stages(self, person="carol", name=NAME):
         """Returns the stages of a secret, each with its `need` and its `members`."""

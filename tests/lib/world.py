@@ -48,8 +48,8 @@ LONG_S = 10 * PATIENCE  # for what takes a moment: a process that ends, a line t
 class Result(collections.namedtuple("Result", "code out err seconds")):
     @property
     def error(self):
-        """The name of the error with which a command with --json failed, such as "not-found"."""
-        return json.loads(self.err)["error"]
+        """The name of the error with which a command with --json failed, such as "not-found". A request for a touch may precede it."""
+        return json.loads(re.sub(r"(?m)^enfilade: touch your key .*\n", "", self.err))["error"]
 
 
 class Late(AssertionError):

@@ -5,6 +5,7 @@ import re
 import unittest
 
 import cases
+import hardware_keys
 import machines
 import setup_page
 from story import story
@@ -25,7 +26,7 @@ def section(described, heading):
 class WithApprovers(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.net = setup_page.Network()
+        cls.net = hardware_keys.Fido2Network()
         cls.answered = set()
         cls.addClassCleanup(cls.net.close)
 
@@ -146,7 +147,7 @@ class Successors(WithApprovers):
 
     def step_1_policy_new_takes_names_and_keeps_the_tpm_check(self):
         self.connect("erin", 161)
-        erin = re.search(r"key: (\S+)\}", self.net.rows["erin", "key"])[1]
+        erin = re.search(r"key: ([^\s,}]+)", self.net.rows["erin", "key"])[1]
         self.net.export("carol")
         new = "policy new --defaults --name backups --approvals 2"
         self.assertIn("no person erin", self.refusal(f"{new} --approvers alice,erin", who="carol"))
@@ -184,7 +185,7 @@ class Successors(WithApprovers):
 
     def step_3_replacing_a_person_needs_no_other_team_and_warns_once_for_each_policy(self):
         self.connect("dave", 160)
-        described = one_line(self.net.each(SIGNERS, "add --replace bob=dave"))
+        described = one_line(self.net.each(("alice", "dave", "carol"), "add --replace bob=dave"))
         self.assertCountEqual(re.findall(r"Policy (\w+) still trusts the key of bob", described), ["backups", "glass", "ivan"])
         self.assertIn("`enfilade add --replace approver/bob=SUCCESSOR --for policy/glass`", described)
 
@@ -216,7 +217,7 @@ class Successors(WithApprovers):
     def step_6_a_new_key_takes_the_old_ones_place_and_only_the_old_one_is_revoked(self):
         self.net.add("dave-2", 163)
         self.net.do("dave-2", f"connect {self.net.invitation} --name dave")
-        self.net.each(SIGNERS, "add --replace dave=dave")
+        self.net.each((*SIGNERS, "dave-2"), "add --replace dave=dave")
         self.assertIn("it lists another key", self.refusal("add --approvers glass/=dave"))
         cure = re.search(r"`enfilade (add [^`]*)`", self.warnings()["glass"])[1]
         self.assertEqual(cure, "add --replace approver/dave=dave --for policy/glass")

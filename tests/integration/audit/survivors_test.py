@@ -10,6 +10,7 @@ import unittest
 
 import cases
 import following
+import hardware_keys
 import machines
 import renewing
 import setup_page
@@ -30,7 +31,7 @@ class Survivors(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
-        cls.net = setup_page.Network()
+        cls.net = hardware_keys.Fido2Network()
         cls.addClassCleanup(cls.net.close)
 
     def add_auditor(self, name, connected):

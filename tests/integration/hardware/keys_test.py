@@ -34,7 +34,7 @@ class Keys(unittest.TestCase):
 
     def test_fido2_keys_that_cannot_be_used(self):
         alice = self.person()
-        key = hardware_keys.fido2(alice)
+        key = hardware_keys.fido2_in_agent(alice)
         self.assert_refused(alice, hardware_keys.add_fido2(alice, "no-touch", "-t ed25519-sk -O no-touch-required"), "signed without a touch", code=5)
         self.assert_refused(alice, hardware_keys.add_fido2(alice, "other", "-t ed25519-sk -O application=ssh:other"), "another application")
         self.assert_refused(alice, hardware_keys.add_fido2(alice, "p256", "-t ecdsa-sk"), "not an Ed25519 key")
@@ -50,6 +50,26 @@ class Keys(unittest.TestCase):
             line = self.connect(machine, hardware_keys.card_in_agent(machine, limit)).out
             self.assertEqual(re.findall(r"hardware: (.*)}", line), [mark] * bool(mark), limit)
 
+    def test_an_ordinary_key_in_gpg_agent_gets_no_mark(self):
+        """This is GnuPG's real agent. The program in place of its pinentry gives the key an empty passphrase."""
+        alice = self.person()
+        alice.run("cat >pinentry; chmod +x pinentry", stdin=b"#!/bin/sh\necho OK; while read -r line; do echo OK; done\n")
+        alice.run("mkdir -m 700 .gnupg; printf 'enable-ssh-support\npinentry-program /root/pinentry\n' >.gnupg/gpg-agent.conf")
+        alice.environment["SSH_AUTH_SOCK"] = alice.run("gpgconf --launch gpg-agent; gpgconf --list-dirs agent-ssh-socket").out.strip()
+        alice.run("ssh-keygen -q -t ed25519 -N '' -f id; ssh-add -q id")
+        done = self.connect(alice, "id.pub")
+        self.assertNotRegex(done.out + done.err, "hardware|does not have your key")
+
+    def test_an_ordinary_key_that_the_agent_lacks_gets_its_line_and_a_warning(self):
+        alice = self.person()
+        alice.run("ssh-keygen -q -t ed25519 -N '' -f id")
+        line = self.connect(alice, "id").out
+        for prepare in (lambda: None, lambda: hardware_keys.card_in_agent(alice)):  # no agent, and one with another key
+            prepare()
+            done = self.connect(alice, "id.pub")
+            self.assertEqual(done.out, line)
+            self.assertIn("warning: ssh-agent does not have your key", done.err)
+
     def test_a_wrong_pin_is_tried_once(self):
         bob = self.person()
         key = hardware_keys.card_in_module(bob)
@@ -59,7 +79,7 @@ class Keys(unittest.TestCase):
     def test_ssh_keygen_agrees(self):
         """Only a root with the line for level 9 can have the form. It marks both keys, and needs the signatures of both."""
         alice = self.person()
-        keys = {"fido2": hardware_keys.fido2(alice), "card-256": "card.pub"}
+        keys = {"fido2": hardware_keys.fido2_in_agent(alice), "card-256": "card.pub"}
         alice.run("ssh-keygen -q -t ed25519 -N '' -f card; ssh-add -q card; rm card")
         vkeys = {kind: alice.run(f"enfilade document vkey --key {path} --name {kind}").out.strip() for kind, path in keys.items()}
         marks = "".join(f"# hardware-key: {note.vkey_read(vkey).public.hex()} {kind}\n" for kind, vkey in vkeys.items())

@@ -132,7 +132,7 @@ class Moving(unittest.TestCase):
     def step_6_a_sole_owner_who_has_lost_the_key_follows_the_description(self):
         net = self.net
         net.do("bob", "invite")
-        net.do("alice", f"connect {net.invitation} --key {hardware_keys.add_fido2(net['alice'], '~/.ssh/second')}")
+        net.do("alice", f"connect {net.invitation} --key {hardware_keys.fido2(net['alice'])}")
         said = self.add("bob", "--replace alice=alice").out
         option = re.search(r"If that key is lost, cancel this change, and add (--team \S+) to the command", said)[1]
         net.do("bob", f"change cancel {json.loads(net.do('bob', 'change list --json').out)['changes'][0]['id']}")

@@ -3,7 +3,7 @@
 """The test has no systemd, so it runs the timer's command itself. The backups with keys are older than
 the secrets, the data backup is older than the last change, every address changes, and the status has expired.
 
-In the end the old hosts turn up again, so that the restored network was a copy."""
+In the end the old hosts turn up again, so that the restored network was a copy. Everybody has a FIDO2 key, except in the drill that says otherwise."""
 import json
 import os
 import re
@@ -11,6 +11,7 @@ import subprocess
 import unittest
 
 import cases
+import hardware_keys
 import machines
 import setup_page
 import wording
@@ -24,7 +25,8 @@ DAY_S = 86400
 class AllHosts(unittest.TestCase):
     def setUp(self):
         subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
-        self.net, self.originals, self.said = setup_page.Network(), {}, ""
+        self.net = setup_page.Network() if self.id().endswith("with_key_files") else hardware_keys.Fido2Network()
+        self.originals, self.said = {}, ""
         self.operator_keys = {name: subprocess.run(["age-keygen"], capture_output=True, check=True).stdout for name in ADDRESSES}
 
     def follow(self, block):
@@ -145,6 +147,52 @@ class AllHosts(unittest.TestCase):
         until(lambda: net.do("carol", "network status", code=None).code == 0, 30, "the network is in order")
         self.assertEqual(self.get_large("shop/large"), large)
         self.return_to_the_original()
+
+    def test_with_key_files(self):
+        self.test_all_hosts_lost()
+
+    def test_without_signers(self):
+        """The keys of c1 and n2 are lost with them, so Bob follows the item of step 4 for that."""
+        net = self.net
+        self.follow(blocks_of("Back up", "nodes")[0])
+        self.follow(blocks_of("7. Schedule the backups", "setup")[0])
+        self.replace_hosts()
+
+        case = cases.Case(net, "emergencies/all-hosts", ADDRESS=lambda name: net[name].address)
+        create, options, signer, add = re.findall(r"`((?:enfilade \w+|--status-key) [^`]*)`", case.steps[4].text)
+        case.follow(2)
+        case.follow(3, options={"c1, n1, n2, ": "n1, "})
+        plan = "enfilade plan --restore /mnt/enfilade --sign --without c1 --without n2"
+
+        own_key = re.search(r"key: (\S+),", net.rows["bob", "key"])[1]
+        self.assertRegex(net["bob"].run(f"{plan} --status-key {own_key}", code=2).err, "cannot sign the status.*enfilade document key")
+        net["bob"].run("test ! -e /mnt/enfilade/restore.change")
+
+        unmarked = hardware_keys.fido2(net.add("erin", 161))  # the root knows nothing of this one
+        key = net["erin"].run(f"enfilade document vkey --name example.net/erin --key {unmarked}").out.strip()
+        net["erin"].run(f"cp {unmarked} erin_sk")
+        net.carry("erin", "erin_sk", "bob")
+        self.assertIn("your key is a FIDO2 key", net["bob"].run(f"{plan} --status-key {key} --key erin_sk", code=2).err)
+
+        net["bob"].run(f"{plan} {options.replace('KEY', net['bob'].run(create).out.strip())}", seconds=90)
+        case.follow(5)
+        waiting = case.running["n3"]
+        invitation = until(lambda: re.search(r"\benfilade:\S{64,}", waiting.output()), 60, "the hosts print an invitation")[0]
+        net.do("bob", f"connect {invitation}", seconds=90)
+        hosts, case.running = case.running, {"bob": net["bob"].start(signer)}
+        for job in hosts.values():
+            net.notice(job.wait(seconds=90))
+        case.follow(6)
+
+        net.add("c2", 20).run("apt-get install enfilade-node")
+        net.do("bob", "invite")
+        [(_, joining)] = cases.steps_of("emergencies/status-key")[8].blocks
+        net.follow_block(joining[joining.index("# on c2"):])
+        net.each(("bob", "carol"), add.removeprefix("enfilade "))
+        case.interrupt("bob")
+        net.await_agreement("carol")
+        self.assertEqual(json.loads(net.do("carol", "network status --json", code=None, seconds=90).out)["signer"], "example.net/c2")
+        self.assertEqual(net.opens().out, VALUE)
 
 
 if __name__ == "__main__":

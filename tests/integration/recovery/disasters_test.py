@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # disasters_test: the network of setup.md gets through each disaster by the steps of the manual.
-"""Each drill builds its own network, so run one at a time. The test causes the accident and checks the result. The remedy comes from the page."""
+"""Each drill builds its own network, so run one at a time. The test causes the accident and checks the result. The remedy comes from the page.
+
+Everybody has a FIDO2 key, except in the drill that says otherwise."""
 import json
 import pathlib
 import re
@@ -9,6 +11,8 @@ import tempfile
 import unittest
 
 import cases
+import hardware_keys
+import leaver
 import machines
 import setup_page
 import testnet
@@ -23,7 +27,7 @@ FIVE_MINUTES_S = 310
 class Disasters(unittest.TestCase):
     def setUp(self):
         subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
-        self.net = setup_page.Network()
+        self.net = setup_page.Network() if self.id().endswith("with_key_files") else hardware_keys.Fido2Network()
 
     def add(self, name, number, package="enfilade"):
         self.net.add(name, number).run(f"apt-get install {package}")
@@ -236,7 +240,26 @@ class Disasters(unittest.TestCase):
             self.add("c2", 20, "enfilade-node")
             case.follow(8, 9)
             case.interrupt("bob")
+            case.follow(10)
         self.assert_opens()
+
+    def test_stolen_status_key_with_key_files(self):
+        """The thief keeps publishing. Bob first follows the page, and then takes the role with his own key, which needs no temporary one."""
+        net = self.net
+        case = cases.Case(net, "emergencies/status-key")
+        with leaver.publishing(net["c1"]):
+            case.follow(1)
+            case.follow(2, sends="status.change")
+        case.follow(3, 6)
+        self.assert_opens()
+
+        net["bob"].run("rm status.change")
+        with leaver.publishing(net["bob"], "--key ~/signer/key.pem"):
+            case.interrupt("bob")
+            case.follow(2, sends="status.change", options={"temporary-signer": "bob", " --key ~/signer/key.pem": ""})
+        case.follow(3, 6, options={" --key ~/signer/key.pem": ""})
+        self.assert_opens()
+        case.interrupt("bob")
 
     def publish_edited_status(self, edits, code):
         self.net.do("c1", "document status --out last.note")
@@ -283,6 +306,7 @@ class Disasters(unittest.TestCase):
         """Bob's machine is stolen. Later, Alice and Carol lose their keys."""
         self.add("thief", 160)
         self.net.carry("bob", ".config", "thief")
+        self.net["thief"].environment |= self.net["bob"].environment  # The device was plugged in.
         self.net["bob"].run("rm -r .config")
         self.net.do("thief", "secret list --all")
 
@@ -397,7 +421,7 @@ class Disasters(unittest.TestCase):
             self.net.do(approver, f"approve yes {requests[0]}", code=code)
 
         def key_of(name):
-            return re.search(r"key: (\S+)\}", self.net.rows[name, "key"])[1]
+            return re.search(r"key: ([^\s,}]+)", self.net.rows[name, "key"])[1]
 
         for name, number in (("erin", 161), ("dave", 162)):
             self.add(name, number)

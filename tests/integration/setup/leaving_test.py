@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # leaving_test: the others follow the cases of leaving.md, while the leaver uses every command against them, before and after the change.
-"""Each case builds its own network, so run one at a time. Nobody runs anything but `secret get` on the workload.
+"""Each case builds its own network, so run one at a time. Everybody has a FIDO2 key. Nobody runs anything but `secret get` on the workload.
 
 A further case names the leaver's machines in `begin`, calls `attack` before and after the page's commands, and ends with `assert_unharmed`."""
 import contextlib
@@ -11,9 +11,9 @@ import unittest
 import unittest.mock
 
 import cases
+import hardware_keys
 import leaver
 import machines
-import setup_page
 import wording
 from setup_page import VALUE, blocks_of
 from world import until
@@ -25,7 +25,7 @@ USAGE = r"unknown option|unknown command|--help` |unbound variable|command not f
 class Leaving(unittest.TestCase):
     def begin(self, person, keys, hosts):
         """`keys` are the machines with the leaver's keys, and `hosts` are the leaver's nodes."""
-        self.net, self.person, self.keys, self.hosts, self.round = setup_page.Network(), person, keys, hosts, 0
+        self.net, self.person, self.keys, self.hosts, self.round = hardware_keys.Fido2Network(), person, keys, hosts, 0
         self.owner = "bob" if person == "carol" else "carol"  # who stays
         for name, value in (("shop/db", VALUES["shop/db"]), ("shop/key", VALUES["shop/key"]), ("shop/gone", "removed value")):
             self.net.do("carol", f"secret put {name}", stdin=value.encode())
@@ -67,16 +67,6 @@ class Leaving(unittest.TestCase):
         for machine in self.keys:
             for line in leaver.lines(leaver.WITH_KEY):
                 self.misuse(machine, line)
-
-    @contextlib.contextmanager
-    def publishing(self, machine):
-        """The status key signs one status after the other, as fast as it can."""
-        job = self.net[machine].start("until test -e stop; do enfilade document status --halt-network >/dev/null && echo published; done")
-        until(lambda: job.output().count("published\n") > 1, 20, "the leaver publishes")
-        before = job.output().count("published\n")
-        yield
-        self.net[machine].run("touch stop")
-        self.assertGreater(job.wait(code=None).out.count("published\n"), before + 1, "she published while the others worked")
 
     # ---- the others
 
@@ -232,7 +222,7 @@ class Leaving(unittest.TestCase):
         self.assertEqual((self.net.opens().out, self.report()["state"]), ("", "outage"))
 
         with cases.whole(self.net, "leaving/signer") as case:
-            with self.publishing("c1"):
+            with leaver.publishing(self.net["c1"]):
                 self.take_status_role(case)
             self.assertEqual(self.report()["state"], "outage")
             self.lift_everything("--lift-withdrawal '*'")
@@ -242,6 +232,7 @@ class Leaving(unittest.TestCase):
                 case.follow(6)
             case.interrupt("bob")
             self.repair(case, 7)
+            case.follow(8)
         self.attack()
         self.assert_unharmed({"c2", "n2", "n3", "n4", "n5"})
 
@@ -261,7 +252,7 @@ class Leaving(unittest.TestCase):
     def test_ci(self):
         self.begin("ci", keys=["ci"], hosts=[])
         self.net.add("ci", 161).run("apt-get install enfilade")
-        self.net.do("ci", f"connect {self.net.invitation} --name ci")
+        self.net.do("ci", f"connect {self.net.invitation} --name ci --no-passphrase")
         self.net.each(("alice", "bob"), "add --writers shop/=ci")
 
         self.attack()
@@ -275,7 +266,7 @@ class Leaving(unittest.TestCase):
 
         She has also proposed another change of the signers, which must not obstruct the page's."""
         self.begin("alice", keys=[], hosts=[])
-        self.net.do("alice", "add --only-signers alice")
+        self.net.do("alice", "add --only-signers c1")
         self.net.do("c1", "halt network")
         self.net["c1"].run(f"ip route delete 10.0.0.0/24; ip route add {self.net['web-1'].address} dev eth0")
         self.assertEqual(self.net.opens().code, 3)

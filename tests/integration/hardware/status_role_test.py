@@ -1,0 +1,161 @@
+#!/usr/bin/python3
+# status_role_test: no change leaves the status role to keys that cannot sign, and a network that release 0.9 has closed in that way opens again.
+import json
+import re
+import shutil
+import unittest
+
+import cases
+import hardware_keys
+import machines
+import releases
+import renewing
+import setup_page
+import world
+from setup_page import VALUE, Opening
+from story import story
+from world import until
+
+CANNOT_SIGN = "cannot sign the status"
+ROOT_IS_PUBLISHED = "the new root is published, and no secret opens until this command succeeds"
+
+
+def await_opening(net):
+    until(lambda: net.opens().out == VALUE, 30, "the secret opens")
+
+
+def write_change(net, signer, file):
+    """Bob and Carol sign a file that makes this key the only signer."""
+    command = f"add --only-signers {signer} --file {file}"
+    net.do("bob", command, stdin=net.typed_for(f"enfilade {command}"))
+    net.carry("bob", file, "carol")
+    net.do("carol", command, stdin=net.typed_for(f"enfilade {command}"))
+    net.carry("carol", file, "bob")
+
+
+@story
+class Refusals(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = hardware_keys.Fido2Network()
+
+    def step_1_a_hardware_key_cannot_be_the_only_signer(self):
+        for options in ("", "--file status.change"):
+            refused = self.net.do("bob", f"add --only-signers bob {options}", code=2)
+            self.assertRegex(refused.err, f"example.net/bob is a FIDO2 key, which {CANNOT_SIGN}.*emergencies/status-key.md")
+        self.net["bob"].run("test ! -e status.change")
+
+    def step_2_the_signer_does_not_start_with_it(self):
+        before = hardware_keys.requests(self.net["bob"])
+        self.assertIn(CANNOT_SIGN, self.net["bob"].run("timeout 10 enfilade signer", code=2).err)
+        self.assertEqual(hardware_keys.requests(self.net["bob"]), before)
+
+    def step_3_beside_other_keys_it_gets_a_warning_and_spoils_no_lift(self):
+        """A status with a signature of Bob's would be invalid, because the nodes check it as that of a status key."""
+        net = self.net
+        described = " ".join(net.each(("bob", "carol"), "add --signers bob").split())
+        self.assertIn(f"The status key of bob is a FIDO2 key, which {CANNOT_SIGN}", described)
+
+        net.do("c1", "halt network")
+        self.assertIn(CANNOT_SIGN, net.do("bob", "halt network", code=2).err)
+        net.do("bob", "plan --lift-halt network --sign")
+        self.assertIn("Still to sign: alice", net.do("carol", f"change sign {net.change}").out.replace("root role: ", ""))
+        net.sign("alice")
+        await_opening(net)
+        net.each(("bob", "carol"), "add --only-signers c1,n2")
+
+    def step_4_a_card_without_its_mark_fails_the_trial_before_the_root_is_published(self):
+        net = self.net
+        key = hardware_keys.card_in_agent(net["carol"], 256)
+        net.do("carol", f"connect {net.do('bob', 'invite').out.strip()} --name card --config card/client.yaml --key {key}")
+        net.messages["card"] = net.messages["card"].replace(", hardware: card-256", "")
+        write_change(net, "card", "card.change")
+
+        with Opening(net):
+            refused = net.do("carol", f"change apply card.change --key {key}", code=2).err
+        self.assertIn("the new status key has not signed a trial text", refused)
+        self.assertNotIn(ROOT_IS_PUBLISHED, refused)
+
+    def step_5_an_error_says_whether_the_root_is_published(self):
+        """The new key is in an agent, which stops signing after one more request in each attempt."""
+        net, bob = self.net, self.net["bob"]
+        key = hardware_keys.card_in_agent(bob, 1 << 18)
+        net.do("bob", f"connect {net.invitation} --name agent --config agent/client.yaml --key {key}")
+        write_change(net, "agent", "agent.change")
+
+        for count in range(10):
+            hardware_keys.allow_touches(bob, count)
+            said = net.do("bob", f"change apply agent.change --key {key} --wait 1s", code=None, seconds=90).err
+            self.assertNotIn("nothing was published", said)
+            if ROOT_IS_PUBLISHED in said:
+                break
+            self.assertEqual(net.opens().out, VALUE, said)
+        self.assertIn(ROOT_IS_PUBLISHED, said)
+        until(lambda: net.opens().code != 0, 20, "no secret opens")
+
+        hardware_keys.allow_touches(bob, None)
+        self.assertIn("`enfilade change apply FILE --key KEY` again", net.do("bob", "add --only-signers agent --file agent.change", code=4).err)
+        net.do("bob", f"change apply agent.change --key {key}", seconds=90)
+        await_opening(net)
+
+
+@story
+class ClosedByRelease09(unittest.TestCase):
+    """The nodes keep that release, so nobody has to restart them while they lack a status."""
+
+    @classmethod
+    def setUpClass(cls):
+        with setup_page.programs_of("0.9"):
+            cls.net = hardware_keys.Fido2Network()
+        shutil.copytree(releases.programs("0.9"), cls.net.programs / "old")
+
+    def step_1_a_change_that_it_has_planned_is_neither_signed_nor_applied(self):
+        net = self.net
+        net.do("bob", "add --only-signers bob --file half.change")
+        write_change(net, "bob", "status.change")
+
+        setup_page.replace_programs(net.programs, world.BIN)
+        net.carry("bob", "half.change", "carol")
+        with Opening(net):
+            self.assertIn(CANNOT_SIGN, net.do("carol", "change sign half.change", code=2).err)
+            self.assertIn(CANNOT_SIGN, net.do("bob", "change apply status.change", code=2).err)
+
+    def step_2_it_closes_the_network(self):
+        self.assertIn("nothing was published", self.net["bob"].run("/usr/local/old/enfilade change apply status.change", code=2).err)
+        until(lambda: self.net.opens().code != 0, 20, "no secret opens")
+
+    def step_3_status_names_the_steps_that_open_it(self):
+        net = self.net
+        report = json.loads(net.do("carol", "network status --json", code=4, seconds=90).out)
+        [finding] = [row for row in report["findings"] if CANNOT_SIGN in row["text"]]
+        self.assertEqual(finding["state"], "outage")
+        self.assertNotIn("leave `enfilade signer` running", json.dumps(report))
+        self.assertNotIn("all secrets stop opening at", net.do("carol", "network status", code=4).out)
+        page = re.search(r"steps 1 to 3 of (\S+)\.md", finding["text"])[1]
+
+        # Carol has tried the page again before the upgrade, so her configuration pins the new root.
+        net["carol"].run(f"/usr/local/old/enfilade connect {net['n2'].run('/usr/local/old/enfilade invite').out.strip()}")
+        self.assertIn("run `enfilade connect`", net.do("carol", "add --only-signers n2", stdin=b"", code=3).err)
+
+        case = cases.Case(net, page)
+        case.follow(1)
+        command = "enfilade add --only-signers temporary-signer --file status.change"
+        self.assertIn("Give --file a new name", net["bob"].run(command, stdin=net.typed_for(command), code=4).err)
+        case = cases.Case(net, page, status="second")
+        case.steps[2] = case.steps[2]._replace(text=case.steps[2].text + " second.change")
+        case.follow(2, sends="second.change")
+        case.follow(3)
+        await_opening(net)
+
+        # No key was stolen here, so n2 gets the role back.
+        net.do("n2", f"node join {net.do('bob', 'invite').out.strip()} --status-key --address 10.0.0.12 --region east --operator bob")
+        net.each(("bob", "carol"), "add --only-signers n2")
+        case.interrupt("bob")
+        net.await_agreement("carol")
+        self.assertEqual([row["text"] for row in renewing.status(net)["findings"] if row["state"] != "ok" and "backed up" not in row["text"]], [])
+        self.assertEqual(net.opens().out, VALUE)
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
