@@ -5,12 +5,13 @@
  * Left out: nodes that are behind, which versions.pml has, and requests for a particular version, which a node cannot tell from the others.
  *
  *   newest_only   the workload opens only the current version of the present owner
+ *   noticed       whenever it asks for the current version and would keep an older one, a node notes that for the administrators
  *   reached       must break: it opens a plain version at level 9
  *
  * The MUT_ switches remove one defence each. */
 #define VERSIONS 3
 
-bool is_raised, has_newest_root = true, has_new_owner, knows_new_owner, has_opened_raised, has_opened_old;
+bool is_raised, has_newest_root = true, has_new_owner, knows_new_owner, has_opened_raised, has_opened_old, is_unnoticed;
 byte newest = 1, current = 1;
 byte believed = 1;      /* the best version that the workload can verify */
 bool has_form;          /* the current version, the record or a grant behind them */
@@ -25,6 +26,14 @@ bool has_form;          /* the current version, the record or a grant behind the
 #define IS_CURRENT (believed == current)
 #else
 #define IS_CURRENT (believed == current && has_new_owner == knows_new_owner)
+#endif
+
+#if defined(MUT_ONLY_WALKS)
+#define IS_NOTED false
+#elif defined(MUT_IGNORES_ROOT)
+#define IS_NOTED (has_form || has_new_owner != knows_new_owner)
+#else
+#define IS_NOTED (has_form || has_new_owner != knows_new_owner || !has_newest_root)
 #endif
 
 init {
@@ -45,8 +54,11 @@ init {
            has_opened_raised = has_opened_raised || is_raised;
            has_opened_old = has_opened_old || believed != current || has_new_owner != knows_new_owner
        }
+    /* A running program asks for the current version without a walk. */
+    :: atomic { !IS_NOTED -> is_unnoticed = believed != current || has_new_owner != knows_new_owner }
     od
 }
 
 ltl newest_only { [] !has_opened_old }
+ltl noticed { [] !is_unnoticed }
 ltl reached { [] !has_opened_raised }
