@@ -36,6 +36,7 @@ enum refusal_kind {
     REFUSAL_UNVERIFIED,
     REFUSAL_NAMED,    /* like REFUSAL_DENIED, but the stage names the workload, so it is always reported */
     REFUSAL_NO_GRANT, /* under the tag of an enrolled workload's key; reported until some node has granted that */
+    REFUSAL_OLDER,    /* under that tag too, and always reported */
 };
 
 struct refusal {
@@ -302,6 +303,22 @@ static struct refusal_party party_of_certificate(const struct node *n, const uin
     const bool is_known_by_uri = uri[0] != '\0' && find_workload(n, key_hash, &d) == NOT_ENROLLED;
     const struct bytes identity = is_known_by_uri ? bytes_str(uri) : BYTES(key_hash, HASH_LEN);
     return (struct refusal_party){.identity = identity, .key_hash = key_hash, .policy = ""};
+}
+
+void refusals_note_older(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri,
+                         const uint8_t owner[ED25519_PUBLIC_LEN], const char *cause)
+{
+    struct device d;
+    struct refusal_party p = party_of_certificate(n, key_hash, uri);
+    p.owner = owner;
+    note_refusal(n, &p, find_workload(n, key_hash, &d) == ENROLLED ? REFUSAL_OLDER : REFUSAL_DENIED, cause);
+}
+
+void refusals_note_upgraded(const struct node *n, const uint8_t key_hash[HASH_LEN])
+{
+    for (size_t i = 0; refusals_are_open(n) && i < n->refusals->count; i++)
+        if (n->refusals->at[i].kind == REFUSAL_OLDER && hash_equal(n->refusals->at[i].key_hash, key_hash))
+            remove_refusal(n->refusals, &n->refusals->at[i]);
 }
 
 void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, bool has_expired)

@@ -13,6 +13,7 @@
 #include "common/base/mutant.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/documents/intake.h"
+#include "node/release/older_workload.h"
 #include "node/release/peer.h"
 #include "node/release/session_inside.h"
 #include "node/sync/sync.h"
@@ -334,6 +335,13 @@ static void on_get_documents(struct session *s, struct message *m)
 
     papers_find(n->shelf, audience, m->get_documents.wants.at, m->get_documents.wants.count, notes,
                 &reply.documents.notes.count);
+    const bool is_workload = audience != PAPERS_FOR_NETWORK && !is_approver;
+    if (is_workload && older_workload_check_fetch(n, &s->peer, &m->get_documents)) {
+        message_free(m);
+        close_with_error(s, ERR_VERSION);
+        return;
+    }
+
     session_send(s, &reply);
     message_free(m);
 

@@ -7,6 +7,7 @@
 #include "common/documents/shelf_team.h"
 #include "common/factors/spiffe.h"
 #include "node/documents/entry_details.h"
+#include "node/release/older_workload.h"
 #include "node/release/visit_inside.h"
 #include <inttypes.h>
 #include <string.h>
@@ -35,29 +36,16 @@ static bool is_of_member(const struct document *root, const struct document *d)
     return d->signed_by.role != TEAM_FIRST_KEY;
 }
 
-static bool needs_sshsig(const struct document *root, const struct document *d)
-{
-    const struct team_signature s = team_signature_of(d);
-    return note_has_sshsig(d->note) ||
-           team_grant_has_sshsig(&root->root, team_find_grant(root, s.team, s.name, s.key, s.role));
-}
-
 /* A workload before level 9 ignores what it cannot verify. That may include a root, and so a new member or owner. */
 static int check_older_workload(struct visit *v, const struct shelf_secret *secret, const struct document *opened)
 {
-    if (v->peer.level >= LEVEL_SSHSIG || v->root->root.forms == SIGNATURE_PLAIN_ONLY || mutant("OLDER_WORKLOAD"))
+    if (!older_workload_is(v->root, &v->peer) || mutant("OLDER_WORKLOAD"))
         return 0;
 
-    const struct envelope *e = &opened->envelope;
-    const struct root_owner *owner = root_owner_of(&v->root->root, e->secret_name);
-    const bool is_of_former_owner =
-        owner != NULL && e->secret_name[0] != '\0' && memcmp(owner->key.public, e->owner, sizeof(e->owner)) != 0;
     const bool is_current = shelf_secret_has_current(secret) && secret_version_of(opened).origin == secret->best.origin;
-    if (is_current && !is_of_former_owner && !is_decided_by(needs_sshsig, v, secret, opened))
+    if (is_current && !is_decided_by(older_workload_is_misled, v, secret, opened))
         return 0;
-    return err_set(&v->err, ERR_REVOKED,
-                   "the workload runs release 0.%u, which cannot verify what hardware keys sign; upgrade it",
-                   v->peer.level);
+    return older_workload_explain(&v->peer, &v->err);
 }
 
 /* A workload that does not know records takes the highest generation that it has seen, and would ignore the name of a

@@ -127,6 +127,10 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
         findings_add(s, SURVEY_WARNING, NULL,
                      "unverified, because anybody can send a copy: the certificate of %s is refused: %.*s", who.text,
                      TEXT(r->cause));
+    else if (r->policy.len == 0 && bytes_start_with(r->cause, REFUSAL_CAUSE_OLDER))
+        findings_add(s, SURVEY_WARNING, NULL,
+                     "%s cannot get a secret's current version, and may use an older one: %.*s", who.text,
+                     TEXT(r->cause));
     else if (r->policy.len == 0)
         findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb, TEXT(r->cause));
     else if (bytes_start_with(r->cause, REFUSAL_CAUSE_NEVER))
