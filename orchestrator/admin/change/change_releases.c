@@ -65,7 +65,9 @@ int change_hardware_check_releases(struct remote *r, const struct change *c, boo
     if (signers.text[0] != '\0')
         description_add(&steps, " ", "Upgrade these signer services, and restart them: %.60s.", signers.text);
     if (workloads.text[0] != '\0')
-        description_add(&steps, " ", "Upgrade these workloads and let each open a secret%s, or remove them: %.200s.",
+        description_add(&steps, " ",
+                        "Upgrade these workloads, restart their running programs and let each open a secret%s, or "
+                        "remove them: %.200s.",
                         nodes.text[0] != '\0' ? " afterwards" : "", workloads.text);
     const int code = steps.text[0] != '\0' ? ERR_VERSION : ERR_UNAVAILABLE;
     if (silent.text[0] != '\0')
