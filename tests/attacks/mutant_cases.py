@@ -99,7 +99,10 @@ GROUPS = {
     "older_workload": ("integration/hardware/older_test.py", [
         Row("Older.step_1"),
         Row("Older.step_2_it"),
-        Row("Older.step_3", "OLDER_WORKLOAD", "NAMES[1:]", "'old'")]),
+        # The denied request for documents would stop this attack too, unless a dishonest server answered it.
+        Row("Older.step_3", "OLDER_WORKLOAD,OLDER_FETCH", "NAMES[1:]", "'old'")]),
+    "older_fetch": ("integration/hardware/older_test.py", [
+        Row("Running.test_get_and_the_agent", "OLDER_FETCH", 'self.old_fails("secret"', "there is no secret")]),
     "holders": ("attacks/attack_holders.py", [
         Row("Holders.step_1", "ROW_COMMITMENTS", "OPENINGS)", r"\('pay/key', 'web-9'\)"),
         Row("Holders.step_2", "READER_NEXT_HOLDER", "OPENINGS)", r"\[\('\?', '\?'\), \('\?', '\?'\)\] !="),
