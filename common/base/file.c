@@ -84,13 +84,34 @@ int file_sync_folder(const char *path, struct err *err)
                              : err_set(err, ERR_IO, "%s: its directory cannot be synced: %s", path, strerror(errno));
 }
 
+/* Like mkostemp, whose descriptor ThreadSanitizer does not see, so that it reports a race with the number's last use.
+ */
+static int create_temporary(char *path)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    uint8_t drawn[sizeof("XXXXXX") - 1];
+    char *suffix = path + strlen(path) - sizeof(drawn);
+
+    for (unsigned attempt = 0; attempt < 100; attempt++) {
+        if (getentropy(drawn, sizeof(drawn)) != 0)
+            return -1;
+        for (size_t i = 0; i < sizeof(drawn); i++)
+            suffix[i] = letters[drawn[i] % (sizeof(letters) - 1)];
+
+        const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd >= 0 || errno != EEXIST)
+            return fd;
+    }
+    return -1;
+}
+
 static int replace(const char *path, struct bytes data, unsigned mode, struct err *err)
 {
     char temporary[4096];
     int n = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     if (n < 0 || (size_t)n >= sizeof(temporary))
         return err_set(err, ERR_TOO_LONG, "%s: the path is too long", path);
-    int fd = mkostemp(temporary, O_CLOEXEC);
+    int fd = create_temporary(temporary);
     if (fd < 0)
         return file_fault(path, errno, "written", err);
     bool ok = fchmod(fd, (mode_t)mode) == 0 && io_write_all(fd, data) == 0 && fsync(fd) == 0;

@@ -26,11 +26,10 @@ const char *__tsan_default_options(void)
 }
 
 /* nng is not instrumented, so its atomic reference counts are invisible, and the end of a dialer looks like a race.
- * libuv closes a socket with a bare system call, so a directory that gets the same descriptor looks like one too.
- * So does the temporary file of file_write, because the runtime does not see mkostemp either. */
+ * libuv closes a socket with a bare system call, so a directory that gets the same descriptor looks like one too. */
 const char *__tsan_default_suppressions(void)
 {
-    return "race_top:pthread_mutex_destroy\nrace_top:closedir\nrace:^file_write$\n";
+    return "race_top:pthread_mutex_destroy\nrace_top:closedir\n";
 }
 
 /* The leak check needs /proc and traces the process, which fails if strace or a debugger does so already. */
