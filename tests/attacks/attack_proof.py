@@ -5,6 +5,7 @@ attack that names a mutant must succeed without that rule. ENFILADE_SEED chooses
 import collections
 import os
 import random
+import re
 import unittest
 
 import yaml
@@ -21,7 +22,8 @@ from proofs import Parts
 
 SEED = int(os.environ.get("ENFILADE_SEED", "1"))
 COMPLETE, GAP, ALTERED = 0, 4, 5
-START, GRANT, DENY, FRONTIER, CLOCK = 1, 2, 4, 7, 11
+START, GRANT, DENY, DOCUMENT, FRONTIER, CLOCK = 1, 2, 4, 5, 7, 11
+RESET = {"type": CLOCK, "count": 1, "document_hash": bytes(32)}
 
 Grant = collections.namedtuple("Grant", "policy node time_ms walk secret_id workload")
 Result = collections.namedtuple("Result", "code summary gaps walks")
@@ -130,6 +132,14 @@ def end_at_confirmed(log):
     log.head["checkpoint"] = log.subtrees["confirmed"]
     size = tree.checkpoint_read(note.parse(log.head["checkpoint"])[0]).size
     log.frames = [(name, values) for name, values in log.frames if (values["from"] if name == "Entries" else values["salts"][0]["index"]) < size]
+
+
+def redate_roster(twin, time_ms):
+    """Adds a copy of the last roster that was issued in this second, and returns its date."""
+    signed = twin.of_type("roster")[-1]
+    text = re.sub(rb"(?m)^issued: .*", f"issued: {strict.time_text(time_ms)}".encode(), note.parse(signed)[0])
+    twin.documents.append(signed_like(signed, text))
+    return time_ms // 1000 * 1000
 
 
 def without_grants(entries):
@@ -524,6 +534,60 @@ class LostSalts(Case):
             log.subtrees["confirmed"] = self.twin.cosigned(log.head["checkpoint"])
         self.question = pinning(self.twin)
 
+    def entries(self):
+        """Returns the honest node's entries, its grant, and a DOCUMENT entry. A node with an empty store logs that document again."""
+        entries = self.twin.logs[self.honest].entries()
+        grant = next(entry for entry in entries if entry["walk_id"].hex() == self.target.walk)
+        return entries, grant, next(entry for entry in entries if entry["type"] == DOCUMENT)
+
+    def insert(self, at, *added):
+        """Inserts these pairs of an entry and its time into the honest node's log."""
+        log = self.twin.logs[self.honest]
+        for row in (values["salts"][0] for name, values in log.frames if name == "Salts"):
+            row["index"] += len(added) * (row["index"] >= at)
+        self.twin.rewrite(self.honest, log.entries()[:at] + [entry | {"time_ms": time_ms} for entry, time_ms in added] + log.entries()[at:])
+
+    def assert_is_excused(self):
+        result = self.agreed(self.twin)
+        self.assertEqual(result.code, COMPLETE, result.gaps)
+        self.assertEqual([walk["workload"] for walk in result.walks if walk["lacks_salt"]], ["web-2"])
+
+    def test_the_store_is_emptied_in_the_millisecond_of_the_grant_and_after_it(self):
+        _, grant, document = self.entries()
+        self.insert(grant["index"] + 1, ({"type": START}, grant["time_ms"]), (document, grant["time_ms"]))
+        self.assert_is_excused()
+
+    def test_the_store_is_emptied_in_the_millisecond_of_the_grant_and_before_it(self):
+        _, grant, document = self.entries()
+        self.insert(grant["index"], ({"type": START}, grant["time_ms"]), (document, grant["time_ms"]))
+        self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_EMPTIED")
+
+    def test_the_store_is_emptied_before_the_grant_while_the_clocks_are_ahead(self):
+        """Their reset is before the period, so it is no gap."""
+        entries, _, document = self.entries()
+        first_ms, ahead_ms = entries[0]["time_ms"], entries[-1]["time_ms"] + 1000
+        self.insert(0, (document, first_ms), ({"type": START}, ahead_ms), (document, ahead_ms), (RESET, first_ms))
+        self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_EMPTIED")
+
+    def test_the_start_has_the_time_of_the_last_entry_and_the_document_follows_an_hour_later(self):
+        entries, _, document = self.entries()
+        last_ms = entries[-1]["time_ms"]
+        self.insert(len(entries), ({"type": START}, last_ms), (document, last_ms + 1000 * HOUR_S))
+        self.assert_is_excused()
+
+    def test_the_start_has_the_date_of_a_roster_and_the_document_follows_an_hour_later(self):
+        entries, _, document = self.entries()
+        issued_ms = redate_roster(self.twin, entries[-1]["time_ms"] + 1000)
+        self.question = pinning(self.twin)
+        self.insert(len(entries), ({"type": START}, issued_ms), (document, issued_ms + 1000 * HOUR_S))
+        self.assert_is_excused()
+
+    def test_a_document_follows_an_ordinary_start_an_hour_later(self):
+        entries, _, document = self.entries()
+        start_ms = entries[-1]["time_ms"] + 1
+        self.insert(len(entries), ({"type": START}, start_ms), (document, start_ms + 1000 * HOUR_S))
+        self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_BORROWED")
+
     def test_the_honest_node_still_runs(self):
         self.assert_fails(self.twin, GAP, ("salt", self.honest), "PROOF_LOST")
 
@@ -814,6 +878,16 @@ class Reset(Case):
         twin.rewrite(self.target.node, log.entries() + [{"type": CLOCK, "time_ms": old_ms, "count": 1, "document_hash": bytes(32)}])
         begin_at(log, size)
         self.assert_fails(twin, GAP, ("clock", self.target.node), "PROOF_CLOCK")
+
+    def test_a_new_log_records_an_old_reset_an_hour_after_the_date_of_its_roster(self):
+        """The node has started without a status. If its start had a time of its own, the reset would be a new one."""
+        for later_ms, is_gap in ((0, False), (1, True)):
+            twin = Twin(history.proofs["first"])
+            entries = twin.logs["n1"].entries()
+            start_ms = redate_roster(twin, entries[-1]["time_ms"] - 1000 * HOUR_S) + later_ms
+            document = next(entry for entry in entries if entry["type"] == DOCUMENT)
+            twin.rewrite("n1", [{"type": START, "time_ms": start_ms}, document | {"time_ms": start_ms}, RESET | {"time_ms": entries[-1]["time_ms"]}])
+            self.assertEqual(("clock", "n1") in self.verify(twin).gaps, is_gap)
 
     def test_one_log_ends_before_the_reset(self):
         self.pass_time(11 * HOUR_S)

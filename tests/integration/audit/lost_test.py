@@ -48,11 +48,7 @@ class Lost(unittest.TestCase):
 
     def step_1_a_proof_passes_after_a_restore(self):
         self.open_through("n2", "1d")
-        end = self.now() + 1
-        period = f"--policy carol --since 1d --until {moment(end)}"
-
-        # The restored node dates its start by the new roster, in whole seconds. Only the salts of earlier grants count as lost.
-        until(lambda: self.now() > end, 5, "the second of the last grant is over")
+        period = f"--policy carol --since 1d --until {moment(self.now() + 1)}"
         renewing.restore(self.net, "n2", "bob", program=NEW)  # 0.7 refuses the lines of a signer's host
 
         try:

@@ -38,17 +38,19 @@ struct proof_log {
     struct checkpoint head, confirmed; /* a size of 0: there is none */
     struct merkle_range range;         /* of the entries that were skipped or read so far */
     struct entry_order order;
-    uint64_t from;                     /* the first entry in the proof */
-    size_t roots_at;                   /* in proof.tree_roots, the offset of the root that ends with that entry */
-    uint64_t first_ms, begin_ms;       /* the time of that entry, and the time from which the log covers the period */
-    uint64_t confirmed_ms;             /* of the last confirmed entry */
-    uint64_t frontier_ms;              /* of the last complete and confirmed FRONTIER entry */
-    uint64_t reset_ms;                 /* of a CLOCK entry that makes a gap, or 0 */
-    uint64_t missing_salts;            /* only those that make a gap */
-    bool is_member;                    /* of the newest roster */
-    uint64_t lost_until_ms;            /* the proof shows that its node cannot supply the salts from before this time */
-    uint64_t start_ms, roster_version; /* of its last START entry, and of the newest roster that it has logged */
-    bool is_new;                       /* the proof has its very first entry, or the first after a restore */
+    uint64_t from;                  /* the first entry in the proof */
+    size_t roots_at;                /* in proof.tree_roots, the offset of the root that ends with that entry */
+    uint64_t first_ms, begin_ms;    /* the time of that entry, and the time from which the log covers the period */
+    uint64_t confirmed_ms;          /* of the last confirmed entry */
+    uint64_t frontier_ms;           /* of the last complete and confirmed FRONTIER entry */
+    uint64_t reset_ms;              /* of a CLOCK entry that makes a gap, or 0 */
+    uint64_t missing_salts;         /* only those that make a gap */
+    bool is_member;                 /* of the newest roster */
+    uint64_t lost_below;            /* the proof shows that its node cannot supply the salts below this index */
+    uint64_t start_index, start_ms; /* of its last START entry, and of the first from there with a time of its own */
+    bool is_start_undated;          /* there is no such entry yet, so start_ms is a borrowed time */
+    uint64_t roster_version;        /* of the newest roster that it has logged */
+    bool is_new;                    /* the proof has its very first entry, or the first after a restore */
     uint64_t new_until_ms;
 
     /* What the other logs say about it. A time is UINT64_MAX if there is no such FRONTIER entry. */
@@ -68,7 +70,7 @@ struct proof_policy {
 
 struct proof_event { /* a grant or a denial that counts */
     uint8_t walk_id[WALK_ID_LEN], policy_hash[HASH_LEN];
-    uint64_t time_ms;
+    uint64_t index, time_ms;
     bool is_grant, is_in_period; /* the second only for a grant */
     bool has_name;               /* of the secret, in `details` */
     struct proof_log *log;

@@ -51,11 +51,35 @@ static void begin_log(struct proof_log *log, const struct msg_entry *e)
         log->begin_ms = is_restored ? e->time_ms : e->time_ms + PROOF_MARGIN_MS + 1;
 }
 
+/* Until a node has a status, it dates its entries by its previous entry, its root or its roster, however old those are.
+ */
+static bool has_borrowed_time(const struct proof *p, const struct proof_log *log, const struct msg_entry *e)
+{
+    bool is_borrowed = e->time_ms == log->order.last_ms;
+    for (size_t i = 0; i < p->root_count; i++)
+        is_borrowed |= e->time_ms == p->roots[i]->issued_ms;
+    for (size_t i = 0; i < p->roster_count; i++)
+        is_borrowed |= e->time_ms == p->rosters[i]->issued_ms;
+    return is_borrowed;
+}
+
+/* Takes a START entry, and the following ones until one shows when the node really started. */
+static void date_start(const struct proof *p, struct proof_log *log, const struct msg_entry *e)
+{
+    if (e->type == ENTRY_START)
+        log->start_index = e->index;
+    log->start_ms = e->time_ms;
+    log->is_start_undated = has_borrowed_time(p, log, e) || mutant("PROOF_BORROWED");
+
+    if (log->is_new && log->start_index <= log->from + 1)
+        log->new_until_ms = max_u64(log->new_until_ms, log->start_ms + NEW_LOG_MS);
+}
+
 /* A node that starts with an empty store has lost its salts, and logs documents that it has had before. */
 struct mention {
     uint8_t hash[HASH_LEN];
     uint64_t index;
-    uint64_t start_ms; /* for a DOCUMENT entry soon after a start; otherwise 0 */
+    uint64_t start_index; /* for a DOCUMENT entry soon after a start; otherwise 0 */
 };
 
 static void add_mention(struct proof *p, const struct proof_log *log, const struct msg_entry *e)
@@ -70,7 +94,7 @@ static void add_mention(struct proof *p, const struct proof_log *log, const stru
         return;
 
     const bool follows_start = is_document && e->time_ms < log->start_ms + NEW_LOG_MS;
-    struct mention m = {.index = e->index, .start_ms = follows_start ? log->start_ms : 0};
+    struct mention m = {.index = e->index, .start_index = follows_start ? log->start_index : 0};
     memcpy(m.hash, hash.p, HASH_LEN);
     buf_put(&p->mentions, BYTES_OF_VALUE(m));
 }
@@ -91,7 +115,7 @@ static void find_repeated_documents(struct proof *p, struct proof_log *log)
 
     for (size_t i = 1; i < count; i++)
         if (hash_equal(all[i].hash, all[i - 1].hash))
-            log->lost_until_ms = max_u64(log->lost_until_ms, all[i].start_ms);
+            log->lost_below = max_u64(log->lost_below, all[i].start_index);
     p->mentions.len = 0;
 }
 
@@ -115,7 +139,7 @@ static void add_document(const struct proof *p, struct proof_log *log, const str
 
         const bool is_old = roster->version <= log->roster_version || roster->issued_ms < log->first_ms;
         if (is_old && e->time_ms < log->start_ms + NEW_LOG_MS)
-            log->lost_until_ms = log->start_ms;
+            log->lost_below = log->start_index;
         log->roster_version = max_u64(log->roster_version, roster->version);
     }
 }
@@ -127,8 +151,8 @@ int proof_logs_add(struct proof *p, struct proof_log *log, const struct msg_entr
     if (e->index == log->from + 1 && log->is_new) /* the first entry of a restored log has the roster's date */
         log->new_until_ms = e->time_ms + NEW_LOG_MS;
 
-    if (e->type == ENTRY_START)
-        log->start_ms = e->time_ms;
+    if (e->type == ENTRY_START || log->is_start_undated)
+        date_start(p, log, e);
     if (e->type == ENTRY_DOCUMENT)
         add_document(p, log, e);
     add_mention(p, log, e);
@@ -262,7 +286,9 @@ static void judge_salts(struct proof *p, uint64_t named_until_ms)
     for (struct proof_log *log = p->logs; log < p->logs + p->head_count; log++) {
         const bool has_stopped = log->order.last_ms + CLOCK_SKEW_MS < named_until_ms;
         if (has_stopped || (p->is_pinned && !log->is_member) || mutant("PROOF_LOST"))
-            log->lost_until_ms = UINT64_MAX;
+            log->lost_below = UINT64_MAX;
+        if (log->lost_below > 0 && mutant("PROOF_EMPTIED"))
+            log->lost_below = UINT64_MAX;
     }
 
     proof_walks_find(p);

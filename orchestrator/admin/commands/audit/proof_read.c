@@ -420,8 +420,11 @@ static int read_event(struct reading *r, struct proof_log *log, const struct msg
     if (!is_of_walk || e->time_ms >= p->until_ms + PROOF_MARGIN_MS)
         return advance(r, err);
 
-    struct proof_event event = {
-        .time_ms = e->time_ms, .is_grant = entry_is_grant(e), .log = log, .policy = find_policy(p, e->policy_hash.p)};
+    struct proof_event event = {.index = e->index,
+                                .time_ms = e->time_ms,
+                                .is_grant = entry_is_grant(e),
+                                .log = log,
+                                .policy = find_policy(p, e->policy_hash.p)};
     if (event.policy != NULL ? event.policy->is_other : mutant("PROOF_POLICY"))
         return advance(r, err);
 

@@ -49,7 +49,7 @@ static void count_missing_salts(struct proof_walk *w)
     for (const struct proof_event *e = w->first; e < w->end; e++) {
         if (e->is_in_period && e->details.len == 0) {
             w->lacks_salt = true;
-            e->log->missing_salts += !is_named || e->time_ms >= e->log->lost_until_ms;
+            e->log->missing_salts += !is_named || e->index >= e->log->lost_below;
         }
     }
 }

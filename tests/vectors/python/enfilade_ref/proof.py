@@ -220,6 +220,7 @@ class Proof:
         self.network, self.trusted_root = trusted[0]["network"], trusted[0]["version"]
         self.resets = max(map(resets_of, trusted))
         rosters, self.all_rosters = read_rosters(frames, earlier, trusted)
+        self.dates = {document["issued"] for document in (*earlier, *trusted, *self.all_rosters.values())}
         self.is_pinned = question.roster_hash is not None
         self.newest = rosters[-1] if self.is_pinned else max(reversed(rosters), key=lambda roster: roster["version"])
         if self.is_pinned and self.newest.hash != question.roster_hash:
@@ -340,16 +341,27 @@ def gaps_of_logs(proof, quorum_ms):
             yield "log", log.node
 
 
-def records_an_old_reset(log, at):
+def time_of_start(proof, log, start, at):
+    """The time of the START entry at the position `start`, as the entries up to the position `at` show it."""
+    while start < at and log.entries[start + 1]["kind"] != "START":
+        time_ms = log.entries[start]["time_ms"]
+        if time_ms not in proof.dates and (start == 0 or time_ms != log.entries[start - 1]["time_ms"]):
+            break
+        start += 1
+    return log.entries[start]["time_ms"]
+
+
+def records_an_old_reset(proof, log, at):
     if at == 0 or not (log.start == 0 or is_restored(log)):
         return False
-    return log.entries[at - 1]["time_ms"] <= log.entries[at]["time_ms"] < log.entries[1]["time_ms"] + NEW_LOG_MS
+    starts = [time_of_start(proof, log, start, at) for start in (0, 1) if log.entries[start]["kind"] == "START"]
+    return log.entries[at - 1]["time_ms"] <= log.entries[at]["time_ms"] < max([log.entries[1]["time_ms"], *starts]) + NEW_LOG_MS
 
 
 def gaps_of_clocks(proof, quorum_ms, now_ms):
     for log in proof.logs.values():
         for at, entry in enumerate(log.entries):
-            if entry["kind"] == "CLOCK" and entry["time_ms"] >= proof.since_ms and not records_an_old_reset(log, at):
+            if entry["kind"] == "CLOCK" and entry["time_ms"] >= proof.since_ms and not records_an_old_reset(proof, log, at):
                 yield "clock", log.node
         if any(entry["time_ms"] >= proof.since_ms and item["size"] <= log.start for entry, item in proof.last_items(log.node)):
             yield "clock", log.node
@@ -357,36 +369,33 @@ def gaps_of_clocks(proof, quorum_ms, now_ms):
         yield "clock", None
 
 
-def lost_until(proof, log, quorum_ms):
-    """The salts of this log's earlier grants are lost."""
+def lost_below(proof, log, quorum_ms):
+    """The salts of this log's grants with a lower index are lost."""
     has_left = proof.is_pinned and log.node not in with_role(proof.newest, "hsm")
     if has_left or log.entries[-1]["time_ms"] + SKEW_MS < quorum_ms:
-        return NO_UNTIL
+        return log.entries[-1]["index"] + 1
 
-    start_ms = emptied_ms = version = 0
-    for entry in log.entries:
+    start, emptied, version, mentioned = None, 0, 0, set()
+    for at, entry in enumerate(log.entries):
         if entry["kind"] == "START":
-            start_ms = entry["time_ms"]
-        elif entry["kind"] == "DOCUMENT" and (roster := proof.all_rosters.get(entry["document_hash"])):
-            if (roster["version"] <= version or roster["issued"] < log.entries[0]["time_ms"]) and entry["time_ms"] < start_ms + NEW_LOG_MS:
-                emptied_ms = start_ms
-            version = max(version, roster["version"])
-
-    mentioned, start_ms = set(), 0
-    for entry in log.entries:
-        start_ms = entry["time_ms"] if entry["kind"] == "START" else start_ms
-        if entry["kind"] == "DOCUMENT" and entry["document_hash"] in mentioned and entry["time_ms"] < start_ms + NEW_LOG_MS:
-            emptied_ms = max(emptied_ms, start_ms)
+            start = at
+        elif entry["kind"] == "DOCUMENT":
+            is_old = entry["document_hash"] in mentioned
+            if roster := proof.all_rosters.get(entry["document_hash"]):
+                is_old |= roster["version"] <= version or roster["issued"] < log.entries[0]["time_ms"]
+                version = max(version, roster["version"])
+            if is_old and start is not None and entry["time_ms"] < time_of_start(proof, log, start, at) + NEW_LOG_MS:
+                emptied = log.entries[start]["index"]
         mentioned.add(entry["document_hash"] if entry["kind"] == "DOCUMENT" else entry["policy_hash"])
-    return emptied_ms
+    return emptied
 
 
 def gaps_of_grants(proof, quorum_ms):
     members = with_role(proof.newest, "hsm")
     named = {(entry["walk_id"], entry["policy_hash"]) for entry in proof.entries() if entry["details"] and entry["node"] in members}
-    lost_ms = {node: lost_until(proof, log, quorum_ms) for node, log in proof.logs.items()}
+    lost = {node: lost_below(proof, log, quorum_ms) for node, log in proof.logs.items()}
     for entry in filter(proof.is_due, proof.entries()):
-        is_excused = (entry["walk_id"], entry["policy_hash"]) in named and entry["time_ms"] < lost_ms[entry["node"]]
+        is_excused = (entry["walk_id"], entry["policy_hash"]) in named and entry["index"] < lost[entry["node"]]
         if entry["details"] is None and not is_excused:
             yield "salt", entry["node"]
         if entry["text"] is None:
