@@ -14,6 +14,7 @@ enf_test(commands.guides PYTHON guides_test.py LABELS manual TIMEOUT 900 PROPERT
 foreach(part development changes nodes incidents replace_nodes status_key administrator signer remaining) # may have to build release 0.8
   enf_test(commands.old_manual.${part} PYTHON old_manual_test.py ARGS ${part} UNSANITIZED LABELS manual TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+enf_test(commands.old_options PYTHON old_options_test.py UNSANITIZED LABELS manual TIMEOUT 300)
 enf_test(commands.readme PYTHON readme_test.py LABELS manual TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(commands.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
 # The lock protects the addresses 127.0.0.11 to 18 and build/release.

@@ -5,7 +5,7 @@
   development   The ```sh blocks, each page on a development network of its own.
   a story       The ```sh host blocks of its pages, one page after the other on setup.md's network.
   remaining     The commands of all other ```sh host blocks, which need hardware, a cloud or other programs. They run without a network,
-                so this shows only that both releases accept their options, and then fail alike."""
+                so this shows only that both releases fail alike. old_options_test.py shows that their options are still known."""
 import contextlib
 import json
 import os
