@@ -49,7 +49,7 @@ if(SUBPROJECT OR NOT CMAKE_BUILD_TYPE STREQUAL "None") # None: whoever builds na
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${PROJECT_BINARY_DIR}/=)
   add_compile_options(-ffunction-sections -fdata-sections) # so that the linker leaves out what nobody calls
 endif()
-if(CMAKE_BUILD_TYPE STREQUAL "Release" AND (TESTS OR TOOLS)) # the quickstart too, so that it shares the tests' compiler cache
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND (TESTS OR TOOLS)) # the quickstart too, so that the tests use its objects
   add_compile_options(-g -fdebug-prefix-map=${PROJECT_SOURCE_DIR}=.)
 endif()
 add_link_options(LINKER:-z,relro,-z,now LINKER:--as-needed)

@@ -133,6 +133,7 @@ launcher() {
     local writes=CCACHE_READONLY=1
     command -v ccache >/dev/null || return 0
     case "$* ${CFLAGS:-}" in
+    *-DWERROR=OFF*) ;;
     *-DWERROR=ON* | *-Werror*) writes=CCACHE_DEPEND=1 ;;
     esac
     printf '%s;' env "CCACHE_DIR=$(cache_directory ccache)" "CCACHE_BASEDIR=$top" CCACHE_NOHASHDIR=1 CCACHE_MAXSIZE=1G \
@@ -157,4 +158,30 @@ build_in() {
         tail -n 40 "$log" >&2
         die "the build in $dir failed; the whole log is $log" 1
     }
+}
+
+# choose_options: sets `shared_options`, with which both the quickstart and the tests compile and link. Call it after the packages are installed.
+choose_options() {
+    local linker
+    shared_options=(-DWERROR=ON -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
+    for linker in mold lld; do # the last one that is there
+        ! command -v ld.$linker >/dev/null || shared_options+=("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=$linker")
+    done
+}
+
+# build_product: builds the programs and the quickstart's tools ($TARGETS), and no test. It uses build/gcc as tests/run does, so that the two
+# compile each file once. build/release is a link to that directory.
+build_product() {
+    local dir=$top/build/gcc TARGETS=${TARGETS:-orchestrator/all node/all deploy/all flip-entry test_bin}
+    choose_options
+    local options=("${shared_options[@]}" -DTESTS=OFF -DTOOLS=ON)
+
+    # A configured directory keeps its options, because tests may be running from it.
+    # shellcheck disable=SC2086 # a list
+    if [ ! -f "$dir/build.ninja" ] || is_moved "$dir" || ! nice ninja -C "$dir" $TARGETS >"$dir/build.log" 2>&1; then
+        # Another compiler than ours may have further warnings, which must not stop the quickstart.
+        (build_in "$dir" "${options[@]}") 2>/dev/null || build_in "$dir" "${options[@]}" -DWERROR=OFF
+    fi
+
+    [ -L "$top/build/release" ] || { rm -rf "$top/build/release" && ln -s gcc "$top/build/release"; }
 }
