@@ -84,8 +84,7 @@ endforeach()
 
 # What tests in any directory may run, besides the product and tests/lib.
 add_custom_target(test_programs)
-add_dependencies(test_programs disk_bench flip-entry receipts test-enfilade test-enfilade-node test-enfilade-collateral
-                 test-enfilade-manifest)
+add_dependencies(test_programs disk_bench flip-entry receipts test_bin)
 
 if(SANITIZE) # the remaining tests check sources, models and object files, or use the other builds
   return()
@@ -142,7 +141,7 @@ endif()
 
 # clang-format checks the layout.
 add_test(NAME format COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_format ${CMAKE_SOURCE_DIR})
-set_tests_properties(format PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
+set_tests_properties(format PROPERTIES LABELS lint SKIP_RETURN_CODE 77)
 
 # systemd verifies the units in deploy/systemd.
 add_test(NAME units COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_units ${CMAKE_SOURCE_DIR}/deploy/systemd ${CMAKE_BINARY_DIR}/bin)
@@ -159,6 +158,7 @@ enf_test(lint.cache PYTHON lint_test.py LABELS lint)
 # These tests use the other builds that tests/run creates. Without -DBUILDS they are not defined.
 if(BUILDS)
   enf_test(catalog COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/catalog ARGS ${CMAKE_BINARY_DIR} check LABELS machine quick)
+  enf_test(coverage COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS --coverage LABELS machine release TIMEOUT 2700)
   add_test(NAME debian13 COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS "machine;release" TIMEOUT 2700 COST 2000) # begins first: it downloads
 endif()

@@ -1,4 +1,4 @@
-enf_test(boot.node_startup PYTHON node_startup_test.py LABELS integration quick TIMEOUT 180 ENV ${SHIFT}
+enf_test(boot.node_startup PYTHON node_startup_test.py TIMEOUT 180 ENV ${SHIFT}
          PROPERTIES SKIP_RETURN_CODE 77) # skipped where no network namespace can be created
 foreach(name agent disks host)
   enf_test(boot.${name} PYTHON ${name}_test.py TIMEOUT 600 ENV ${SHIFT})

@@ -1,6 +1,7 @@
-foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency guard in_force keys many_roots members old_copy prompts signing unseen)
+foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency everyday guard in_force keys many_roots members old_copy prompts signing unseen)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
+set_property(TEST changes.everyday changes.in_force changes.unseen APPEND PROPERTY LABELS quick)
 enf_test(changes.add PYTHON add_test.py TIMEOUT 1800 ENV ENFILADE_LONG=${LONG})
 enf_test(changes.deltas PYTHON deltas_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(changes.finished PYTHON finished_test.py TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)

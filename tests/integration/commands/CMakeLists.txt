@@ -4,7 +4,7 @@ enf_test(commands.repeats PYTHON repeats_test.py TIMEOUT 600)
 enf_test(commands.config PYTHON config_test.py TIMEOUT 900)
 enf_test(commands.inputs PYTHON inputs_test.py TIMEOUT 180)
 enf_test(commands.start PYTHON start_test.py UNSANITIZED LABELS machine quick TIMEOUT 300)
-enf_test(commands.suite PYTHON suite_test.py UNSANITIZED LABELS machine quick TIMEOUT 180)
+enf_test(commands.suite PYTHON suite_test.py UNSANITIZED LABELS machine TIMEOUT 180)
 enf_test(commands.crashes PYTHON crashes_test.py LABELS integration also-optimised TIMEOUT 300)
 enf_test(commands.first PYTHON first_test.py UNSANITIZED TIMEOUT 400)
 enf_test(commands.manual PYTHON manual_test.py UNSANITIZED LABELS manual quick TIMEOUT 60)
@@ -17,7 +17,7 @@ endforeach()
 enf_test(commands.old_options PYTHON old_options_test.py UNSANITIZED LABELS manual TIMEOUT 300)
 enf_test(commands.readme PYTHON readme_test.py LABELS manual TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(commands.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
-# The lock protects the addresses 127.0.0.11 to 18 and build/release.
+# The lock protects the addresses 127.0.0.11 to 18.
 enf_test(commands.keep PYTHON keep_test.py UNSANITIZED TIMEOUT 1800 PROPERTIES RESOURCE_LOCK quickstart)
 
 # Tests how docker/up and docker/down fail. It needs no container engine.
