@@ -322,9 +322,9 @@ int change_apply(struct remote *r, const struct user_key *key, const struct chan
     TRY(change_hardware_check_signers(&root->root, CHANGE_SIGNER_ADVICE, err));
     if (!change_apply_has_key(r, key, s->change, a.phase))
         return err_set(err, ERR_USAGE,
-                       "step %zu needs one of the status keys in root %llu; give it with --key, or run the signer with "
-                       "that key",
-                       a.phase + 1, (unsigned long long)root->version);
+                       "its step %zu needs another key: one of the status keys in root %llu, such as %s. `enfilade "
+                       "change apply` takes that key with --key",
+                       a.phase + 1, (unsigned long long)root->version, root->root.role[ROLE_STATUS].keys[0].name);
     TRY(status_publish_check_key(r, key, err));
 
     TRY(change_hardware_check_releases(r, s->change, true, err));

@@ -101,7 +101,7 @@ const char *change_hardware_words(enum hardware_kind kind)
 
 /* ---- the status role */
 
-bool change_hardware_is_useless_signer(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+bool change_hardware_is_status_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     return role_keys_include(&root->role[ROLE_STATUS], key) && root_hardware_kind(root, key) != HARDWARE_NONE;
 }
@@ -111,7 +111,7 @@ int change_hardware_check_signers(const struct root *root, const char *advice, s
     const struct role_keys *role = &root->role[ROLE_STATUS];
     size_t able_count = role->count;
     for (const struct note_key *key = role->keys; key < role->keys + role->count; key++) {
-        if (!change_hardware_is_useless_signer(root, key->public))
+        if (!change_hardware_is_status_key(root, key->public))
             continue;
 
         able_count--;

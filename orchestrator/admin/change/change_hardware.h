@@ -35,9 +35,8 @@ const char *change_hardware_words(enum hardware_kind kind); /* such as "a FIDO2 
 #define CHANGE_RESTORE_SIGNER_ADVICE                                                                                   \
     "Create a key file with `enfilade document key`, and plan the restore again with --status-key"
 
-/* Returns whether this is a marked key in the status role. A status with its signature is invalid, even if it has
- * signed as an administrator. */
-bool change_hardware_is_useless_signer(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Returns whether this is a marked key in the status role. */
+bool change_hardware_is_status_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* ERR_CONFIG, with a text that ends in `advice`, if the other keys of that role are too few to sign a status. */
 MUST_CHECK int change_hardware_check_signers(const struct root *root, const char *advice, struct err *err);
 

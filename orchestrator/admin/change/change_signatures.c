@@ -86,6 +86,28 @@ static int add_need(struct change_signatures *s, const char *what, const struct 
     return 0;
 }
 
+/* A status key's signature in the SSHSIG form makes a status invalid, even if it has signed as an administrator. */
+static int add_status_signers(struct change_signatures *s, const char *what, const struct root *root,
+                              const struct role_keys *who, size_t document, struct err *err)
+{
+    struct role_keys able = {who->threshold, alloc_in(&s->memory, who->count + 1, sizeof(*who->keys)), 0};
+    if (able.keys == NULL)
+        return err_nomem(err);
+
+    const size_t len = s->change->documents[document].next->text.len;
+    for (const struct note_key *key = who->keys; key < who->keys + who->count; key++)
+        if (!change_hardware_is_status_key(root, key->public) ||
+            hardware_key_signs_plain(root_hardware_kind(root, key->public), len))
+            able.keys[able.count++] = *key;
+
+    if (able.count < able.threshold)
+        return err_set(err, ERR_CONFIG,
+                       "too few keys of the %s could sign this change's status, because hardware keys cannot do so "
+                       "while they have the status role; give that role only to key files",
+                       what);
+    return add_need(s, what, &able, document, err);
+}
+
 static int add_role(struct change_signatures *s, const struct document *root, enum role role, size_t document,
                     struct err *err)
 {
@@ -95,19 +117,7 @@ static int add_role(struct change_signatures *s, const struct document *root, en
                    role_keys_are_identical(who, &s->change->base_root->root.role[role]) ? "" : "new ", role_name(role));
     if (document == NO_DOCUMENT || s->change->documents[document].next->type != DOCUMENT_STATUS)
         return add_need(s, what, who, document, err);
-
-    struct role_keys able = {who->threshold, alloc_in(&s->memory, who->count + 1, sizeof(*who->keys)), 0};
-    if (able.keys == NULL)
-        return err_nomem(err);
-    for (size_t i = 0; i < who->count; i++)
-        if (!change_hardware_is_useless_signer(&root->root, who->keys[i].public))
-            able.keys[able.count++] = who->keys[i];
-    if (able.count < able.threshold)
-        return err_set(err, ERR_CONFIG,
-                       "too few keys of the %s could sign this change's status, because hardware keys cannot do so "
-                       "while they have the status role; give that role only to key files",
-                       what);
-    return add_need(s, what, &able, document, err);
+    return add_status_signers(s, what, &root->root, who, document, err);
 }
 
 /* Prefixes with one first key share their policies. Whoever has left one of those teams must not be needed for its

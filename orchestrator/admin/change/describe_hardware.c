@@ -50,10 +50,11 @@ void describe_hardware_marks(const struct document *before, const struct documen
         if (key != NULL && root_hardware_kind(&before->root, mark->public) != mark->kind)
             change_words_add(w, WORDS_CHANGES, "The key of %s is marked as %s.", change_key_name(next->network, key),
                              change_hardware_words(mark->kind));
-        if (key != NULL && change_hardware_is_useless_signer(&next->root, mark->public))
+        if (key != NULL && change_hardware_is_status_key(&next->root, mark->public))
             change_words_add(w, WORDS_WARNINGS,
                              "The status key of %s is %s, which cannot sign the status, so it is no standby. While it "
-                             "has that role, it cannot help to lift a halt or a revocation, or to restore the network. "
+                             "has that role, other administrators may have to sign in its place to lift a halt or a "
+                             "revocation, or to restore the network. "
                              "`enfilade add --only-signers` with the other keys takes the role from it.",
                              change_key_name(next->network, key), change_hardware_words(mark->kind));
     }

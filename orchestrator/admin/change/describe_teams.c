@@ -98,7 +98,7 @@ static void describe_actions(const struct leaver *k, struct remote *r)
     struct err why = {.code = 0};
     if (remote_actions_each(r, &q, add_action, names, &why) != 0) {
         change_words_add(k->words, WORDS_SECRETS,
-                         "Administrators and holders also see in `enfilade change show` what the logs have about %s "
+                         "Administrators and owners also see in `enfilade change show` what the logs have about %s "
                          "(here, %s).",
                          k->name, why.text);
         return;

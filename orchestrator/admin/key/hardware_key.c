@@ -275,9 +275,9 @@ enum hardware_kind hardware_key_kind(const struct ed25519_signer *key)
     return key->sign == sign ? kind_of(key->holder) : HARDWARE_NONE;
 }
 
-bool hardware_key_signs_plain(const struct ed25519_signer *key, size_t len)
+bool hardware_key_signs_plain(enum hardware_kind kind, size_t len)
 {
-    return len <= plain_max[hardware_key_kind(key)];
+    return len <= plain_max[kind];
 }
 
 int hardware_key_check(const struct ed25519_signer *key, struct err *err)

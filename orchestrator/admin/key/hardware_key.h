@@ -21,8 +21,8 @@ void hardware_key_allow_retries(bool (*is_allowed)(void));
 
 /* Returns HARDWARE_NONE for a key that is neither a FIDO2 key nor marked in that root. */
 enum hardware_kind hardware_key_kind(const struct ed25519_signer *key);
-/* Returns false if that kind rules out the plain form for a text of this length, which is above 0. */
-bool hardware_key_signs_plain(const struct ed25519_signer *key, size_t len);
+/* Returns false if this kind rules out the plain form for a text of this length, which is above 0. */
+bool hardware_key_signs_plain(enum hardware_kind kind, size_t len);
 /* Finds the kind by up to three trial signatures. It fails unless the key makes a valid one in the SSHSIG form. A key
  * in a PEM file is not tried. Nor is one that its agent does not have, unless it is a FIDO2 key; that gets a warning.
  */

@@ -143,7 +143,7 @@ static int agent_sign(void *holder, struct bytes text, struct signature *ret, st
         return 0;
 
     if (a->own > 0)
-        return err_set(err, ERR_CONFIG, "your key has not signed: its device " DEVICE_FAULTS);
+        return err_set(err, ERR_CONFIG, "the key's device " DEVICE_FAULTS);
     return err_set(err, ERR_CONFIG,
                    "ssh-agent does not sign with this key: does `ssh-add -l` list it? %s the device " DEVICE_FAULTS,
                    a->is_fido2 ? "If so," : "If it is in a card, perhaps");

@@ -130,7 +130,7 @@ static void repair_nodes(struct remote *r)
 int status_publish_check_key(const struct remote *r, const struct user_key *key, struct err *err)
 {
     const struct document *last = shelf_last_status(r->shelf);
-    if (hardware_key_signs_plain(&key->signer, last != NULL ? last->text.len : 1))
+    if (hardware_key_signs_plain(hardware_key_kind(&key->signer), last != NULL ? last->text.len : 1))
         return 0;
     return err_set(err, ERR_USAGE,
                    "your key is a hardware key, which cannot sign the status. Give a status key in a file with --key. "

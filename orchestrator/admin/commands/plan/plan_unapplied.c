@@ -81,10 +81,16 @@ static void check_holder(const struct planning *p, const struct file_holder *h)
 
 void plan_name_differences(const struct planning *p)
 {
-    if (change_has_halt(p->status, "network"))
-        plan_not_applied(p, "the network is halted; `enfilade plan --lift-halt network` lifts that");
+    const bool is_halted = change_has_halt(p->status, "network");
+    if (is_halted && !plan_has_files(p))
+        (void)fputs("enfilade: the network is halted, and this change leaves it so; `enfilade plan --lift-halt "
+                    "network` can lift that afterwards\n",
+                    stderr);
     if (!plan_has_files(p))
         return;
+
+    if (is_halted)
+        plan_not_applied(p, "the network is halted; `enfilade plan --lift-halt network` lifts that");
     if (!p->options->renews)
         check_documents(p);
 

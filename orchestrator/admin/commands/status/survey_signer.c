@@ -143,7 +143,8 @@ void survey_signer_find_absence(struct survey *s)
 {
     static const char remedy[] = "on a host with a status key, run `enfilade node start`, and see `systemctl status "
                                  "enfilade-signer`. If a person has that key, they leave `enfilade signer` running, "
-                                 "with --key if it is not their own";
+                                 "with --key if it is not their own. If every status key is lost, follow "
+                                 "emergencies/status-key.md in the manual";
     struct err why = {0};
     if (change_hardware_check_signers(&shelf_root(s->remote->shelf)->root, CHANGE_SIGNER_ADVICE, &why) != 0) {
         findings_add(s, is_status_valid(s) ? SURVEY_WARNING : SURVEY_OUTAGE, NULL, "%s", why.text);

@@ -142,8 +142,12 @@ static int open_file(struct change_session *s, const char *path, struct user_key
         TRY(user_key_open_shared(s->key, ret_key, err));
 
     const int rc = change_session_open_file(s, path, false, err);
-    if (rc != ERR_REFUSED || s->key == NULL || !change_apply_replaces_status_keys(s->own.change))
+    if (rc != ERR_REFUSED || !change_apply_replaces_status_keys(s->own.change))
         return rc;
+    if (s->key == NULL)
+        return err_wrap(err, rc, "use an administrator's configuration, and give the new status key with --key");
+    if (!role_keys_include(&s->own.change->phases[0].root->root.role[ROLE_STATUS], ret_key->signer.public))
+        return err_wrap(err, rc, "the change in %s does not make the key of --key a status key", path);
 
     loader_close(&s->loader);
     s->key = NULL;

@@ -268,6 +268,8 @@ static int describe_key(struct connecting *c, struct err *err)
 static int try_key(struct connecting *c, struct err *err)
 {
     const int rc = hardware_key_try(&c->key.signer, &c->hardware, err);
+    if (rc != 0 && c->key_option == c->replaced_key.text)
+        (void)err_wrap(err, rc, "--replace keeps that key unless you give --key or --no-passphrase");
     if (rc != 0)
         return err_wrap(err, rc, "nothing was changed, because your key has not signed a trial text");
 
@@ -481,7 +483,7 @@ static const struct command_option options[] = {
                 "Where to write (default: $ENFILADE_CONFIG, or else ~/.config/enfilade/client.yaml)."),
     OPTION_FLAG(struct connecting, replaces, "replace",
                 "Overwrite a configuration that is not connected, or belongs to another network or to a restored copy "
-                "of this one. Its cache is renamed to cache.replaced."),
+                "of this one. Its cache is renamed to cache.replaced. Your key for a network of the same name stays."),
     OPTION_JSON(struct connecting, json),
 };
 

@@ -164,7 +164,8 @@ static int refuse(const struct edit_session *e, const struct change *proposal, c
 {
     if (e->path != NULL)
         return err_set(err, ERR_INTEGRITY,
-                       "the change in %s was not signed, because %s. Compare your arguments and lines with its author",
+                       "the change in %s was not signed, because %s. Compare your arguments and lines with its author. "
+                       "If the file is left from an earlier attempt, delete it",
                        e->path, reason);
     return err_set(err, ERR_INTEGRITY,
                    "a pending change for the same workload, node, prefix or role was not signed, because %s. Compare "
