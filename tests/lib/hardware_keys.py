@@ -1,6 +1,7 @@
 # hardware_keys: gives a person on setup.md's network a FIDO2 key or a smart card.
 """Each function returns the value of `--key`. The FIDO2 key is OpenSSH's test authenticator. As setup.md recommends, its private file is given,
-for which the program starts OpenSSH's real ssh-agent. A card is a key in the person's own agent or in SoftHSM, behind a layer that refuses long texts."""
+for which the program starts OpenSSH's real ssh-agent. A card is a key in the person's own agent or in SoftHSM,
+behind a layer that refuses long texts."""
 import json
 import pathlib
 import re

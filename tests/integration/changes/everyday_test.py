@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# everyday_test: the three people of setup.md add and remove a workload, a prefix and a person, halt the network, and replace a node. It needs no root.
+# everyday_test: the three people of setup.md add and remove a workload, a prefix and a person, halt the network, and replace a node.
 import json
 import unittest
 

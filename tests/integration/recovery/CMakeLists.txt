@@ -1,7 +1,7 @@
 # Recovery keys, and the procedures of the manual's page on emergencies.
 enf_test(recovery.commands PYTHON commands_test.py TIMEOUT 400)
 enf_test(recovery.cases PYTHON cases_test.py UNSANITIZED LABELS manual quick TIMEOUT 60)
-foreach(drill deleted_status_key short_cases lost_region lost_stage all_nodes_lost departed_owner stolen_status_key stolen_status_key_with_key_files forged_status administrator_key break_in)
+foreach(drill deleted_status_key short_cases lost_region lost_stage all_nodes_lost departed_owner stolen_status_key stolen_status_key_with_key_files stolen_standby_key lost_signers forged_status administrator_key break_in)
   enf_test(recovery.disasters.${drill} PYTHON disasters_test.py ARGS Disasters.test_${drill} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(recovery.all_hosts PYTHON all_hosts_test.py ARGS AllHosts.test_all_hosts_lost TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -3,7 +3,8 @@
 """The test has no systemd, so it runs the timer's command itself. The backups with keys are older than
 the secrets, the data backup is older than the last change, every address changes, and the status has expired.
 
-In the end the old hosts turn up again, so that the restored network was a copy. Everybody has a FIDO2 key, except in the drill that says otherwise."""
+In the end the old hosts turn up again, so that the restored network was a copy.
+Everybody has a FIDO2 key, except in the drill that says otherwise."""
 import json
 import os
 import re
@@ -152,14 +153,16 @@ class AllHosts(unittest.TestCase):
         self.test_all_hosts_lost()
 
     def test_without_signers(self):
-        """The keys of c1 and n2 are lost with them, so Bob follows the item of step 4 for that."""
+        """The keys of c1 and n2 are lost with them, so Bob follows the page's section on that."""
         net = self.net
         self.follow(blocks_of("Back up", "nodes")[0])
         self.follow(blocks_of("7. Schedule the backups", "setup")[0])
         self.replace_hosts()
 
         case = cases.Case(net, "emergencies/all-hosts", ADDRESS=lambda name: net[name].address)
-        create, options, signer, add = re.findall(r"`((?:enfilade \w+|--status-key) [^`]*)`", case.steps[4].text)
+        case.assert_names(4, "#without-the-keys-of-c1-and-n2")
+        section = (cases.MANUAL / "emergencies/all-hosts.md").read_text().split("## Without the keys of c1 and n2")[1]
+        create, options, signer, join, add = re.findall(r"`((?:enfilade \w+|--status-key) [^`]*)`", section)
         case.follow(2)
         case.follow(3, options={"c1, n1, n2, ": "n1, "})
         plan = "enfilade plan --restore /mnt/enfilade --sign --without c1 --without n2"
@@ -186,8 +189,7 @@ class AllHosts(unittest.TestCase):
 
         net.add("c2", 20).run("apt-get install enfilade-node")
         net.do("bob", "invite")
-        [(_, joining)] = cases.steps_of("emergencies/status-key")[8].blocks
-        net.follow_block(joining[joining.index("# on c2"):])
+        net.follow_block(f"# on c2\n{join}\n")
         net.each(("bob", "carol"), add.removeprefix("enfilade "))
         case.interrupt("bob")
         net.await_agreement("carol")

@@ -261,6 +261,60 @@ class Disasters(unittest.TestCase):
         self.assert_opens()
         case.interrupt("bob")
 
+    def test_stolen_standby_key(self):
+        """The page's first item. The thief has halted the network."""
+        net = self.net
+        net.do("n2", "halt network")
+        self.add("n5", 20, "enfilade-node")
+        case = cases.Case(net, "emergencies/status-key", c1="n2", n2="c1", c2="n5", alice="bob", bob="alice", east="central", central="east",
+                          **{"12": "10"})
+        case.follow(1)
+        self.assertNotIn("not applied", case.follow(2, sends="status.change"))
+        case.follow(3, 6)
+
+        [(kind, block)] = case.steps[8].blocks
+        moved = block.replace(" --role config", "").replace("INVITATION --status-key", "INVITATION --role config --status-key", 1)
+        case.steps[8].blocks[0] = kind, moved
+        case.follow(8)
+        case.follow(9, compare=False)
+        case.interrupt("alice")
+        cases.repair_shares(net)
+        net["n1"].power_off()
+        self.assert_opens()
+
+    def test_lost_signers(self):
+        """The page's second item, and its third: Bob loses the temporary key, and Carol starts again."""
+        net = self.net
+        for host in ("c1", "n2"):
+            net[host].power_off()
+        first = cases.Case(net, "emergencies/status-key")
+        first.follow(1, n2="n3")
+        first.follow(2, sends="status.change")
+        net["bob"].run("rm -r ~/signer")
+        self.assertIn("If every status key is lost, follow emergencies/status-key.md", net.do("carol", "network status", code=4, seconds=90).out)
+
+        case = cases.Case(net, "emergencies/status-key", temporary="second", bob="carol", carol="bob")
+        case.follow(1, n2="n3")
+        self.assertIn("does not make the key of --key a status key", net.do("carol", "change apply status.change --key ~/signer/key.pem", code=3).err)
+        for person in ("bob", "carol"):
+            net[person].run("rm status.change")
+        case.follow(2, sends="status.change")
+        case.follow(3)
+
+        self.add("c2", 20, "enfilade-node")
+        [(kind, block)] = case.steps[8].blocks
+        case.steps[8].blocks[0] = kind, re.sub(r"# on n2\n.*\n.*\n", "", block).replace("revoke c1", "revoke c1 n2")
+        case.follow(8)
+        case.follow(9, options={",n2": ""}, compare=False)
+        case.interrupt("carol")
+
+        self.add("n5", 15, "enfilade-node")
+        replacing = cases.Case(net, "emergencies/replace-nodes", c1="c2")
+        replacing.follow(1, compare=False)
+        replacing.follow(2, 3)
+        replacing.repair(4)
+        self.assert_opens()
+
     def publish_edited_status(self, edits, code):
         self.net.do("c1", "document status --out last.note")
         text = self.net["c1"].run("cat last.note").out.partition("\n\n")[0] + "\n"
