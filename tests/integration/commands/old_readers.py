@@ -99,7 +99,9 @@ class Readers(setup_page.Network):
         elif script == "enfilade signer\n":
             self[name].start(line)
             self.await_agreement(name)
-        elif "--reason" in script:  # It waits for approvals.
+            until(lambda: "no status document yet" not in json.dumps(self.answer(name, "network status")), 20, "each node has asked its mirrors again")
+        elif "--reason" in script:  # It waits for approvals, and needs the configuration that `enroll` writes.
+            self.finish_enrolling()
             self.enrolling.append(self[name].start(line))
         else:
             done = self.notice(self[name].run(line, code=None, stdin=self.typed_for(script), seconds=90))

@@ -48,7 +48,7 @@ class People:
         self.assertEqual((net.opened, hardware_keys.level(net)), (VALUE, 9))
         for person in self.DEVICES:
             self.assertIn(f"hardware: {self.MARK}}}", net.rows[person, "key"])
-            net[person].run("grep -rl 'PRIVATE KEY' ~/.config/enfilade", code=1)
+            net[person].run("grep -rl --exclude=id_sk 'PRIVATE KEY' ~/.config/enfilade", code=1)  # that file is useless without its device
         self.assertRegex(net.printed["alice", next(line for line in net.commands if "add --admins" in line)],
                          r"(?s)level 9.*Release 0\.8 can then no longer run.*pods' images")
 

@@ -278,6 +278,7 @@ class Disasters(unittest.TestCase):
         case.follow(8)
         case.follow(9, compare=False)
         case.interrupt("alice")
+        until(lambda: self.report()[2].get("n5") == "serving", 20, "the new node serves")
         cases.repair_shares(net)
         net["n1"].power_off()
         self.assert_opens()

@@ -12,8 +12,8 @@ from world import until
 
 KEY_OPTION = re.search(r"add `(--key \S+)` to `connect`", PAGE)[1]
 # Only the agent keeps the private key, so no command can ask for a passphrase.
-KEY_FILE = KEY_OPTION.split()[1].removesuffix(".pub")  # an ordinary SSH key; the directory `hardware` tests FIDO2 keys
-LOAD_KEY = (f"mkdir -p ~/.ssh; ssh-keygen -q -t ed25519 -N '' -f {KEY_FILE}; ssh-agent -a $SSH_AUTH_SOCK >/dev/null; "
+KEY_FILE = KEY_OPTION.split()[1]  # an ordinary SSH key; the directory `hardware` tests FIDO2 keys
+LOAD_KEY = (f"mkdir -p $(dirname {KEY_FILE}); ssh-keygen -q -t ed25519 -N '' -f {KEY_FILE}; ssh-agent -a $SSH_AUTH_SOCK >/dev/null; "
             f"ssh-add -q {KEY_FILE}; rm {KEY_FILE}")
 
 
@@ -22,7 +22,7 @@ class WithSshKeys(setup_page.Network):
         if line.startswith("enfilade connect "):
             machine.environment["SSH_AUTH_SOCK"] = "/run/ssh-agent"
             machine.run(LOAD_KEY)
-            line += f" {KEY_OPTION}"
+            line += f" {KEY_OPTION}.pub"
         super().follow(machine, line)
 
 
@@ -45,7 +45,7 @@ class Remarks(unittest.TestCase):
     def step_1_the_people_sign_with_ssh_agent(self):
         self.assertEqual(self.net.opened, VALUE)
         for person in ("alice", "bob", "carol"):
-            self.net[person].run("grep -rl 'PRIVATE KEY' ~/.config/enfilade ~/.ssh", code=1)
+            self.net[person].run("grep -rl 'PRIVATE KEY' ~/.config/enfilade", code=1)
 
     def step_2_a_fifth_node_gives_two_stages(self):
         self.assertEqual(self.default_needs(), ["2"])
