@@ -1,6 +1,7 @@
 /* change_names: compares the documents before the first phase with those after the last. */
 #include "orchestrator/admin/change/change_names.h"
 #include "common/base/mutant.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -21,15 +22,31 @@ struct listing {
     change_names_visit visit;
     void *arg;
     json_t *subjects; /* NULL, or {SUBJECT: {DETAIL: true}} */
+    json_t *claims;   /* NULL, or {CLAIM: true} */
 };
 
-/* A subject is what two changes compete for, such as "node n5" or "prefix shop/". */
-static void add_subject(const struct listing *k, const char *kind, const char *name, const char *verb, const char *whom)
+/* A subject is what a change concerns, such as "node n5" or "prefix shop/". */
+static void add_detail(const struct listing *k, const char *kind, const char *name, const char *verb, const char *whom)
 {
     if (k->subjects == NULL)
         return;
     json_auto_t *part = json_pack("{s+{s++b}}", kind, name, verb, whom[0] != '\0' ? " " : "", whom, true);
     (void)json_object_update_recursive(k->subjects, part);
+}
+
+/* A claim is what two changes compete for: a whole subject, or one person's place in it. */
+static void add_claim(const struct listing *k, const char *kind, const char *name, const char *person)
+{
+    if (k->claims == NULL)
+        return;
+    json_auto_t *part = json_pack("{s+++b}", kind, name, "\n", person, true);
+    (void)json_object_update(k->claims, part);
+}
+
+static void add_subject(const struct listing *k, const char *kind, const char *name, const char *verb, const char *whom)
+{
+    add_detail(k, kind, name, verb, whom);
+    add_claim(k, kind, name, "");
 }
 
 struct place { /* of people */
@@ -39,7 +56,8 @@ struct place { /* of people */
 static void visit_person(const struct listing *k, struct place place, const char *verb, const struct note_key *key)
 {
     k->visit(k->arg, place.group, verb, change_key_name(k->network, key));
-    add_subject(k, place.kind, place.name, verb, change_key_name(k->network, key));
+    add_detail(k, place.kind, place.name, verb, change_key_name(k->network, key));
+    add_claim(k, place.kind, place.name, change_key_name(k->network, key));
 }
 
 /* ---- people */
@@ -108,6 +126,9 @@ static struct role_keys copy_members(const struct root *root, const char *prefix
 static void compare_team(const struct listing *k, const char *prefix, const struct root *before,
                          const struct root *after)
 {
+    if (root_find_prefix(before, prefix) == NULL)
+        add_claim(k, "prefix ", prefix, "");
+
     for (enum team_role role = TEAM_HOLDER; role <= TEAM_WRITER; role++) {
         struct note_key old[TEAM_MEMBERS_MAX], next[TEAM_MEMBERS_MAX];
         char group[GROUP_SIZE];
@@ -206,7 +227,7 @@ static int list_names(const struct change *c, struct listing k, struct err *err)
 
 int change_names_each(const struct change *c, change_names_visit visit, void *arg, struct err *err)
 {
-    return list_names(c, (struct listing){c->network, visit, arg, NULL}, err);
+    return list_names(c, (struct listing){.network = c->network, .visit = visit, .arg = arg}, err);
 }
 
 /* ---- subjects */
@@ -252,6 +273,36 @@ static void add_policy(const struct listing *k, const struct change_document *d)
         add_subject(k, "policy ", name, d->before == NULL ? "add" : "update", "");
 }
 
+static bool has_approver(const struct document *policy, const char *name)
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.approver_set_count; i++) {
+        const struct approver_set *set = &policy->policy.approver_sets[i];
+        for (const struct approver *who = set->people; who < set->people + set->count; who++)
+            if (str_equal(change_key_name(policy->network, &who->key), name))
+                return true;
+    }
+    return false;
+}
+
+bool change_names_in_policy(const struct change_document *d, const char *name)
+{
+    if (d->next->type != DOCUMENT_POLICY)
+        return false;
+
+    const struct policy_prefix prefix = policy_prefix_of(d->next);
+    if (d->before == NULL && prefix.is_claimed && str_equal(prefix.text, name))
+        return true;
+
+    const bool is_approver = has_approver(d->before, name) || has_approver(d->next, name);
+    if (is_approver && (d->before == NULL || !has_same_approvers(d)))
+        return true;
+
+    json_auto_t *before = policy_entries_list(d->before);
+    json_auto_t *next = policy_entries_list(d->next);
+    const json_t *a = json_object_get(before, name), *b = json_object_get(next, name);
+    return a != b && !json_equal(a, b);
+}
+
 static void skip_name(void *arg, const char *group, const char *verb, const char *name)
 {
     (void)arg;
@@ -260,20 +311,22 @@ static void skip_name(void *arg, const char *group, const char *verb, const char
     (void)name;
 }
 
-static json_t *list_subjects(const struct change *c)
+/* Either object may be NULL. */
+static void list_subjects(const struct change *c, json_t *ret_subjects, json_t *ret_claims)
 {
-    const struct listing k = {c->network, skip_name, NULL, json_object()};
+    const struct listing k = {c->network, skip_name, NULL, ret_subjects, ret_claims};
     (void)!list_names(c, k, &(struct err){0}); /* nobody can sign a change that lacks a part */
     for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
         if (d->next->type == DOCUMENT_POLICY && (d->before == NULL || !policy_draft_is_same(d->before, d->next)))
             add_policy(&k, d);
-    return k.subjects;
 }
 
 bool change_names_overlap(const struct change *a, const struct change *b)
 {
-    json_auto_t *ours = list_subjects(a);
-    json_auto_t *theirs = list_subjects(b);
+    json_auto_t *ours = json_object();
+    json_auto_t *theirs = json_object();
+    list_subjects(a, NULL, ours);
+    list_subjects(b, NULL, theirs);
     if (mutant("RIVAL_OVERLAP"))
         return json_equal(ours, theirs) != 0;
 
@@ -286,7 +339,8 @@ bool change_names_overlap(const struct change *a, const struct change *b)
 struct description change_names_describe(const struct change *c)
 {
     struct description text = {""};
-    json_auto_t *subjects = list_subjects(c);
+    json_auto_t *subjects = json_object();
+    list_subjects(c, subjects, NULL);
     for (EACH_MEMBER(i, subjects)) {
         struct description details = {""};
         for (EACH_MEMBER(k, json_object_iter_value(i)))

@@ -12,10 +12,15 @@ typedef void (*change_names_visit)(void *arg, const char *group, const char *ver
  * visited several times. Errors: those of change_devices_each. */
 MUST_CHECK int change_names_each(const struct change *c, change_names_visit visit, void *arg, struct err *err);
 
-/* Do both changes add, remove or alter the same workload, node, prefix, policy or role? A person whom they name in
- * different places does not count. */
+/* Is this a new policy for the prefix `name`, or a policy whose entry for the workload `name` changes? It is also true
+ * for each approver of a policy whose approvers change. */
+bool change_names_in_policy(const struct change_document *d, const char *name);
+
+/* Do both changes add, remove or alter the same workload, node or policy, or the same person in one role or team? They
+ * also overlap if both create the same prefix, or give it a new policy. */
 bool change_names_overlap(const struct change *a, const struct change *b);
-/* Lists those, as in "auditors (add dave), node n5 (remove)". The text is empty for a renewal or a lift. */
+/* Lists what the change concerns, as in "auditors (add dave), node n5 (remove)". The text is empty for a renewal or a
+ * lift. */
 struct description change_names_describe(const struct change *c);
 
 #endif

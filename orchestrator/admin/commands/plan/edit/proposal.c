@@ -9,7 +9,6 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_people.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
-#include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -36,25 +35,13 @@ static void search_name(void *search, const char *group, const char *verb, const
     s->is_found |= json_object_get(s->names, name) != NULL && !is_further_role;
 }
 
-static bool mentions(const struct document *policy, const char *name)
-{
-    return policy != NULL && bytes_contain(policy->text, name);
-}
-
-static bool is_policy_for(const struct change_document *d, const char *name)
-{
-    if (d->next->type != DOCUMENT_POLICY || (d->before != NULL && policy_draft_is_same(d->before, d->next)))
-        return false;
-    return mentions(d->next, name) || mentions(d->before, name);
-}
-
 static bool has_names(const struct change *proposal, json_t *names, const struct root *root)
 {
     struct search s = {names, root, false};
     (void)!change_names_each(proposal, search_name, &s, &(struct err){0});
     for (EACH_MEMBER(i, names))
         for (size_t k = 0; json_is_true(json_object_iter_value(i)) && k < proposal->document_count; k++)
-            s.is_found = s.is_found || is_policy_for(&proposal->documents[k], json_object_iter_key(i));
+            s.is_found = s.is_found || change_names_in_policy(&proposal->documents[k], json_object_iter_key(i));
     return s.is_found;
 }
 

@@ -7,9 +7,9 @@
 #include "orchestrator/cli/description.h"
 #include <jansson.h>
 
-/* Does the proposal add, update or remove one of these names, or change a policy that mentions one? `names` has a
- * member for each name, which is true if the policies are searched for it. Only such a proposal can match the
- * arguments. */
+/* Does the proposal add, update or remove one of these names, also in a policy? `names` has a
+ * member for each name, which is true if policies count for it (change_names_in_policy). Only such a proposal can match
+ * the arguments. */
 bool proposal_concerns(const struct change *proposal, json_t *names);
 /* Likewise, but false if it only gives a further role to people whom the network has already. */
 bool proposal_alters(const struct change *proposal, json_t *names);
