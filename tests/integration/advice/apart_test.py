@@ -92,7 +92,7 @@ class Apart(Changing):
         for name in ("dave", "erin"):
             self.connect(name)
         _, cancelled = self.people.propose("bob", "enfilade add --auditors erin")
-        self.type("alice", "add --auditors dave", code=5)
+        self.type("alice", "add --auditors dave,erin", code=5)
         self.type("bob", f"change cancel {cancelled}")
         _, lost = self.people.propose("bob", "enfilade add --auditors dave")
         _, winner = self.people.propose("alice", "enfilade add --writers shop/=dave")

@@ -405,7 +405,10 @@ class WalkTest(unittest.TestCase):
             keeper, = world.children(walk.pid)
             holder, = world.children(keeper)
             self.assertIn("hex", world.memory_find(holder, needles), "the command itself holds it")
-            self.assertEqual(world.memory_find(walk.pid, needles), set(), "enfilade has wiped it by now")
+            if os.geteuid() == 0:
+                self.assertEqual(world.memory_find(walk.pid, needles), set(), "enfilade has wiped it by now")
+            else:  # It is not dumpable, so only root can read its memory.
+                self.assertRaises(PermissionError, world.memory_find, walk.pid, needles)
             self.assertEqual(world.memory_find(keeper, needles), set(), "the process between them has no copy")
         finally:
             canary.kill()
