@@ -99,7 +99,8 @@ class Readers(setup_page.Network):
         elif script == "enfilade signer\n":
             self[name].start(line)
             self.await_agreement(name)
-            until(lambda: "no status document yet" not in json.dumps(self.answer(name, "network status")), 20, "each node has asked its mirrors again")
+            until(lambda: "no status document yet" not in json.dumps(self.answer(name, "network status")), 20,
+                  "each node has asked its mirrors again")
         elif "--reason" in script:  # It waits for approvals, and needs the configuration that `enroll` writes.
             self.finish_enrolling()
             self.enrolling.append(self[name].start(line))
