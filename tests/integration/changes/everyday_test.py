@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# everyday_test: the three people of setup.md add and remove a workload, a prefix and a person, halt the network, and replace a node.
+# everyday_test: the three people of setup.md add and remove a workload, a prefix and a person, cancel a change, halt the network, and replace a node.
 import json
 import unittest
 
@@ -22,6 +22,10 @@ class Everyday(unittest.TestCase):
     def opens(self, workload, name="shop/db"):
         return self.w.on(workload, "secret", "get", name, code=None).out
 
+    def waiting_changes(self):
+        changes = json.loads(self.w.on("carol", "change", "list", "--json").out)["changes"]
+        return [change["id"] for change in changes if change["state"] == "waiting"]
+
     def step_1_a_second_application_opens_only_its_own_prefix(self):
         w = self.w
         w.enroll("pay-1", tpm=False)
@@ -35,7 +39,18 @@ class Everyday(unittest.TestCase):
         adding.agree(self.w, ("alice", "bob"), "remove pay-1 --force")
         self.assertEqual((self.opens("pay-1", "pay/key"), self.opens("web-1")), ("", "shop"))
 
-    def step_3_a_successor_takes_an_owners_place(self):
+    def step_3_a_cancelled_proposal_of_approvers_changes_nothing(self):
+        w = self.w
+        described = adding.run(w, "alice", "add --approvers shop/=bob,carol").out
+        self.assertIn("asks for 2 approvals from these people: bob, carol.", described)
+        (change,) = self.waiting_changes()
+        self.assertRegex(w.on("carol", "change", "show", change, "--full").out, r"\+ +- approvals:\n +\+ +count: 2\n")
+
+        w.on("alice", "change", "cancel", change)
+        until(lambda: not self.waiting_changes(), 20, "Carol no longer sees the proposal")
+        self.assertEqual(self.opens("web-1"), "shop")
+
+    def step_4_a_successor_takes_an_owners_place(self):
         w = self.w
         w.on("bob", "secret", "put", "shop/db", stdin=b"by bob")
         w.connect("dave")
@@ -46,14 +61,14 @@ class Everyday(unittest.TestCase):
         w.on("dave", "secret", "put", "shop/db", stdin=b"shop")
         self.assertEqual(self.opens("web-1"), "shop")
 
-    def step_4_two_people_lift_a_halt(self):
+    def step_5_two_people_lift_a_halt(self):
         w = self.w
         w.on("c1", "halt", "network")
         self.assertEqual(self.opens("web-1"), "")
         w.sign("carol", change=json.loads(w.on("alice", "plan", "--lift-halt", "network", "--sign", "--json").out)["id"])
         until(lambda: self.opens("web-1") == "shop", 20, "the secret opens again")
 
-    def step_5_a_lost_node_is_replaced_and_its_share_repaired(self):
+    def step_6_a_lost_node_is_replaced_and_its_share_repaired(self):
         w = self.w
         w.kill("n3")
         w.on("c1", "revoke", "n3")
