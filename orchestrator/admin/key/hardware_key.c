@@ -9,9 +9,8 @@
 #include <string.h>
 
 #define TRIAL_HEAD "enfilade: trial/v1\n"
-#define TRIAL_LONG_LEN                                                                                                 \
-    (32u * 1024u) /* more than any card holds, and less than the limits of ssh-agent and gpg-agent                     \
-                   */
+/* This is more than any card holds, and less than the limits of ssh-agent and gpg-agent. */
+#define TRIAL_LONG_LEN (32u * 1024u)
 #define RETRY_ANSWER_MS 60000
 #define SHOWN_MAX 200
 #define CHANGE_ID_SHOWN 32
