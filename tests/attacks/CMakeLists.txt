@@ -27,6 +27,7 @@ enf_test(attack.parsers PYTHON attack_parsers.py UNSANITIZED LABELS attack TIMEO
 enf_test(attack.batch PYTHON attack_batch.py LABELS attack TIMEOUT 300 ENV ${env})
 enf_test(attack.payloads PYTHON attack_payloads.py LABELS attack TIMEOUT 300 ENV ${SHIFT})
 enf_test(attack.repair PYTHON attack_repair.py LABELS attack TIMEOUT 300)
+enf_test(attack.ending PYTHON attack_ending.py LABELS attack TIMEOUT 600)
 enf_test(attack.waiting PYTHON attack_waiting.py LABELS attack TIMEOUT 600)
 enf_test(attack.forms PYTHON attack_forms.py LABELS attack TIMEOUT 300)
 enf_test(attack.add PYTHON attack_add.py LABELS attack TIMEOUT 600)

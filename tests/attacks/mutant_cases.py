@@ -36,6 +36,12 @@ GROUPS = {
         Row("Waiting.step_3"),
         Row("Waiting.step_4", "WAITING_SIGNERS", '"change", "show"', "'applying' != 'outdated'"),
         Row("Waiting.step_5", "ROSTER_FLOOR", "keys.offer(", ACCEPTED)]),
+    "ending": ("attacks/attack_ending.py", [
+        Row("Endings.step_1"),
+        Row("Endings.step_2", "ENDING_REFUTED", "self.state(self.removal)", r"\('applied', 'applied', set\(\)\) != "),
+        Row("Endings.step_3"),
+        Row("Endings.step_4", "ENDING_SIGNED", '"outdated")', "'applied' != 'outdated'"),
+        Row("Endings.step_5", "ENDING_MAJORITY", "self.called_lost()", "in the first set but not the second")]),
     "admit": ("integration/changes/admit_test.py", [
         Row("Admit.step_1"),
         Row("Admit.step_5", "TUPLE", 'self.admit("db-1", code=3)', EXIT_0),

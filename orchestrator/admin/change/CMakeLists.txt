@@ -8,6 +8,7 @@ target_sources(enf_admin PRIVATE
   change_devices.c
   change_draft.c
   change_drop.c
+  change_ending.c
   change_guard.c
   change_impact.c
   change_leaver.c

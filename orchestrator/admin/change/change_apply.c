@@ -96,7 +96,8 @@ static int check_state(const struct change_progress *progress, struct err *err)
     if (progress->state == CHANGE_READY || progress->state == CHANGE_APPLYING)
         return 0;
     if (progress->state == CHANGE_OUTDATED)
-        return err_set(err, ERR_USAGE, "it is outdated: %s; plan it again", progress->why);
+        return err_set(err, ERR_USAGE, "it is outdated: %s%s", progress->why,
+                       progress->is_refuted ? "; plan it again" : ". " CHANGE_UNKNOWN_ENDING);
     return err_set(err, ERR_USAGE, "it is %s", change_state_name(progress->state));
 }
 
@@ -339,6 +340,10 @@ int change_apply(struct remote *r, const struct user_key *key, const struct chan
     struct buf *signed_notes = alloc_zeroed(phase->document_count + 1, sizeof(*signed_notes));
     struct bytes *notes = alloc_zeroed(phase->document_count + phase->part_count + PARTS_MAX + 1, sizeof(*notes));
     int rc = publish_phase(&a, status_span_ms, signed_notes, notes, err);
+
+    /* The next change may follow before anybody looks again. After a failure, change_lost_record_and_mark tries. */
+    if (rc == 0 && a.phase + 1 == s->change->phase_count)
+        (void)!change_pending_record(r, s->change, ENDING_APPLIED, &(struct err){0});
 
     for (size_t i = 0; i < phase->document_count; i++)
         buf_done(&signed_notes[i]);

@@ -55,12 +55,18 @@ static bool has_same_policies(const struct change *a, const struct change *b)
     return true;
 }
 
+/* A node that was away may list a change that was applied long before the lost one. */
+static bool is_newly_applied(const struct pending_change *p)
+{
+    return change_pending_ending(p) == ENDING_APPLIED && p->is_listed_by_majority;
+}
+
 /* `c` is the lost change itself, or NULL if only its note is left. */
 static bool is_repeated(const struct change_pending *list, const struct lost_change *lost, const struct change *c)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct pending_change *p = &list->at[i];
-        const bool is_applied = p->progress.state == CHANGE_APPLIED && (c == NULL || has_same_policies(c, p->change));
+        const bool is_applied = is_newly_applied(p) && (c == NULL || has_same_policies(c, p->change));
         if ((is_applied || change_pending_is_open(p)) && str_equal(summarize(p).names, lost->names))
             return true;
     }
@@ -82,7 +88,7 @@ static bool has_added_successor(const struct change *c, const struct shelf *live
 
 static bool has_lost(const struct change_pending *list, const struct pending_change *p, const struct shelf *live)
 {
-    if (p->progress.state != CHANGE_OUTDATED || p->is_cancelled)
+    if (change_pending_ending(p) != ENDING_LOST || p->is_cancelled || !p->is_listed_by_majority)
         return false;
     if (shelf_roster(live) == NULL || shelf_last_status(live) == NULL || has_added_successor(p->change, live))
         return false;
@@ -105,7 +111,7 @@ static int record(struct remote *r, const struct change_pending *list, const str
 {
     const struct lost_change own = summarize(p);
     char topic[sizeof(CHANGE_LOST_PREFIX) + CHANGE_ID_LEN], body[sizeof(own)];
-    for (size_t i = 0; p->progress.state == CHANGE_APPLIED && i < list->lost_count; i++) {
+    for (size_t i = 0; is_newly_applied(p) && i < list->lost_count; i++) {
         (void)snprintf(topic, sizeof(topic), CHANGE_LOST_PREFIX "%s", list->lost[i].id);
         if (str_equal(list->lost[i].names, own.names))
             TRY(remote_items_delete(r, topic, list->lost[i].item_hash, err));
@@ -145,11 +151,21 @@ static struct description describe(struct lost_change lost)
     return text;
 }
 
-void change_lost_each(const struct change_pending *list, const struct shelf *live,
+/* The note is not signed, and a signer of release 0.9 also writes one for changes that were applied. So the change
+ * itself decides, for as long as the nodes have it. */
+static bool is_note_true(struct remote *r, const struct shelf *live, const char *id)
+{
+    CLEANUP(change_pending_done) struct change_pending one = {.count = 0};
+    if (change_pending_read_one(r, live, id, &one, &(struct err){0}) != 0)
+        return false;
+    return one.count == 0 || (change_pending_ending(one.at) == ENDING_LOST && !one.at->is_cancelled);
+}
+
+void change_lost_each(struct remote *r, const struct change_pending *list, const struct shelf *live,
                       void (*visit)(void *arg, const char *text), void *arg)
 {
     for (size_t i = 0; i < list->lost_count; i++)
-        if (!is_repeated(list, &list->lost[i], NULL))
+        if (!is_repeated(list, &list->lost[i], NULL) && is_note_true(r, live, list->lost[i].id))
             visit(arg, describe(list->lost[i]).text);
 
     /* No status key has marked these yet, and below level 5 none ever does. */

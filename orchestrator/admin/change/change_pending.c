@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/base/mutant.h"
 #include "common/documents/delta.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -24,6 +25,7 @@
 #define SUMMARY_NAMES_MAX 4u
 /* Changes that only one node lists, from each node. It may have invented them. This is more than an owner may post. */
 #define UNSHARED_MAX 512u
+#define STRAYS_ASKED_MAX 8u /* changes that only a minority lists, whose other items are asked for separately */
 
 static const char *topic_of(const struct change *c, const char *suffix, char ret[TOPIC_SIZE])
 {
@@ -78,28 +80,40 @@ static bool author_may_report(const struct change *c, const struct document *roo
     return is_from_role;
 }
 
-/* The items of a change follow it, because the list is sorted by topic. Returns true if it is cancelled. */
-static bool read_attachments(struct pending_change *p, const struct document *root, const struct remote_item *item,
+/* The items of a change follow it, because the list is sorted by topic. */
+static void read_attachments(struct pending_change *p, const struct shelf *live, const struct remote_item *item,
                              const struct remote_item *end)
 {
     char topic[TOPIC_SIZE];
     const size_t len = strlen(topic_of(p->change, "", topic));
     uint64_t newest_ms = 0;
-    bool is_cancelled = false;
     for (; item < end && strncmp(item->topic, topic, len) == 0; item++) {
         const char *suffix = item->topic + len;
         /* An invalid signature is skipped, so that it cannot hide the change or the signatures in other items. */
         if (str_equal(suffix, "/signatures"))
             (void)!change_signatures_add(&p->signatures, item->body, NULL);
         if (str_equal(suffix, "/cancelled"))
-            is_cancelled = is_cancelled || change_signatures_is_cancellation(&p->signatures, item->body);
-        if (str_equal(suffix, "/result") && author_may_report(p->change, root, item) &&
+            p->is_cancelled = p->is_cancelled || change_signatures_is_cancellation(&p->signatures, item->body);
+        if (str_equal(suffix, CHANGE_ENDING_TOPIC))
+            p->recorded_endings |= change_ending_open(p->change, live, item->body);
+        if (str_equal(suffix, "/result") && author_may_report(p->change, shelf_root(live), item) &&
             item->stored.expires_ms >= newest_ms) {
             newest_ms = item->stored.expires_ms;
             set_result(p, item->body);
         }
     }
-    return is_cancelled;
+}
+
+/* Unlike the list of unfinished changes, this has the items at the nodes that have the mark. */
+static void fetch_attachments(struct remote *r, const struct shelf *live, struct pending_change *p)
+{
+    char prefix[TOPIC_SIZE];
+    CLEANUP(remote_items_done) struct remote_items items;
+    if (remote_items_list(r, topic_of(p->change, "/", prefix), true, &items, &(struct err){0}) != 0)
+        return;
+
+    p->result[0] = '\0';
+    read_attachments(p, live, items.at, items.at + items.count);
 }
 
 /* Nodes refuse its documents until that date. The status shows that it is not this host's clock that is behind. */
@@ -133,10 +147,15 @@ static bool has_removal_of(const struct root *root, const struct change *c)
     return false;
 }
 
-static int read_change(struct change_pending *list, const struct remote_item *item, const struct remote_item *end,
-                       const struct remote *r, const struct shelf *live)
+static bool is_at_majority(const struct remote *r, const struct remote_item *item)
 {
-    struct pending_change p = {.change = NULL};
+    return item->holder_count >= r->majority || mutant("ENDING_MAJORITY");
+}
+
+static int read_change(struct change_pending *list, const struct remote_item *item, const struct remote_item *end,
+                       struct remote *r, const struct shelf *live)
+{
+    struct pending_change p = {.is_listed_by_majority = is_at_majority(r, item)};
     const struct document *root = shelf_root(live);
     const bool is_removal = root != NULL && has_removal_mark(item, end);
     if (root != NULL && !is_removal && change_is_superseded(item->body, root->version)) {
@@ -155,7 +174,11 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         return rc;
     }
 
-    p.is_cancelled = read_attachments(&p, root, item, end);
+    /* A node that was away lists a finished change alone, without its last signature or its cancellation. */
+    read_attachments(&p, live, item, end);
+    if (!p.is_listed_by_majority && list->stray_count++ < STRAYS_ASKED_MAX)
+        fetch_attachments(r, live, &p);
+
     p.progress = change_progress_of(&p.signatures, live);
     if (is_unbegun(&p) && p.is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
@@ -208,7 +231,7 @@ static size_t count_unshared(const struct remote *r, const struct remote_item *i
 }
 
 /* The list has room for every item, so that no change can displace another. The nodes' quotas limit their number. */
-static int read_changes(const struct remote *r, const struct shelf *live, const struct remote_items *items,
+static int read_changes(struct remote *r, const struct shelf *live, const struct remote_items *items,
                         struct change_pending *ret)
 {
     size_t *unshared_counts = alloc_zeroed(r->count, sizeof(*unshared_counts));
@@ -218,7 +241,8 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
 
     for (size_t i = 0; rc == 0 && i < items->count; i++) {
         const struct remote_item *item = &items->at[i];
-        read_lost(ret, live, item);
+        if (is_at_majority(r, item))
+            read_lost(ret, live, item);
         if (!is_named_by_hash(item))
             continue;
 
@@ -238,11 +262,16 @@ static int read_changes(const struct remote *r, const struct shelf *live, const 
 /* A later change replaces the documents that showed an earlier one as applied, but it still has them as its base. */
 static bool was_applied(const struct change_pending *list, const struct pending_change *p, const struct shelf *live)
 {
-    for (const struct pending_change *other = list->at; other < list->at + list->count; other++)
-        if (other->progress.state == CHANGE_APPLIED &&
-            other->change->base_status->version > p->change->base_status->version &&
+    if (p->progress.is_refuted)
+        return false;
+
+    for (const struct pending_change *other = list->at; other < list->at + list->count; other++) {
+        const bool has_begun = other->progress.state == CHANGE_APPLIED || other->progress.state == CHANGE_APPLYING;
+        const bool is_later = other->change->base_status->version > p->change->base_status->version;
+        if (has_begun && is_later && change_progress_has_base(other->change, live) &&
             change_progress_was_applied(&p->signatures, live, other->change->base))
             return true;
+    }
     return change_progress_was_applied(&p->signatures, live, live);
 }
 
@@ -269,12 +298,12 @@ static struct msg_items_get list_request(bool without_finished)
         .prefix = bytes_str(PREFIX), .with_bodies = DELTA_BODIES, .without_finished = without_finished};
 }
 
-static int read_list(struct remote *r, const struct shelf *live, bool without_finished, struct change_pending *ret,
-                     struct err *err)
+static int read_list(struct remote *r, const struct shelf *live, struct msg_items_get request,
+                     struct change_pending *ret, struct err *err)
 {
     struct remote_items items = {.count = 0};
     *ret = (struct change_pending){.count = 0};
-    int rc = remote_items_get(r, list_request(without_finished), &items, err);
+    int rc = remote_items_get(r, request, &items, err);
     if (rc == 0 && read_changes(r, live, &items, ret) != 0)
         rc = err_nomem(err);
     remote_items_done(&items);
@@ -287,13 +316,22 @@ static int read_list(struct remote *r, const struct shelf *live, bool without_fi
 
 int change_pending_read(struct remote *r, const struct shelf *live, struct change_pending *ret, struct err *err)
 {
-    return read_list(r, live, true, ret, err);
+    return read_list(r, live, list_request(true), ret, err);
 }
 
 int change_pending_read_all(struct remote *r, const struct shelf *live, struct change_pending *list, struct err *err)
 {
     change_pending_done(list);
-    return read_list(r, live, false, list, err);
+    return read_list(r, live, list_request(false), list, err);
+}
+
+int change_pending_read_one(struct remote *r, const struct shelf *live, const char *id, struct change_pending *ret,
+                            struct err *err)
+{
+    char prefix[TOPIC_SIZE];
+    (void)snprintf(prefix, sizeof(prefix), PREFIX "%s", id);
+    return read_list(r, live, (struct msg_items_get){.prefix = bytes_str(prefix), .with_bodies = DELTA_BODIES}, ret,
+                     err);
 }
 
 bool change_pending_is_alone(struct remote *r, const struct change *c)
@@ -309,16 +347,9 @@ bool change_pending_is_alone(struct remote *r, const struct change *c)
 
 void change_pending_refresh(struct remote *r, struct pending_change *p)
 {
-    char prefix[TOPIC_SIZE];
-    CLEANUP(remote_items_done) struct remote_items items;
-    bool is_cancelled = false;
-    if (remote_items_list(r, topic_of(p->change, "/", prefix), true, &items, &(struct err){0}) == 0) {
-        p->result[0] = '\0';
-        is_cancelled = read_attachments(p, shelf_root(r->shelf), items.at, items.at + items.count);
-    }
-
+    fetch_attachments(r, r->shelf, p);
     p->progress = change_progress_of(&p->signatures, r->shelf);
-    if (is_unbegun(p) && is_cancelled)
+    if (is_unbegun(p) && p->is_cancelled)
         p->progress.state = CHANGE_CANCELLED;
 }
 
@@ -351,6 +382,50 @@ bool change_pending_is_open(const struct pending_change *p)
 {
     const enum change_state state = p->progress.state;
     return state == CHANGE_WAITING || state == CHANGE_READY || state == CHANGE_APPLYING;
+}
+
+enum change_ending change_pending_ending(const struct pending_change *p)
+{
+    if (p->progress.state == CHANGE_APPLIED)
+        return ENDING_APPLIED;
+    if (p->progress.state != CHANGE_OUTDATED)
+        return ENDING_UNKNOWN;
+
+    const bool is_complete = change_signatures_are_complete(&p->signatures);
+    if (p->recorded_endings == ENDING_APPLIED && is_complete && !p->progress.is_refuted)
+        return ENDING_APPLIED;
+    if (p->recorded_endings == ENDING_LOST || p->recorded_endings == ENDING_CANCELLED)
+        return p->recorded_endings;
+
+    /* The signer stores all signatures at a majority before it publishes anything. */
+    if (p->progress.is_refuted || (!is_complete && p->is_listed_by_majority))
+        return p->is_cancelled ? ENDING_CANCELLED : ENDING_LOST;
+    return ENDING_UNKNOWN;
+}
+
+const char *change_pending_state_name(const struct pending_change *p)
+{
+    const enum change_ending ending = change_pending_ending(p);
+    if (ending == ENDING_APPLIED)
+        return change_state_name(CHANGE_APPLIED);
+    return change_state_name(ending == ENDING_CANCELLED ? CHANGE_CANCELLED : p->progress.state);
+}
+
+int change_pending_check_state(const struct pending_change *p, struct err *err)
+{
+    const char *id = p->change->id;
+    const enum change_ending ending = change_pending_ending(p);
+    if (p->progress.state == CHANGE_CANCELLED || ending == ENDING_CANCELLED)
+        return err_set(err, ERR_USAGE, "change %s was cancelled", id);
+    if (p->progress.state != CHANGE_OUTDATED)
+        return 0;
+
+    if (ending == ENDING_APPLIED)
+        return err_set(err, ERR_USAGE,
+                       "the signer has recorded change %s as applied, and the network has changed again since", id);
+    if (ending == ENDING_LOST || p->change->restore_since_ms != 0)
+        return err_set(err, ERR_USAGE, "change %s is outdated: %s; have it planned again", id, p->progress.why);
+    return err_set(err, ERR_USAGE, "change %s is outdated: %s. " CHANGE_UNKNOWN_ENDING, id, p->progress.why);
 }
 
 bool change_pending_are_in_conflict(const struct pending_change *a, const struct pending_change *b)
@@ -549,6 +624,13 @@ int change_pending_report(struct remote *r, const struct change_signatures *s, c
     return put(r, s->change, "/result", item, err);
 }
 
+int change_pending_record(struct remote *r, const struct change *c, enum change_ending ending, struct err *err)
+{
+    CLEANUP(buf_done) struct buf note = {0};
+    TRY(change_ending_sign(c, ending, &r->key->signer, &note, err));
+    return put(r, c, CHANGE_ENDING_TOPIC, (struct msg_item){.body = buf_view(&note)}, err);
+}
+
 /* A cancelled change may still have a claim. One that starts from a newer status than `live` only seems outdated. */
 bool change_pending_is_finished(const struct remote *r, const struct pending_change *p)
 {
@@ -567,7 +649,10 @@ int change_pending_mark_finished(struct remote *r, const struct pending_change *
     const struct change *c = p->change;
     const struct root *last = &c->phases[c->phase_count - 1].root->root;
     const struct msg_item removal = {.expires_ms = clock_system_now_ms() + REMOVAL_KEPT_MS};
-    if (p->progress.state == CHANGE_APPLIED && change_team_removes(&c->base_root->root, last, NULL))
+    const enum change_ending ending = change_pending_ending(p);
+    if (ending != ENDING_UNKNOWN && p->recorded_endings == 0 && p->is_listed_by_majority)
+        TRY(change_pending_record(r, c, ending, err));
+    if (ending == ENDING_APPLIED && change_team_removes(&c->base_root->root, last, NULL))
         TRY(put(r, c, CHANGE_REMOVAL_TOPIC, removal, err));
     if (c->text.len > CHANGE_LARGE_LEN)
         TRY(put(r, c, CHANGE_LARGE_TOPIC, (struct msg_item){.body = BYTES_NONE}, err));

@@ -5,6 +5,7 @@
  *   change/ID/requests     the fingerprints under request/ that it was planned from; nodes do not evict those items
  *   change/ID/cancelled    a cancellation, signed by a role holder or by one of the change's signers
  *   change/ID/result       one line of text from a role holder who could not apply it; it is shown but not trusted
+ *   change/ID/ending       see change_ending.h
  *   change/ID/finished     empty; a status key has found the change applied or outdated
  *   change/lost/ID         see change_lost.h
  *
@@ -12,6 +13,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
 
+#include "orchestrator/admin/change/change_ending.h"
 #include "orchestrator/admin/change/change_lost_note.h"
 #include "orchestrator/admin/change/change_progress.h"
 #include "orchestrator/cli/description.h"
@@ -23,6 +25,7 @@
 #define CHANGE_LARGE_TOPIC "/large"
 #define CHANGE_LARGE_LEN (512u * 1024u)
 #define CHANGE_LOST_MAX 64u
+#define CHANGE_UNKNOWN_ENDING "It may have been applied earlier; `enfilade plan --export` shows the network as it is"
 
 struct remote;
 struct remote_item;
@@ -33,8 +36,10 @@ struct pending_change {
     struct change_progress progress;
     char result[ERR_TEXT_MAX]; /* printable ASCII; "" if there is none */
     bool is_cancelled;         /* also if it has become outdated since */
-    bool is_from_role;         /* the nodes say that a role holder has posted it */
-    bool is_as_typed;          /* `add` or `remove` has found that it matches the arguments */
+    unsigned recorded_endings; /* the sum of the different ones that status keys have signed */
+    bool is_listed_by_majority;
+    bool is_from_role; /* the nodes say that a role holder has posted it */
+    bool is_as_typed;  /* `add` or `remove` has found that it matches the arguments */
 };
 
 struct change_pending {        /* a zeroed one is empty */
@@ -43,6 +48,7 @@ struct change_pending {        /* a zeroed one is empty */
     /* The ids of some changes that were skipped because of change_is_superseded. */
     char superseded[CHANGE_SUPERSEDED_MAX][CHANGE_ID_LEN + 1];
     size_t superseded_count;
+    size_t stray_count;       /* the changes that only a minority lists */
     struct lost_change *lost; /* for change_lost.h */
     size_t lost_count;
 };
@@ -54,7 +60,11 @@ MUST_CHECK int change_pending_read(struct remote *r, const struct shelf *live, s
 /* Replaces the list by one that has the finished changes too. */
 MUST_CHECK int change_pending_read_all(struct remote *r, const struct shelf *live, struct change_pending *list,
                                        struct err *err);
-/* Adds the signatures, the cancellation and the report that the nodes have now, and compares p with r->shelf. */
+/* Like change_pending_read, for the one change with this id, which may be finished. */
+MUST_CHECK int change_pending_read_one(struct remote *r, const struct shelf *live, const char *id,
+                                       struct change_pending *ret, struct err *err);
+/* Adds the signatures, the cancellation, the ending and the report that the nodes have now, and compares p with
+ * r->shelf. */
 void change_pending_refresh(struct remote *r, struct pending_change *p);
 struct pending_change *change_pending_find(const struct change_pending *p, const char *id); /* or NULL */
 /* Sends the request of change_pending_read ahead (remote_early.h). */
@@ -67,6 +77,12 @@ void change_pending_done(struct change_pending *p);
 bool change_pending_is_from_role(const struct document *root, const struct remote_item *item);
 /* True for CHANGE_WAITING, CHANGE_READY and CHANGE_APPLYING. */
 bool change_pending_is_open(const struct pending_change *p);
+/* Returns what the documents show, or else what the signer has recorded, or else what the items suggest. Use this only
+ * for what a command says. What it does, and its exit code, follow from p->progress. */
+enum change_ending change_pending_ending(const struct pending_change *p);
+const char *change_pending_state_name(const struct pending_change *p); /* with that ending */
+/* ERR_USAGE if the change is outdated or cancelled. The text advises a repetition only if it is known to be lost. */
+MUST_CHECK int change_pending_check_state(const struct pending_change *p, struct err *err);
 /* True if they are different, both are open, and only one of them can be applied. */
 bool change_pending_are_in_conflict(const struct pending_change *a, const struct pending_change *b);
 /* Returns the first other open change that conflicts with `of`, or NULL. */
@@ -93,8 +109,12 @@ MUST_CHECK int change_pending_cancel(struct remote *r, const struct change_signa
 /* Tells those who wait for the change why it could not be applied. */
 MUST_CHECK int change_pending_report(struct remote *r, const struct change_signatures *s, const char *failure,
                                      struct err *err);
+/* r->key must be a status key. */
+MUST_CHECK int change_pending_record(struct remote *r, const struct change *c, enum change_ending ending,
+                                     struct err *err);
 /* Returns true if the change can never be applied again, and the network's level allows marking it. */
 bool change_pending_is_finished(const struct remote *r, const struct pending_change *p);
+/* Records the ending first, if that is known. */
 MUST_CHECK int change_pending_mark_finished(struct remote *r, const struct pending_change *p, struct err *err);
 
 #endif

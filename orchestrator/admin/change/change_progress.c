@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_roots.h"
 #include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,8 +38,23 @@ static bool names_policy(const struct document *status, const char *name, const 
     return e != NULL && hash_equal(e->hash, hash);
 }
 
+static const struct document *find_root(const struct shelf *s, uint64_t version)
+{
+    for (size_t i = 0; i < shelf_roots_count(s); i++)
+        if (shelf_roots_at(s, i)->version == version)
+            return shelf_roots_at(s, i);
+    return NULL;
+}
+
+bool change_progress_has_base(const struct change *c, const struct shelf *live)
+{
+    return is_same(c->base_root, find_root(live, c->base_root->version));
+}
+
 static bool starts_from(const struct shelf *base, const struct document *d)
 {
+    if (d->type == DOCUMENT_ROOT)
+        return is_same(d, find_root(base, d->version));
     if (leaves_out(base, d->type, d->name))
         return names_policy(shelf_last_status(base), d->name, d->hash);
     return is_same(d, find_live(base, d));
@@ -255,14 +271,21 @@ static bool continues_after_lift(const struct change *c, size_t phases_done, con
     return roster != change_find(c, phases_done, DOCUMENT_ROSTER, "") && !is_named(baseline, roster);
 }
 
-struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live)
+static struct change_progress outdated(const char *why)
+{
+    struct change_progress p = {.state = CHANGE_OUTDATED};
+    WORDS_COPY(p.why, why);
+    return p;
+}
+
+static struct change_progress compare_with(const struct change_signatures *s, const struct shelf *live)
 {
     const struct change *c = s->change;
     const bool is_complete = change_signatures_are_complete(s);
     struct change_progress p = {.state = is_complete ? CHANGE_READY : CHANGE_WAITING};
     struct comparing k = {.change = c, .live = live, .progress = &p};
     if (shelf_last_status(live) == NULL || shelf_root(live) == NULL)
-        return (struct change_progress){CHANGE_OUTDATED, 0, "it does not start from a root and status known here"};
+        return outdated("it does not start from a root and status known here");
 
     struct document stub;
     if (is_complete)
@@ -275,8 +298,7 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
         compare_documents(&k);
     const bool is_unbegun_restore = c->restore_since_ms != 0 && !k.has_begun;
     if (is_unbegun_restore && (p.state == CHANGE_OUTDATED || !change_restore_covers(c, live)))
-        return (struct change_progress){CHANGE_OUTDATED, 0,
-                                        "this machine has newer documents, so copy its cache to the backups"};
+        return outdated("this machine has newer documents, so copy its cache to the backups");
     if (p.state == CHANGE_OUTDATED)
         return p;
 
@@ -284,10 +306,67 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
     if (p.phases_done == c->phase_count)
         p.state = CHANGE_APPLIED;
     else if (was_status_overridden(c, live) && !continues_after_lift(c, p.phases_done, live))
-        p = (struct change_progress){CHANGE_OUTDATED, 0, "the root role has signed a status since it was planned"};
+        p = outdated("the root role has signed a status since it was planned");
     else if (k.has_begun || p.phases_done > 0)
         p.state = CHANGE_APPLYING;
     return p;
+}
+
+/* ---- how has it ended? */
+
+/* The network has not reached this version, or has another document with it. */
+static bool was_never_published(const struct change_document *d, const struct shelf *live)
+{
+    const struct document *next = d->next, *status = shelf_last_status(live);
+    if (next->type == DOCUMENT_STATUS)
+        return status->version <= next->version;
+    if (next->type == DOCUMENT_ROOT && find_root(live, next->version) != NULL)
+        return !starts_from(live, next);
+
+    const struct status_entry *e = status_find_entry(&status->status, next->type, bytes_str(next->name));
+    if (e == NULL)
+        return next->type == DOCUMENT_POLICY && d->before == NULL &&
+               !revoked_is_removed_policy(status, bytes_str(next->name));
+    return e->version < next->version || (e->version == next->version && !hash_equal(e->hash, next->hash));
+}
+
+/* This machine may lack the part of the status that has a workload's revocation. */
+static bool lacks_edit(const struct document *status, const struct change_edit *e)
+{
+    if (e->kind == CHANGE_REVOKE_DEVICE)
+        return revoked_check_device(status, bytes_str(e->name), NULL) == 0;
+    return e->kind < CHANGE_LIFT_HALT && !has_edit(status, e);
+}
+
+static bool is_refuted(const struct change *c, const struct shelf *live)
+{
+    const struct document *status = shelf_last_status(live);
+    if (status == NULL || status->version <= c->base_status->version)
+        return false;
+
+    for (size_t i = 0; i < c->document_count; i++)
+        if (was_never_published(&c->documents[i], live))
+            return true;
+    if (was_status_overridden(c, live))
+        return false;
+
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (lacks_edit(status, &phase->edits[i]))
+                return true;
+    return false;
+}
+
+struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live)
+{
+    struct change_progress p = compare_with(s, live);
+    p.is_refuted = p.state == CHANGE_OUTDATED && is_refuted(s->change, live) && !mutant("ENDING_REFUTED");
+    return p;
+}
+
+static bool is_all_done(const struct change *c, const struct shelf *shelf)
+{
+    return shelf_last_status(shelf) != NULL && count_done(c, shelf) == c->phase_count;
 }
 
 bool change_progress_was_applied(const struct change_signatures *s, const struct shelf *live, const struct shelf *proof)
@@ -302,11 +381,8 @@ bool change_progress_was_applied(const struct change_signatures *s, const struct
         return false;
 
     /* A lift or a reset of the clock shows only in a status, and a later status may have the halt again. */
-    const struct shelf *after = change_lifts_halts(c) ? proof : live;
-    for (size_t i = 0; i < c->phase_count; i++)
-        if (shelf_last_status(after) == NULL || !is_done(&c->phases[i], after))
-            return false;
-    return change_signatures_are_complete(s);
+    const bool has_effect = is_all_done(c, proof) || (!change_lifts_halts(c) && is_all_done(c, live));
+    return has_effect && change_signatures_are_complete(s);
 }
 
 bool change_progress_conflicts(const struct change *a, const struct change *b)

@@ -18,6 +18,7 @@ struct change_progress {
     enum change_state state;
     size_t phases_done; /* change.phases[phases_done] is the next to apply */
     char why[256];      /* for CHANGE_OUTDATED */
+    bool is_refuted;    /* for CHANGE_OUTDATED: the documents show that it was never applied as a whole */
 };
 
 /* `live` is the caller's own verified shelf. Only a change that is CHANGE_READY or CHANGE_APPLYING may be applied. */
@@ -27,10 +28,12 @@ struct change_progress change_progress_of(const struct change_signatures *s, con
 bool change_progress_needs_only_roster(const struct change_signatures *s, size_t phases_done,
                                        const struct document *root);
 /* Returns true if a change that seems outdated was in fact applied. For that, `proof` must have the last document that
- * the change publishes, or a status with its lifts. `proof` is `live`, or the base of a later change that was
- * applied. */
+ * the change publishes, or a status with its lifts. `proof` is `live`, or the base of a later change that has
+ * begun. */
 bool change_progress_was_applied(const struct change_signatures *s, const struct shelf *live,
                                  const struct shelf *proof);
+/* Does the caller's own chain of roots have the one from which the change starts? */
+bool change_progress_has_base(const struct change *c, const struct shelf *live);
 /* Given that both start from the current documents, does applying one of them make the other outdated? */
 bool change_progress_conflicts(const struct change *a, const struct change *b);
 /* Does the status `next` have a revocation, halt or lift of this change that the status `before` lacks? */

@@ -44,9 +44,6 @@ def leaves(value, path=""):
 
 
 def fact(path, value):
-    if path.endswith("changes[].state") and value in ("applied", "outdated"):
-        # With --all, release 0.8 gives either state for an applied change that a later one has followed.
-        return f"{path} is applied or outdated"
     if isinstance(value, bool) or (isinstance(value, str) and re.fullmatch(r"[a-z_-]*[g-z][a-z_-]*", value)):
         return f"{path} = {json.dumps(value)}"
     return f"{path} is {'number' if isinstance(value, (int, float)) else type(value).__name__}"

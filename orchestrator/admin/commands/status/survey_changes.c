@@ -94,5 +94,5 @@ void survey_changes_find(struct survey *s)
             s->waiting_record_count, s->waiting_record_count == 1 ? "change waits" : "changes wait");
     if (s->changes_error.code == 0)
         find_unfinished_replacements(s);
-    change_lost_each(&s->changes, s->remote->shelf, add_note, s);
+    change_lost_each(s->remote, &s->changes, s->remote->shelf, add_note, s);
 }

@@ -42,8 +42,8 @@ static int find_change(struct remote *r, const struct change_pending *pending, c
     if (p == NULL)
         return err_set(err, ERR_NOT_FOUND, "%s; see `enfilade change list`",
                        id != NULL ? "the nodes have no change with this id" : "no change is ready to be applied");
-    if (p->progress.state == CHANGE_CANCELLED && p != claimed)
-        return err_set(err, ERR_USAGE, "change %s was cancelled", p->change->id);
+    if (p != claimed && (p->progress.state == CHANGE_CANCELLED || change_pending_ending(p) == ENDING_APPLIED))
+        TRY(change_pending_check_state(p, err));
 
     *ret = p;
     *ret_is_claimed = p == claimed;

@@ -45,7 +45,7 @@ static void write_lost(void *out, const char *text)
 
 static void write_entry(const struct change_session *s, const struct pending_change *p, struct buf *out)
 {
-    buf_printf(out, "%s  %-9s  ", p->change->id, change_state_name(p->progress.state));
+    buf_printf(out, "%s  %-9s  ", p->change->id, change_pending_state_name(p));
     change_pending_write_summary(p, out);
 
     write_detail("concerns: ", change_names_describe(p->change), out);
@@ -58,8 +58,10 @@ static void write_entry(const struct change_session *s, const struct pending_cha
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
             buf_printf(out, "\n    conflicts with %s", s->pending.at[i].change->id);
-    if (p->progress.state == CHANGE_OUTDATED)
+    if (change_pending_ending(p) == ENDING_LOST)
         buf_printf(out, "\n    %s", p->progress.why);
+    else if (change_pending_ending(p) == ENDING_UNKNOWN && p->progress.state == CHANGE_OUTDATED)
+        buf_printf(out, "\n    %s. " CHANGE_UNKNOWN_ENDING, p->progress.why);
     if (p->result[0] != '\0' && change_pending_is_open(p))
         buf_printf(out, "\n    the signer service reports: %s", p->result);
     write_detail("", change_waiting_advice(s->loader.remote, p), out);
@@ -102,7 +104,7 @@ static int list(struct change_session *s, bool lists_all, struct err *err)
 
     CLEANUP(buf_done) struct buf notes;
     buf_init(&notes, DIAGNOSTICS_OUTPUT_MAX);
-    change_lost_each(&s->pending, s->loader.shelf, write_lost, &notes);
+    change_lost_each(s->loader.remote, &s->pending, s->loader.shelf, write_lost, &notes);
 
     if (lists_all)
         TRY(change_pending_read_all(s->loader.remote, s->loader.shelf, &s->pending, err));
@@ -238,7 +240,7 @@ static int sign(struct arguments *a, const char *word, struct err *err)
     struct bytes record = BYTES_NONE;
     TRY(change_signing_check_options(o, err));
     TRY(open_and_choose(s, word, true, err));
-    TRY(change_signing_check_state(s, err));
+    TRY(change_pending_check_state(s->chosen, err));
 
     const struct ed25519_signer *key = NULL;
     TRY(change_session_key(s, &key, err)); /* the description depends on what this key has signed */
@@ -364,7 +366,7 @@ static int send_file(struct change_session *s, const struct change_signing *o, c
     if (rc != ERR_NOT_FOUND)
         TRY(rc);
     const bool is_pending = rc == 0;
-    TRY(change_signing_check_state(s, err));
+    TRY(change_pending_check_state(s->chosen, err));
 
     for (const struct change_signer *g = carried->signers; g < carried->signers + carried->signer_count; g++)
         if (g->record.len > 0) {
@@ -458,7 +460,7 @@ static int cancel(struct change_session *s, const char *id, struct err *err)
     TRY(change_pending_cancel(s->loader.remote, &s->chosen->signatures, key, err));
 
     TRY(check_cancelled(s, id, err));
-    change_session_say(s, "Change %s is %s.", id, change_state_name(s->chosen->progress.state));
+    change_session_say(s, "Change %s is %s.", id, change_pending_state_name(s->chosen));
     return 0;
 }
 

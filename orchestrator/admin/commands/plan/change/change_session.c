@@ -393,10 +393,13 @@ static void write_text(const struct change_session *s, struct buf *out)
         buf_printf(out, "You are proposing a change of %s.\n", p->change->network);
     else
         buf_printf(out, "Change %s of %s, planned at %s: %s\n", p->change->id, p->change->network, created,
-                   change_state_name(p->progress.state));
-    if (p->progress.state == CHANGE_OUTDATED)
+                   change_pending_state_name(p));
+    if (p->progress.state == CHANGE_OUTDATED && change_pending_ending(p) != ENDING_APPLIED)
         buf_printf(out, "It cannot be applied, because %s. What follows may not be true of this network.\n",
                    p->progress.why);
+    if (p->progress.state == CHANGE_OUTDATED && change_pending_ending(p) == ENDING_UNKNOWN &&
+        p->change->restore_since_ms == 0)
+        buf_str(out, CHANGE_UNKNOWN_ENDING ".\n");
 
     change_words_write(&s->words, out);
     if (!s->words.is_short)
@@ -545,11 +548,12 @@ void change_session_write_json(const struct change_session *s, const struct pend
     clock_text(p->change->created_ms, created);
 
     json_text(j, "id", p->change->id);
-    json_text(j, "state", change_state_name(p->progress.state));
+    json_text(j, "state", change_pending_state_name(p));
     json_text(j, "created", created);
     json_bytes(j, "summary", buf_view(&summary));
     json_number(j, "steps", p->change->phase_count);
-    json_text(j, "report", p->progress.state == CHANGE_OUTDATED ? p->progress.why : p->result);
+    const bool is_outdated = p->progress.state == CHANGE_OUTDATED && change_pending_ending(p) != ENDING_APPLIED;
+    json_text(j, "report", is_outdated ? p->progress.why : p->result);
     write_signers_json(&p->signatures, j);
 
     json_open(j, "conflicts", '[');
