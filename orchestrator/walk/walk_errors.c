@@ -64,8 +64,10 @@ void walk_errors_explain_device(const struct walk *w, struct err *why)
                       "`enfilade enroll`",
                       policy);
     else if (device != NULL && device->name[0] != '\0' && !factors_may_hold(&rules_of(w)->factors, device->name))
-        (void)err_set(why, ERR_DEVICE, "refused: policy %s does not name the workload %s; ask its owner to add it",
-                      policy, device->name);
+        (void)err_set(why, ERR_DEVICE,
+                      "refused: policy %s does not name the workload %s; ask its owner to add it with `enfilade add "
+                      "--workloads %s --for policy/%s`",
+                      policy, device->name, device->name, policy);
     else
         (void)err_set(why, ERR_DEVICE, "refused: %s, or policy %s does not admit its certificate",
                       err_advice_text(ERR_DEVICE), policy);

@@ -32,6 +32,7 @@ target_sources(enf_admin PRIVATE
   policy_approvers.c
   policy_body.c
   policy_context.c
+  policy_demands.c
   policy_devices.c
   policy_draft.c
   policy_entries.c

@@ -13,6 +13,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/analysis/members.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
 #include <string.h>
@@ -144,7 +145,7 @@ static bool choose_next_members(struct access *a, const struct document *policy,
 
 int access_open(const struct access_network *n, const struct document *policy, struct access *ret, struct err *err)
 {
-    *ret = (struct access){.network = n, .policy = &policy->policy};
+    *ret = (struct access){.network = n, .policy = &policy->policy, .is_old = policy_prefix_of(policy).is_old};
     for (size_t i = 0; i < ret->policy->stage_count; i++) {
         find_usable_names(ret, i);
         ret->is_empty[i] = precheck_stage_is_empty(policy, &ret->policy->stages[i]);

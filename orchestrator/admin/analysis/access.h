@@ -25,6 +25,7 @@ void access_network_close(struct access_network *n);
 struct access { /* one policy in a network */
     const struct access_network *network;
     const struct policy *policy;
+    bool is_old; /* its prefix has a fitted policy */
     struct access_people people;
 
     /* Each stage has a bit for each leaf. In names_for_key, it is set if the inventory role can enrol a key of its own

@@ -23,14 +23,16 @@ void access_findings_add(struct access_findings *f, const struct access_finding 
     } else if (known == NULL) {
         f->at[f->count++] = *added;
     } else if (!str_equal(known->last_policy, added->last_policy)) {
+        if (known->fix != added->fix)
+            f->at[known - f->at].fix = added->way->fix;
         f->at[known - f->at].policy_count++;
         WORDS_COPY(f->at[known - f->at].last_policy, added->last_policy);
     }
 }
 
-static void add(struct access_findings *f, const char *who, const struct access_way *way, const char *policy)
+static void add(struct access_findings *f, const char *who, const struct access_way *way, const struct access *a)
 {
-    struct access_finding added = {.way = way, .policy_count = 1};
+    struct access_finding added = {.way = way, .fix = access_ways_fix(way, a->is_old), .policy_count = 1};
     struct buf printable;
     buf_init(&printable, 4 * sizeof(added.who));
     buf_printable(&printable, bytes_str(who));
@@ -38,8 +40,8 @@ static void add(struct access_findings *f, const char *who, const struct access_
     WORDS_COPY(added.who, text != NULL ? text : "?");
     buf_done(&printable);
 
-    WORDS_COPY(added.first_policy, policy);
-    WORDS_COPY(added.last_policy, policy);
+    WORDS_COPY(added.first_policy, a->policy->name);
+    WORDS_COPY(added.last_policy, a->policy->name);
     access_findings_add(f, &added);
 }
 
@@ -60,7 +62,7 @@ static void add_each_person(struct access_findings *f, const struct access *a, c
     struct access_question q = {.access = a, .envelope = envelope, .group = &group};
     const struct access_way *unnamed = access_ways_find(&q, ACCESS_READS);
     if (unnamed != NULL)
-        add(f, unnamed->holder, unnamed, a->policy->name);
+        add(f, unnamed->holder, unnamed, a);
 
     group.count = 1;
     for (size_t i = 0; i < a->people.count; i++) {
@@ -72,7 +74,7 @@ static void add_each_person(struct access_findings *f, const struct access *a, c
         for (enum access_effect effect = 0; effect <= ACCESS_DESTROYS; effect++) {
             const struct access_way *way = access_ways_find(&q, effect);
             if (way != NULL)
-                add(f, a->people.at[i].name, way, a->policy->name);
+                add(f, a->people.at[i].name, way, a);
         }
     }
 }

@@ -18,6 +18,7 @@
 struct access_finding {
     char who[NOTE_NAME_MAX + 1]; /* printable ASCII */
     const struct access_way *way;
+    const char *fix; /* that of the way, unless it concerns only old policies */
     name_text first_policy, last_policy;
     size_t policy_count;
 };

@@ -436,6 +436,18 @@ bool access_ways_is_intended(const struct access_way *way)
     return false;
 }
 
+const char *access_ways_fix(const struct access_way *way, bool is_old_policy)
+{
+    if (is_old_policy && way->is_open == by_shares)
+        return "That is an old policy. An owner changes each of its values at the source, puts the new one, and "
+               "withdraws "
+               "the earlier versions";
+    if (is_old_policy && way->is_open == by_next_shares)
+        return "That is an old policy, which only a writer's put or --policy still uses. Remove it once it has no "
+               "versions";
+    return way->fix;
+}
+
 const char *access_ways_deed(const struct access_way *way)
 {
     static const char *const deeds[ACCESS_EFFECTS] = {"read a secret", "read a secret that is stored later",

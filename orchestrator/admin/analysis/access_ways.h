@@ -32,6 +32,7 @@ struct access_way {
 const struct access_way *access_ways_find(const struct access_question *q, enum access_effect effect);
 /* Returns whether the policy or the owner has chosen who has this power, so that there is nothing to repair. */
 bool access_ways_is_intended(const struct access_way *way);
+const char *access_ways_fix(const struct access_way *way, bool is_old_policy);
 const char *access_ways_deed(const struct access_way *way);     /* such as "read a secret" */
 const char *access_ways_effect_name(enum access_effect effect); /* "read", "read_later", "destroy" or "halt" */
 /* Returns whether the group includes a present or former operator of one of the envelope's members. */

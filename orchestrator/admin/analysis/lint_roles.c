@@ -113,7 +113,7 @@ static int report_people(const struct policy_context *s, struct access *a, struc
         TRY(access_findings_add_secret(&found, a, s->groups[i].envelope, &s->groups[i].envelope->envelope, err));
 
     for (const struct access_finding *f = found.at; f < found.at + found.count; f++)
-        diagnostics_note(r, TOPIC_ALONE, "person", f->who, "%s. %s", access_findings_describe(f).text, f->way->fix);
+        diagnostics_note(r, TOPIC_ALONE, "person", f->who, "%s. %s", access_findings_describe(f).text, f->fix);
 
     if (s->group_count == 0 || s->roster == NULL)
         diagnostics_note(r, TOPIC_ALONE, "no-secret", "",

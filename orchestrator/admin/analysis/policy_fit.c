@@ -1,11 +1,17 @@
 /* policy_fit: copies every key but those of the shape, and refuses whatever it does not know how to copy. */
 #include "orchestrator/admin/analysis/policy_fit.h"
+#include "common/admission/tolerance.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/word_list.h"
 #include "common/factors/approvals.h"
+#include "common/walk/committee.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_first.h"
+#include "orchestrator/admin/base/alloc.h"
+#include <limits.h>
+#include <stdlib.h>
 
 /* ---- is it weaker? */
 
@@ -68,6 +74,88 @@ bool policy_fit_is_weaker(const struct document *policy, const struct document *
     return count_nodes(t) < count_shape_nodes(best) || survives_less(t, roster, best);
 }
 
+bool policy_fit_separates_operators(const struct document *policy)
+{
+    return separates_operators(policy->policy.templates);
+}
+
+unsigned policy_fit_count_nodes(const struct document *policy)
+{
+    return count_nodes(policy->policy.templates);
+}
+
+/* ---- has the network shrunk? */
+
+static bool is_being_replaced(const struct roster *roster, const char *node)
+{
+    for (size_t i = 0; i < roster->successor_count; i++)
+        if (str_equal(roster->successors[i].replaced, node))
+            return true;
+    return false;
+}
+
+static bool is_unsettled(const struct roster *roster, const struct document *status, const char *node)
+{
+    return is_being_replaced(roster, node) || status_revokes(status, REVOKED_NODE, bytes_str(node)) ||
+           status_halts(status, bytes_str(node), BYTES_NONE);
+}
+
+bool policy_fit_is_unsettled(const struct document *roster, const struct document *status)
+{
+    for (size_t i = 0; i < roster->roster.count; i++)
+        if (is_unsettled(&roster->roster, status, roster->roster.nodes[i].name))
+            return true;
+    return false;
+}
+
+static int count_spare_members(const struct members_request *request)
+{
+    struct seal_stage *stages = alloc_zeroed(STAGES_ALL_MAX, sizeof(*stages));
+    size_t count = 0;
+    int spares = members_choose(request, stages, &count, &(struct err){0}) == 0 ? INT_MAX : -1;
+    for (size_t i = 0; i < count && i < request->policy->policy.templates->stage_count; i++)
+        if ((int)stages[i].count - (int)stages[i].need < spares)
+            spares = (int)stages[i].count - (int)stages[i].need;
+
+    free(stages);
+    return spares;
+}
+
+int policy_fit_tolerance(const struct document *policy, const struct document *roster, const struct document *status)
+{
+    const struct roster *r = &roster->roster;
+    bool *is_leaving = alloc_zeroed(r->count + 1, sizeof(*is_leaving));
+    size_t mirror_count = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        is_leaving[i] = is_unsettled(r, status, r->nodes[i].name);
+        mirror_count += !is_leaving[i] && (r->nodes[i].roles & NODE_MIRROR) != 0;
+    }
+
+    const struct members_request request = {
+        .policy = policy, .roster = roster, .status = status, .is_leaving = is_leaving};
+    const int spares = count_spare_members(&request);
+    free(is_leaving);
+
+    const enum audit_level level = tolerance_audit_level(policy);
+    if (spares < 0 || level == AUDIT_LOCAL || mirror_count == 0 || mirror_count > COMMITTEE_MAX)
+        return spares;
+
+    struct tolerance mirrors = {.margin = 0};
+    tolerance_add_mirrors(&mirrors, level, mirror_count - 1, mirror_count - 1); /* a node does not mirror itself */
+    return mirrors.margin < spares ? mirrors.margin : spares;
+}
+
+bool policy_fit_is_outgrown(const struct document *policy, const struct document *roster, const struct document *status,
+                            const struct policy_shape *best)
+{
+    if (policy_first_is_for_keys(&policy->policy) || policy_fit_is_unsettled(roster, status))
+        return false;
+
+    const int tolerance = policy_fit_tolerance(policy, roster, status);
+    return tolerance < 0 ||
+           (tolerance == 0 && best->survives_node && policy_fit_count_nodes(policy) > count_shape_nodes(best));
+}
+
 /* ---- what cannot be copied */
 
 static const char *find_unknown_key(json_t *stage)
@@ -100,12 +188,13 @@ static int check_rules_for_nodes(const struct policy_template *t, const json_t *
     return 0;
 }
 
-static int check_no_loss(const struct policy_template *t, const struct policy_shape *best, struct err *err)
+static int check_no_loss(const struct policy_template *t, const struct policy_shape *best, bool is_outgrown,
+                         struct err *err)
 {
     const bool gains_operator = best->separates_operators && !separates_operators(t);
-    if (count_nodes(t) > count_shape_nodes(best) && !gains_operator)
+    if (count_nodes(t) > count_shape_nodes(best) && !gains_operator && !is_outgrown)
         return err_set(err, ERR_CONFIG, "it needs more nodes than the new stages would");
-    if (separates_operators(t) && !best->separates_operators)
+    if (separates_operators(t) && !best->separates_operators && !mutant("FIT_KEEPS_OPERATORS"))
         return err_set(err, ERR_CONFIG, "it needs several operators, and the new stages would not");
 
     for (size_t i = 0; i < t->stage_count; i++)
@@ -137,8 +226,8 @@ static json_t *without_approvals(const struct policy_stage *stage, json_t *facto
     return NULL;
 }
 
-int policy_fit_rules(const struct document *policy, const struct policy_shape *best, json_t **ret_rules,
-                     struct err *err)
+int policy_fit_rules(const struct document *policy, const struct document *roster, const struct document *status,
+                     const struct policy_shape *best, json_t **ret_rules, struct err *err)
 {
     const struct policy_template *t = policy->policy.templates;
     json_auto_t *rules = policy_draft_tree(policy);
@@ -147,7 +236,7 @@ int policy_fit_rules(const struct document *policy, const struct policy_shape *b
 
     json_auto_t *stages = json_incref(json_object_get(rules, "stages"));
     TRY(check_rules_for_nodes(t, stages, err));
-    TRY(check_no_loss(t, best, err));
+    TRY(check_no_loss(t, best, policy_fit_is_outgrown(policy, roster, status, best), err));
 
     json_t *first = json_object_get(json_array_get(stages, 0), "factors");
     json_t *last = json_object_get(json_array_get(stages, t->stage_count - 1), "factors");

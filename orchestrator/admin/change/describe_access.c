@@ -353,7 +353,7 @@ static int compare_people(struct comparison *k, const struct compared_policy *po
 static void describe_people(struct comparison *k, struct change_words *w)
 {
     for (const struct access_finding *f = k->gained.at; f < k->gained.at + k->gained.count; f++)
-        change_words_add(w, WORDS_WEAKER, "From now on, %s. %s.", access_findings_describe(f).text, f->way->fix);
+        change_words_add(w, WORDS_WEAKER, "From now on, %s. %s.", access_findings_describe(f).text, f->fix);
     for (const struct access_finding *f = k->unrepaired.at; f < k->unrepaired.at + k->unrepaired.count; f++)
         change_words_add(w, WORDS_WEAKER, "Until the repair is done, %s.", access_findings_describe(f).text);
 
@@ -363,7 +363,7 @@ static void describe_people(struct comparison *k, struct change_words *w)
         if (w->is_brief)
             k->folded_count++;
         else
-            change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->way->fix);
+            change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->fix);
     }
 
     if (k->has_more_envelopes)
@@ -497,8 +497,9 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
     list_in_force(&k->both, AFTER);
     describe_prefixes_find(&k->both, w);
     describe_prefixes_for_put(&k->both, w);
-    describe_old_policies(&k->both, w);
     describe_workloads(&k->both, w);
+    describe_old_policies(&k->both, w);
+    describe_new_values(&k->both, w);
     for (const struct compared_policy *p = k->both.policies; r != NULL && p < k->both.policies + k->both.policy_count;
          p++)
         if (p->has_new_rules && p->version[BEFORE] != NULL && p->version[AFTER] != NULL)

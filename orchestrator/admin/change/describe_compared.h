@@ -38,9 +38,13 @@ void describe_prefixes_for_put(const struct compared *k, struct change_words *w)
 
 /* ---- describe_old_policies.c */
 
-/* Is this an old policy after the change, of a prefix whose own policy the change edits, replaces or removes? */
+/* Is this an old policy after the change, which edits it, or edits, replaces or removes its prefix's own policy? */
 bool describe_old_policy_is_affected(const struct compared *k, const char *policy);
 void describe_old_policies(const struct compared *k, struct change_words *w);
+
+/* ---- describe_new_values.c */
+
+void describe_new_values(const struct compared *k, struct change_words *w);
 
 /* ---- describe_evidence.c */
 

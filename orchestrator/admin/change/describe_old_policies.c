@@ -1,9 +1,11 @@
 /* describe_old_policies: says what a change means for the versions that are still under a prefix's old policy. */
+#include "common/admission/tolerance.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/describe_compared.h"
 
@@ -43,9 +45,15 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
     change_words_add(w, WORDS_ACCESS, "An owner's `put` uses policy %s for %s* from now on, in place of policy %s.",
                      own->name, prefix, name);
     if (json_object_size(old->old_versions) > 0)
-        change_words_add(w, WORDS_WARNINGS,
-                         "These stay under policy %s, " MOVING ": %s. A workload that is added later cannot open them.",
-                         name, describe_versions(old, prefix).text);
+        change_words_add(w, WORDS_WARNINGS, "These stay under policy %s, " MOVING ": %s.", name,
+                         describe_versions(old, prefix).text);
+
+    const unsigned needed = policy_fit_count_nodes(own), was_needed = policy_fit_count_nodes(old->version[BEFORE]);
+    if (needed < was_needed)
+        change_words_add(w, WORDS_WEAKER, "New values of %s need %u node%s instead of %u.", prefix, needed,
+                         description_plural(needed), was_needed);
+    if (tolerance_audit_level(own) < tolerance_audit_level(old->version[BEFORE]))
+        change_words_add(w, WORDS_WEAKER, "New values of %s open with fewer cosignatures of the log entry.", prefix);
     if (has_quota(&own->policy) && has_quota(&old->version[AFTER]->policy))
         change_words_add(
             w, WORDS_WEAKER,
@@ -53,6 +61,11 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
 }
 
 /* ---- later changes of the prefix's own policy */
+
+static bool is_placeholder(const char *name)
+{
+    return str_equal(name, PRECHECK_NOBODY) || str_equal(name, PRECHECK_NOBODY_ELSE);
+}
 
 static bool includes_values(const json_t *list, const json_t *part)
 {
@@ -67,38 +80,61 @@ static struct access_names list_remaining(json_t *had, const json_t *has, const 
     for (EACH_MEMBER(i, had)) {
         const char *name = json_object_iter_key(i);
         const json_t *now = json_object_get(has, name), *old = json_object_get(stays, name);
-        const bool is_placeholder = str_equal(name, PRECHECK_NOBODY) || str_equal(name, PRECHECK_NOBODY_ELSE);
-        if (!is_placeholder && old != NULL && !includes_values(now, json_object_iter_value(i)) &&
+        if (!is_placeholder(name) && old != NULL && !includes_values(now, json_object_iter_value(i)) &&
             !includes_values(now, old))
             access_names_add(&names, name);
     }
     return names;
 }
 
-static struct access_names list_excluded(const json_t *had, json_t *has, const json_t *stays)
+/* Lists the workloads of which `has` accepts something that neither `had` nor `stays` does. */
+static struct access_names list_gaining(const json_t *had, json_t *has, const json_t *stays)
 {
     struct access_names names = {.count = 0};
     for (EACH_MEMBER(i, has)) {
         const char *name = json_object_iter_key(i);
-        const bool is_placeholder = str_equal(name, PRECHECK_NOBODY) || str_equal(name, PRECHECK_NOBODY_ELSE);
-        if (!is_placeholder && json_object_get(had, name) == NULL && json_object_get(stays, name) == NULL)
+        json_t *was = json_object_get(had, name), *old = json_object_get(stays, name);
+        json_auto_t *known = json_array();
+        (void)json_array_extend(known, was);
+        (void)json_array_extend(known, old);
+
+        const bool is_unchecked = old != NULL && json_array_size(old) == 0;
+        const bool gains =
+            (was == NULL && old == NULL) || (!is_unchecked && !includes_values(known, json_object_iter_value(i)));
+        if (gains && !is_placeholder(name))
             access_names_add(&names, name);
     }
     return names;
+}
+
+static void describe_excluded(const struct access_names *excluded, const json_t *entries, const struct document *own,
+                              const char *old, const char *versions, struct change_words *w)
+{
+    const char *first = excluded->at[0];
+    const bool has_values = json_array_size(json_object_get(entries, first)) > 0;
+    change_words_add(
+        w, WORDS_WARNINGS,
+        "%s cannot open what is still under the old policy %s: %s. Once this change is applied, `enfilade add "
+        "--workloads %s%s%s --for policy/%s` proposes that%s.",
+        access_names_describe(excluded).text, old, versions, first, has_values ? "=" : " --weaker-evidence ",
+        has_values ? own->name : first, old, excluded->count > 1 ? " for the first of them" : "");
 }
 
 static void describe_edit(const struct compared_policy *old, const struct compared_policy *own, const char *prefix,
                           struct change_words *w)
 {
     json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
-    json_auto_t *stays = policy_entries_list(old->version[AFTER]);
-    const struct access_names remaining = list_remaining(had, has, stays), excluded = list_excluded(had, has, stays);
+    json_auto_t *was = policy_entries_list(old->version[BEFORE]), *stays = policy_entries_list(old->version[AFTER]);
+    const struct access_names remaining = list_remaining(had, has, stays), excluded = list_gaining(had, has, stays);
+    const struct access_names included = list_gaining(was, stays, NULL);
     const struct description versions = describe_versions(old, prefix);
     const char *name = old->version[AFTER]->name;
 
+    if (included.count > 0 && old->version[BEFORE] != NULL)
+        change_words_add(w, WORDS_ACCESS, "Older versions open for %s too, under the old policy %s: %s.",
+                         access_names_describe(&included).text, name, versions.text);
     if (excluded.count > 0)
-        change_words_add(w, WORDS_WARNINGS, "%s cannot open what is still under the old policy %s: %s.",
-                         access_names_describe(&excluded).text, name, versions.text);
+        describe_excluded(&excluded, has, own->version[AFTER], name, versions.text, w);
     if (remaining.count > 0)
         change_words_add(w, WORDS_WARNINGS,
                          "The old policy %s still admits %s as before, also with kernels that this change refuses: %s.",
@@ -121,9 +157,13 @@ static const struct compared_policy *find_own(const struct compared *k, enum sid
 
 bool describe_old_policy_is_affected(const struct compared *k, const char *policy)
 {
-    const struct policy_prefix claim = policy_prefix_of(prefix_policies_find(&k->in_force[AFTER], policy));
+    const struct document *old = prefix_policies_find(&k->in_force[AFTER], policy);
+    const struct policy_prefix claim = policy_prefix_of(old);
     const struct compared_policy *own = claim.is_old ? find_own(k, BEFORE, claim.text) : NULL;
-    return own != NULL && own->has_new_rules;
+    for (size_t i = 0; own != NULL && i < k->policy_count; i++)
+        if (k->policies[i].has_new_rules && (&k->policies[i] == own || k->policies[i].version[AFTER] == old))
+            return true;
+    return false;
 }
 
 void describe_old_policies(const struct compared *k, struct change_words *w)

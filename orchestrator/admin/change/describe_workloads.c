@@ -14,6 +14,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_compared.h"
 #include "orchestrator/admin/change/describe_pcrs.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -287,6 +288,69 @@ static void describe_losses(const struct compared_policy *p, const struct differ
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
 }
 
+struct readers {
+    const struct compared *both;
+    const struct policy *policy; /* after the change */
+    bool is_found, has_unread_version;
+};
+
+static void note_reader(void *readers, const char *workload)
+{
+    struct readers *r = readers;
+    r->is_found |= !change_has_edit(r->both->change, CHANGE_REVOKE_DEVICE, workload);
+}
+
+/* `e` is NULL for a version under any template. */
+static bool keeps_reader(struct readers *r, const struct envelope *e)
+{
+    r->is_found = access_workloads_admission(r->policy, e, NULL) != ACCESS_REFUSED;
+    (void)access_workloads_each(&r->both->network[BEFORE], r->policy, e, note_reader, r);
+    return r->is_found;
+}
+
+static int check_layout(void *readers, struct document *sample, struct err *err)
+{
+    struct readers *r = readers;
+    (void)err;
+    r->has_unread_version |=
+        str_equal(sample->envelope.policy_name, r->policy->name) && !keeps_reader(r, &sample->envelope);
+    return 0;
+}
+
+static bool leaves_unread_version(const struct compared *both, const struct document *policy)
+{
+    struct readers r = {both, &policy->policy, false, false};
+    const char *name = policy->name;
+    const bool has_reader = keeps_reader(&r, NULL);
+    if (has_reader && policy->policy.template_count == 1)
+        return false;
+
+    if (both->remote == NULL ||
+        remote_envelopes_each_layout(both->remote, &name, 1, check_layout, &r, &(struct err){0}) != 0)
+        return !has_reader;
+    return r.has_unread_version;
+}
+
+/* This needs no --force, because a stolen workload must go at once, and another one can be added later. */
+static void describe_last_workload(const struct compared *both, const struct compared_policy *p,
+                                   const struct difference *d, struct change_words *w)
+{
+    const struct document *policy = p->version[AFTER];
+    const struct description secrets = secrets_of(policy, p->prefixes[AFTER]);
+    if (d->lost.count == 0)
+        return;
+
+    if (access_subjects_check_name(&policy->policy, "", NULL) != 0)
+        change_words_add(w, WORDS_SECRETS,
+                         "What %s opens of %s becomes unavailable, because no workload opens another's secrets there.",
+                         access_names_describe(&d->lost).text, secrets.text);
+    else if (d->granted.count == 0 && leaves_unread_version(both, policy))
+        change_words_add(w, WORDS_SECRETS,
+                         "The stored values of %s become unavailable, because no workload is left that can open them. "
+                         "`enfilade add --workloads NAME --for policy/%s` adds one.",
+                         secrets.text, policy->name);
+}
+
 static bool has_new_owner(const struct compared *both, const struct document *policy, json_t *prefixes)
 {
     const struct root *root = both->in_force[AFTER].root;
@@ -348,6 +412,7 @@ static void describe_policy_difference(const struct compared *both, struct compa
     if (p->version[BEFORE] == NULL || p->version[AFTER] == NULL)
         return;
 
+    describe_last_workload(both, p, d, w);
     if (p->version[AFTER] != p->version[BEFORE])
         describe_further_signers(p, w);
     for (enum side side = BEFORE; side < SIDES; side++)

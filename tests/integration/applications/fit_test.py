@@ -53,10 +53,11 @@ class Growth(Fitting):
 
         self.assertEqual(self.people.clear(WEAKER), [("alice", "enfilade add --fit shop/")])
         read = self.people.log[-1]
-        self.assertRegex(read, r"stay under policy carol, .*: .*shop/db up to version 1.*A workload that is added later cannot open")
+        self.assertRegex(read, r"stay under policy carol, .*: .*shop/db up to version 1")
         self.assertNotIn("More workloads", read)
         self.assertIn("nothing to sign", self.net.do("alice", "add --fit shop/").out)
         self.assertRegex(self.findings(OLD)[0][1], "has 2 versions under its old policy carol")
+        self.assertEqual(self.findings("Fit a policy to the network), rotate") + self.findings("trial values"), [])
         self.assertEqual(self.net.opens("web-2").out, VALUE)
 
     def step_3_only_an_owners_put_moves_a_name(self):
@@ -71,12 +72,13 @@ class Growth(Fitting):
             self.assertTrue(net.can_open("web-2", name))
         self.assertEqual([stage["need"] for stage in self.shown("shop/new")["stages"]], [2])
 
-    def step_4_a_later_workload_is_told_what_it_cannot_open(self):
+    def step_4_a_later_workload_opens_the_older_versions_too(self):
         net = self.net
         net.new_workload("web-3")
-        read = net.agree("add --workloads web-3 --for shop/")[0]
-        self.assertRegex(read, "web-3 cannot open what is still under the old policy carol: .*shop/db up to version 1")
-        self.assertEqual((net.can_open("web-3", "shop/new"), net.can_open("web-3", NAME)), (True, False))
+        self.assertIn("release 0.9 or earlier signs with `enfilade change sign", net.attempt("add --workloads web-3 --for shop/").err)
+        read = net.agree("add --workloads web-3 --for shop/", ["carol"])[0]
+        self.assertRegex(read, "Older versions open for web-3 too, under the old policy carol: .*shop/db up to version 1")
+        self.assertEqual((net.can_open("web-3", "shop/new"), net.can_open("web-3", NAME)), (True, True))
 
     def step_5_a_removal_reaches_the_old_policy(self):
         self.net.agree("remove web-2 --for shop/")
@@ -151,6 +153,54 @@ class Conditions(Fitting):
     def step_3_an_approver_leaves_both_policies(self):
         self.net.agree("remove approver/alice --for shop/")
         self.assertEqual([name for name in ("shop", "carol") if "example.net/alice" in self.rules(name)], [])
+
+
+@story
+class Skipped(Fitting):
+    """`add --for` and `plan --admit` leave an old policy alone, and lead to a command that edits it."""
+
+    def add(self, workload):
+        self.net.new_workload(workload)
+        read = self.net.agree(f"add --workloads {workload} --for shop/")[0]
+        self.assertEqual((self.net.can_open(workload, "shop/new"), self.net.can_open(workload, NAME)), (True, False))
+        return read
+
+    def follow(self, advice):
+        self.net.agree(re.search(r"`enfilade (add --workloads [^`]+)`", advice)[1])
+
+    def step_1_a_version_of_another_prefix_is_under_it(self):
+        net = self.net
+        grown.grow(net, grown.THREE_OPERATORS)
+        net.agree("add --fit shop/")
+        net.put("shop/new")
+        net.agree("add --team mail/=carol --workloads web-1 --for mail/")
+        net.put("mail/stray", "--policy carol")
+
+        self.assertIn("web-2 cannot open what is still under the old policy carol", self.add("web-2"))
+        net.put("mail/stray", "--policy mail")
+        net.do("carol", "secret withdraw mail/stray --before 2")
+        self.follow(net.opens("web-2").err)
+        self.assertTrue(net.can_open("web-2", NAME))
+
+    def step_2_it_asks_less_than_the_current_policy(self):
+        self.edit_policy("shop", r"s/^( *)- evidence:$/\1- quota: {count: 99, window_s: 60, per: device}\n&/")
+        self.follow(section(self.add("web-3"), "Warnings"))
+        self.assertTrue(self.net.can_open("web-3", NAME))
+
+    def step_3_a_new_kernel_is_admitted_only_under_the_current_policy(self):
+        net = self.net
+        net.update_kernel("web-3")
+        self.assertFalse(net.can_open("web-3", "shop/new"))
+        read = net.agree_to_plan("--admit web-3")[0]
+        self.assertEqual((net.can_open("web-3", "shop/new"), net.can_open("web-3", NAME)), (True, False))
+        self.follow(section(read, "Warnings"))
+        self.assertTrue(net.can_open("web-3", NAME))
+
+    def step_4_no_fit_lets_one_operator_read_alone(self):
+        net = self.net
+        self.assertIn("New values of shop/,mail/ cannot be put", net.agree("remove n1 n2 --force")[0])
+        self.assertIn("it needs several operators", net.do("alice", "add --fit shop/", code=2).err)
+        self.assertEqual(self.findings("--fit"), [])
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ target_sources(enfilade-admin PRIVATE
   plan_hardware.c
   plan_inventory.c
   plan_lookup.c
+  plan_old_policies.c
   plan_policies.c
   plan_record.c
   plan_removals.c

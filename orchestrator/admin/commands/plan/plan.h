@@ -13,7 +13,7 @@ struct plan_access {         /* what `add` and `remove` ask of the policies; eac
     struct json_t *weaker;   /* {WORKLOAD: true}: they may be checked less than the others */
     struct json_t *leaving;  /* {WORKLOAD: true}, sorted */
     struct json_t *teams;    /* {PREFIX: true}: it gets its own policy if it has none */
-    struct json_t *fitted;   /* {PREFIX: true}: it gets a new policy if its own is too weak for today's nodes */
+    struct json_t *fitted;   /* {PREFIX: true}: it gets a new policy if its own does not suit today's nodes */
     bool is_for_keys;        /* the policies of `teams` are for signing keys */
 
     struct json_t *approvers;  /* [{"target": PREFIX or policy/NAME, "name": PERSON, "devices": [WORKLOAD]}], sorted */
@@ -43,6 +43,7 @@ struct plan_options {
     bool allows_outage;      /* the network may outgrow the workloads of earlier releases */
     struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
     struct buf *requests;    /* NULL, or gets the fingerprints of the requests that were fetched */
+    bool *is_corrected;      /* only with `access`: see plan_note_correction */
 };
 
 /* `live` must have been opened with LOADER_WITH_EXPIRED. *ret is NULL if there is nothing to change. Notes for the user

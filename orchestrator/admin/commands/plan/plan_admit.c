@@ -12,10 +12,13 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/policy_demands.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
 #include "orchestrator/admin/base/denials.h"
+#include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_signers.h"
 #include <fnmatch.h>
 #include <stdio.h>
@@ -147,10 +150,9 @@ static int find_refusal(const struct admission *a, json_t *by_node, struct refus
     const struct roster_node *first = latest_node(a, by_node, NULL);
     const struct roster_node *second = first != NULL ? latest_node(a, by_node, first->operator_) : NULL;
     if (second == NULL)
-        return err_set(
-            why, ERR_THRESHOLD,
-            "only one operator's nodes report the values, but two must. Check the nodes and let the workload "
-            "try again, or edit the policy by hand");
+        return err_set(why, ERR_THRESHOLD,
+                       "only one operator's nodes report the values, but two must. Check the nodes and let the "
+                       "workload try again");
 
     const json_t *seen = json_object_get(by_node, second->name);
     if (!json_equal(json_array_get(seen, 1), json_array_get(json_object_get(by_node, first->name), 1)))
@@ -194,14 +196,37 @@ static void leave_out(struct admission *a, const char *workload, const char *pol
     merge(a, a->left_out, json_pack("{s{s{sb}}}", policy, text.text, workload, true));
 }
 
+/* A workload asks only one node under such a policy, so trying again would not help. */
+static struct description advise_enrolling(const struct document *policy, const char *workload, const char *reason)
+{
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    struct description targets = {""}, text = {""};
+    if (claim.is_claimed)
+        description_add(&targets, "", "%s", claim.text);
+    if (targets.text[0] == '\0' || claim.is_old)
+        description_add(&targets, ",", "policy/%s", policy->name);
+
+    if (policy_fit_separates_operators(policy))
+        description_add(&text, "", "%s, or edit the policy by hand", reason);
+    else
+        description_add(
+            &text, "",
+            "it does not need the nodes of two operators, but two must report the values. Run `enfilade enroll "
+            "INVITATION` on %s. With its line, the administrators and an owner run `enfilade add --workloads %s --for "
+            "%s`",
+            workload, workload, targets.text);
+    return text;
+}
+
 /* Adds the workload to `set` if this policy's refusal justifies an edit. */
 static void check_refusal(struct admission *a, const char *workload, const char *policy, json_t *set, json_t *pinned)
 {
     json_t *by_policy = json_object_get(a->refusals, workload);
     struct refusal r = {NULL, 0};
     struct err why = {0};
+    const struct document *draft = plan_find_policy(a->plan, policy)->document;
     if (find_refusal(a, json_object_get(by_policy, policy), &r, &why) != 0) {
-        leave_out(a, workload, policy, why.text);
+        leave_out(a, workload, policy, advise_enrolling(draft, workload, why.text).text);
         return;
     }
     if (!json_equal(json_object_get(r.values, REFUSED_VALUES_BOOT), latest_boot(a, by_policy))) {
@@ -209,7 +234,6 @@ static void check_refusal(struct admission *a, const char *workload, const char 
         return;
     }
 
-    const struct document *draft = plan_find_policy(a->plan, policy)->document;
     const enum pcr_need need = pcr_alternatives_check(tree_of(a, draft), workload, r.values, pinned);
 
     /* The draft does not decide this, so that a run that is repeated before the signing chooses the same set. */
@@ -415,7 +439,7 @@ static void add_if_alike(struct spreading *k, const struct prefix_policy *other)
 {
     const struct planning *p = k->admission->plan;
     const struct document *policy = other->document;
-    if (plan_find_policy(p, policy->name) == NULL || !is_signed_by_owners(k->in_force, other) ||
+    if (other->claim.is_old || plan_find_policy(p, policy->name) == NULL || !is_signed_by_owners(k->in_force, other) ||
         plan_signers_needs_more(p, k->signers, policy))
         return;
 
@@ -457,6 +481,43 @@ static void edit_other(struct admission *a, const char *policy, json_t *workload
             (void)json_object_del(json_object_iter_value(reason), json_object_iter_key(i));
 }
 
+/* An old policy may have missed earlier updates, so it is enough that it names the workload. */
+static void edit_old_policy(struct admission *a, const char *policy, const char *own, json_t *admitted)
+{
+    const struct document *old = plan_find_policy(a->plan, policy)->document;
+    json_auto_t *entries = policy_entries_list(old), *rules = policy_draft_tree(old), *workloads = json_object();
+    for (EACH_MEMBER(i, admitted))
+        if (json_array_size(json_object_get(entries, json_object_iter_key(i))) > 0)
+            (void)json_object_set(workloads, json_object_iter_key(i), json_object_iter_value(i));
+    if (json_object_size(workloads) == 0 || !pcr_alternatives_add(rules, workloads))
+        return;
+
+    json_t *own_rules = tree_of(a, plan_find_policy(a->plan, own)->document);
+    for (EACH_MEMBER(i, admitted))
+        if (!policy_demands_includes(rules, own_rules, json_object_iter_key(i)))
+            (void)json_object_del(workloads, json_object_iter_key(i));
+    if (json_object_size(workloads) > 0)
+        edit_other(a, policy, workloads);
+}
+
+/* `edited` is {POLICY: {WORKLOAD: its new values}}. */
+static void edit_old_policies(struct admission *a, json_t *edited)
+{
+    json_auto_t *prefixes = json_object();
+    for (EACH_MEMBER(i, edited)) {
+        const struct planned_policy *draft = plan_find_policy(a->plan, json_object_iter_key(i));
+        const struct policy_prefix claim = policy_prefix_of(draft->document);
+        if (claim.is_claimed && plan_policy_differs(a->plan, draft))
+            merge(a, prefixes, json_pack("{sb}", claim.text, true));
+    }
+
+    json_auto_t *old_policies = plan_old_policies_find(a->plan, prefixes);
+    for (EACH_MEMBER(i, old_policies)) {
+        const char *own = json_string_value(json_object_iter_value(i));
+        edit_old_policy(a, json_object_iter_key(i), own, json_object_get(edited, own));
+    }
+}
+
 /* Nothing here can fail the plan but a lack of memory. The description names the policies that are left. */
 static int spread(struct admission *a, json_t *refusing, struct err *err)
 {
@@ -473,10 +534,12 @@ static int spread(struct admission *a, json_t *refusing, struct err *err)
     /* The owner of another prefix must sign too if it has versions under the policy. */
     const struct policy_prefixes_search search = {&in_force, 1, false, is_further_signer, leave_policy, &k};
     if (policy_prefixes_find(a->plan->live->remote, &search, &(struct err){0}) != 0)
-        return 0;
+        (void)json_object_clear(others);
 
     for (EACH_MEMBER(i, others))
         edit_other(a, json_object_iter_key(i), json_object_iter_value(i));
+    merge(a, others, json_incref(refusing));
+    edit_old_policies(a, others);
     return a->has_failed ? err_nomem(err) : 0;
 }
 

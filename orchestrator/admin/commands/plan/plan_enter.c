@@ -8,10 +8,12 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
+#include "orchestrator/admin/analysis/policy_demands.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include <stdio.h>
 #include <string.h>
@@ -242,10 +244,55 @@ static int enter_policy(const struct newcomer *n, struct planned_policy *draft, 
     return rc == 0 ? 0 : explain(n, draft->document->name, &why, err);
 }
 
+/* ---- the old policies of a prefix */
+
+/* The proposer may have release 0.9, or may see another prefix's versions that this signer cannot. */
+static bool is_proposed(const struct newcomer *n, const char *policy)
+{
+    const struct change *c = n->plan->options->proposal;
+    if (c == NULL)
+        return true;
+
+    const struct document *next = change_find(c, c->phase_count, DOCUMENT_POLICY, policy);
+    json_auto_t *entries = policy_entries_list(next);
+    return next != change_find(c, 0, DOCUMENT_POLICY, policy) && json_object_get(entries, n->device.id) != NULL;
+}
+
+/* Gives the old policy what the prefix's own one accepts of the workload. Returns false if it must stay as it was. */
+static bool copy_entry(const struct newcomer *n, const struct document *own, struct planned_policy *old)
+{
+    json_auto_t *entries = policy_entries_list(own), *none = json_object();
+    const json_t *source = json_object_get(entries, n->device.id);
+    struct err why = {0};
+    if (!json_is_array(source))
+        return false;
+    if ((json_array_size(source) > 0 ? enter_source(n, source, old, &why) : enter_values(n, none, NULL, old, &why)) !=
+        0)
+        return false;
+
+    json_auto_t *rules = policy_draft_tree(old->document), *own_rules = policy_draft_tree(own);
+    return policy_demands_includes(rules, own_rules, n->device.id);
+}
+
+/* The description names an old policy that is left out. */
+static void enter_old_policy(const struct newcomer *n, struct planned_policy *old, const struct planned_policy *own)
+{
+    if (!is_proposed(n, old->document->name))
+        return;
+
+    struct planned_policy trial = {.document = document_ref(old->document)};
+    if (copy_entry(n, own->document, &trial) && trial.document != old->document) {
+        document_unref(old->document);
+        old->document = document_ref(trial.document);
+        plan_note_correction(n->plan);
+    }
+    document_unref(trial.document);
+}
+
 /* ---- all workloads */
 
 static int enter_workload(const struct planning *p, size_t index, json_t *sources, const struct plan_targets *targets,
-                          struct err *err)
+                          json_t *old_policies, struct err *err)
 {
     const struct plan_access *access = p->options->access;
     const char *name = p->file->workloads[index].name;
@@ -269,6 +316,9 @@ static int enter_workload(const struct planning *p, size_t index, json_t *source
 
     for (size_t i = 0; i < targets->count; i++)
         TRY(enter_policy(&n, targets->at[i], err));
+    for (EACH_MEMBER(i, old_policies))
+        enter_old_policy(&n, plan_find_policy(p, json_object_iter_key(i)),
+                         plan_find_policy(p, json_string_value(json_object_iter_value(i))));
     return 0;
 }
 
@@ -298,9 +348,13 @@ int plan_enter(struct planning *p, struct err *err)
     TRY(plan_targets_find(p, true, &targets, err));
     TRY(plan_reuse_workloads(p, &targets, err));
 
+    json_auto_t *old_policies = plan_old_policies_find(p, access->targets);
+    for (size_t i = 0; i < targets.count; i++)
+        (void)json_object_del(old_policies, targets.at[i]->document->name);
+
     json_auto_t *sources = list_sources(p);
     for (size_t i = 0; i < p->file->workloads_count; i++)
         if (json_object_get(access->entering, p->file->workloads[i].name) != NULL)
-            TRY(enter_workload(p, i, sources, &targets, err));
+            TRY(enter_workload(p, i, sources, &targets, old_policies, err));
     return 0;
 }

@@ -19,12 +19,16 @@ static int fit(struct planning *p, const char *prefix, const struct policy_shape
 {
     struct planned_policy *old = NULL;
     TRY(find_own(p, prefix, &old, err));
-    if (!policy_fit_is_weaker(old->document, plan_roster_for_policies(p), best))
+
+    const struct document *roster = plan_roster_for_policies(p);
+    if (policy_fit_is_outgrown(old->document, roster, p->status, best))
+        plan_note_correction(p);
+    else if (!policy_fit_is_weaker(old->document, roster, best))
         return 0;
 
     json_auto_t *rules = NULL;
     struct err why = {.code = 0};
-    if (policy_fit_rules(old->document, best, &rules, &why) != 0)
+    if (policy_fit_rules(old->document, roster, p->status, best, &rules, &why) != 0)
         return err_set(err, why.code,
                        "policy %s of the names %s* cannot be fitted, because %s. Write a new policy instead (manual: "
                        "Fit a policy to the network). " PLAN_BY_HAND,

@@ -156,7 +156,7 @@ void survey_access_find(struct survey *s)
 {
     const struct access_finding *f = first_unintended(&s->access);
     if (f != NULL && !s->is_development)
-        findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(f).text, f->way->fix,
+        findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(f).text, f->fix,
                      s->access.count > 1 ? ". This report lists more such ways" : "");
 }
 
@@ -170,7 +170,7 @@ void survey_access_write(const struct survey *s, struct buf *out)
     const struct description unknown = unknown_operators_of(s);
     buf_printf(out, "\n%s\n", summary_of(s).text);
     for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++)
-        buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->way->fix);
+        buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->fix);
     if (unknown.text[0] != '\0')
         buf_printf(out, "%s\n", unknown.text);
 }
@@ -189,7 +189,7 @@ void survey_access_write_html(const struct survey *s, struct buf *out)
         buf_str(out, "<li><span>");
         html_text(out, access_findings_describe(f).text);
         buf_str(out, ". <span class=\"dim\">");
-        html_text(out, f->way->fix);
+        html_text(out, f->fix);
         buf_str(out, ".</span></span></li>\n");
     }
     buf_str(out, s->access.count > 0 ? "</ul></div>\n" : "</div>\n");
@@ -211,7 +211,7 @@ void survey_access_write_json(const struct survey *s, struct json *j)
         json_text(j, "policy", f->first_policy);
         json_number(j, "policy_count", f->policy_count);
         json_text(j, "text", access_findings_describe(f).text);
-        json_text(j, "fix", f->way->fix);
+        json_text(j, "fix", f->fix);
         json_close(j, '}');
     }
     json_close(j, ']');

@@ -3,7 +3,6 @@
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
-#include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include <string.h>
 
@@ -70,27 +69,50 @@ static void advise_fitting(struct survey *s, const struct prefixes *p, bool one_
                      best->survives_node ? "" : ". With so few nodes, new values then tolerate no node failure");
 }
 
+static void advise_shrinking(struct survey *s, const struct prefixes *p)
+{
+    if (p->count > 0)
+        findings_add(s, SURVEY_OK, NULL,
+                     "the policy of %s%s needs so many of today's nodes that new values have no spare one. Two "
+                     "administrators and an owner each run `enfilade add --fit %s`, after which they need fewer nodes",
+                     p->list.text, p->left_count > 0 ? " and of more prefixes" : "", p->list.text);
+}
+
+static bool has_roster_change(const struct change_pending *changes)
+{
+    for (size_t i = 0; i < changes->count; i++) {
+        const struct change *c = changes->at[i].change;
+        const bool is_signed =
+            changes->at[i].progress.state == CHANGE_READY || changes->at[i].progress.state == CHANGE_APPLYING;
+        if (is_signed && change_find(c, c->phase_count, DOCUMENT_ROSTER, "") != change_find(c, 0, DOCUMENT_ROSTER, ""))
+            return true;
+    }
+    return false;
+}
+
 void survey_fitting_find(struct survey *s, const struct prefix_policies *policies)
 {
-    const struct document *later = change_waiting_last_roster(&s->changes), *roster = later != NULL ? later : s->roster;
     struct policy_shape best;
-    if (s->is_development || s->network.root == NULL ||
-        policy_shape_choose(roster, s->status, &best, &(struct err){0}) != 0)
+    if (s->is_development || s->network.root == NULL || has_roster_change(&s->changes) ||
+        policy_fit_is_unsettled(s->roster, s->status) ||
+        policy_shape_choose(s->roster, s->status, &best, &(struct err){0}) != 0)
         return;
 
     struct prefixes fitting[2] = {{.count = 0}}; /* the second has those that one person can read */
+    struct prefixes outgrown = {.count = 0};
     for (size_t i = 0; i < policies->root->owner_count; i++) {
         const struct root_owner *o = &policies->root->owners[i];
         const struct document *own = prefix_policies_own(policies, o);
-        if (own == NULL || !policy_fit_is_weaker(own, roster, &best))
+        const bool is_weaker = own != NULL && policy_fit_is_weaker(own, s->roster, &best);
+        if (!is_weaker && (own == NULL || !policy_fit_is_outgrown(own, s->roster, s->status, &best)))
             continue;
 
-        const bool one_reads = best.separates_operators && survey_fitting_lets_one_read(s, own);
+        const bool one_reads = is_weaker && best.separates_operators && survey_fitting_lets_one_read(s, own);
         json_auto_t *rules = NULL;
         struct err why = {.code = 0};
-        if (policy_fit_rules(own, &best, &rules, &why) == 0)
-            add_prefix(&fitting[one_reads], o->prefix);
-        else
+        if (policy_fit_rules(own, s->roster, s->status, &best, &rules, &why) == 0)
+            add_prefix(is_weaker ? &fitting[one_reads] : &outgrown, o->prefix);
+        else if (is_weaker)
             findings_add(s, state_of(one_reads), NULL,
                          "policy %s of %s* is weaker than the one that setup would write for today's nodes%s. No "
                          "command can fit it, because %s, so write a new one (manual: Fit a policy to the network)",
@@ -99,4 +121,5 @@ void survey_fitting_find(struct survey *s, const struct prefix_policies *policie
 
     advise_fitting(s, &fitting[true], true, &best);
     advise_fitting(s, &fitting[false], false, &best);
+    advise_shrinking(s, &outgrown);
 }

@@ -138,7 +138,9 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
                                          .allows_removals = true,
                                          .allows_outage = e->is_forced,
                                          .not_applied = &e->not_applied,
-                                         .requests = &e->requests};
+                                         .requests = &e->requests,
+                                         .is_corrected = &e->is_corrected};
+    e->is_corrected = false;
     e->requests.len = 0;
     TRY(plan_make(live, &options, ret, err));
     if (!buf_ok(&e->requests))
@@ -416,6 +418,15 @@ static void cancel_duplicates(struct change_session *s)
     }
 }
 
+static void advise_earlier_releases(const struct edit_session *e, const char *operand)
+{
+    if (e->is_corrected && !change_signatures_are_complete(&e->session.chosen->signatures))
+        (void)fprintf(stderr,
+                      "enfilade: whoever has release 0.9 or earlier signs with `enfilade change sign %s`, because "
+                      "their `add` would plan another change\n",
+                      operand);
+}
+
 static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
 {
     struct change_session *s = &e->session;
@@ -427,6 +438,7 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
                                ? ""
                                : " Each further signer runs the same command with that file.");
         change_signing_say_last_step(s, e->path);
+        advise_earlier_releases(e, e->path);
         return 0;
     }
 
@@ -437,6 +449,7 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
         if (!change_signatures_are_complete(&s->own.signatures))
             TRY(check_alone(e, err));
         change_session_say(s, "The change is proposed. The others who must sign run the same command.");
+        advise_earlier_releases(e, s->own.change->id);
     }
 
     TRY(change_signing_await(s, &e->signing, err));
