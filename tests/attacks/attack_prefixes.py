@@ -90,6 +90,16 @@ class Prefixes(unittest.TestCase):
         self.plant("mail", weak, "alice", "carol", "frank")
         self.assertIn("has the key `vendors`", self.attempt("add --fit mail/").err)
 
+    def step_9_an_old_policy_spares_no_workload_a_condition(self):
+        self.plant("mail", self.next_version("mail").replace("\n    vendors: [softhsm]", ""), "alice", "carol", "frank")
+        adding.agree(self.w, SIGNERS, "add --fit mail/")
+        strict = re.sub(r"(?m)^( *)- evidence:$", r"\1- quota: {count: 9, window_s: 60, per: device}\n\g<0>", self.next_version("mail-2"))
+        self.plant("mail-2", strict, "alice", "carol", "frank")
+
+        self.w.enroll("mail-9")
+        read = self.attempt("add --workloads mail-9 --for mail/", "mail-9", code=0).out
+        self.assertEqual(re.findall(r"mail-9 can now open mail/ \(policy (\S+)\)", read), ["mail-2"])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -194,7 +194,7 @@ static int check_no_loss(const struct policy_template *t, const struct policy_sh
     const bool gains_operator = best->separates_operators && !separates_operators(t);
     if (count_nodes(t) > count_shape_nodes(best) && !gains_operator && !is_outgrown)
         return err_set(err, ERR_CONFIG, "it needs more nodes than the new stages would");
-    if (separates_operators(t) && !best->separates_operators && !mutant("FIT_KEEPS_OPERATORS"))
+    if (separates_operators(t) && !best->separates_operators)
         return err_set(err, ERR_CONFIG, "it needs several operators, and the new stages would not");
 
     for (size_t i = 0; i < t->stage_count; i++)

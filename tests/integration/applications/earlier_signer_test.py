@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # earlier_signer_test: a signer with release 0.8 still signs the changes that this release could make, and can work beside a fitted policy.
+import re
 import shutil
 import unittest
 
@@ -42,6 +43,21 @@ class EarlierSigner(unittest.TestCase):
         self.assertIn("choose one with --policy", net.put("shop/new", who="bob", code=2).err)
         net.put("shop/new", "--policy shop", who="bob")
         self.assertIn("could still open shop/db under policy carol", net.attempt("remove web-1 --for shop/", "bob").err)
+
+    def step_3_release_0_9_edits_no_old_policy(self):
+        net = self.net
+        shutil.copytree(releases.programs("0.9"), net["bob"].disk / "root/earlier", dirs_exist_ok=True)
+        net.new_workload("web-2")
+        self.assertIn("web-2 cannot open what is still under", net.agree("add --workloads web-2 --for shop/", ("bob", "alice"))[1])
+
+        net.new_workload("web-3")
+        advice = net.attempt("add --workloads web-3 --for shop/").err
+        self.assertEqual(net.attempt("add --workloads web-3 --for shop/", "bob").code, 5)
+        net.agree(re.search("signs with `enfilade (.*?)`", advice)[1], ["bob"])
+
+        self.assertEqual([net.can_open(name, "shop/db") for name in ("web-2", "web-3")], [False, True])
+        net.agree("add --workloads web-2 --for shop/")
+        self.assertTrue(net.can_open("web-2", "shop/db"))
 
 
 if __name__ == "__main__":

@@ -38,8 +38,8 @@ class Finished(unittest.TestCase):
         before = self.measure()
 
         states = {self.plan_edit(): "outdated" for _ in range(6)}
-        cancelled = w.planned
-        w.on("alice", "change", "cancel", cancelled)
+        states[w.planned] = "cancelled"
+        w.on("alice", "change", "cancel", w.planned)
         states[self.plan_edit()] = "applied"
         until(lambda: self.listed() == set(states), 10, "c1 has exactly the planned changes")
         w.sign("frank", "alice", "bob")
