@@ -3,6 +3,7 @@
 import hashlib
 import re
 import shutil
+import signal
 import unittest
 
 import signers
@@ -69,6 +70,18 @@ class Takeover(unittest.TestCase):
         self.b.start(says="differs from that of most nodes", env={"LD_PRELOAD": self.net.w.shifted["LD_PRELOAD"], "ENFILADE_SHIFT_S": "600"})
         self.assertEqual(self.net.signer(), "")
         self.b.stop()
+
+    def step_d_a_slow_signer_still_counts_when_its_lease_has_expired(self):
+        net, b = self.net, self.b
+        b.start()
+        b.process.send_signal(signal.SIGSTOP)
+        until(lambda: net.signer() == net.signer("n2") == net.signer("c1") == "", 20, "the lease expires")
+        change = net.change([net.next_text("inventory")]).post()
+        sign = ("change", "sign", change.id, "--wait", "1s")
+        self.assertIn("the signer service has not finished yet", net.connected.person("inventory").run(*sign, code=4).err)
+        b.process.send_signal(signal.SIGCONT)
+        change.wait()
+        b.stop()
 
     def step_e_a_new_key_applies_the_change_that_replaces_the_lost_ones(self):
         net, c = self.net, self.c

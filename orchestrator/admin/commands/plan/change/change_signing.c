@@ -422,12 +422,22 @@ void change_signing_say_last_step(const struct change_session *s, const char *fi
         change_session_say(s, "Then run `enfilade change apply %s --key KEY` with a new status key.", file);
 }
 
+/* A signer extends its lease only between two polls, so the lease expires while it works on a large change. It stays
+ * connected to the nodes meanwhile. Older nodes report only the lease. */
 static bool has_signer_service(const struct remote *r)
 {
-    for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->view != NULL && r->nodes[i]->view->view.signer.len > 0)
+    size_t connected_count = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *m = r->nodes[i]->view;
+        if (m != NULL && m->view.signer.len > 0)
             return true;
-    return false;
+
+        bool is_connected = false;
+        for (size_t k = 0; m != NULL && k < m->view.signers.count; k++)
+            is_connected |= m->view.signers.at[k].fault.len == 0;
+        connected_count += is_connected;
+    }
+    return connected_count >= r->majority;
 }
 
 static bool waits_for_repair(const struct remote *r, const struct pending_change *p)
