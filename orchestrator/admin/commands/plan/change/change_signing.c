@@ -42,17 +42,6 @@ int change_signing_check_options(const struct change_signing *o, struct err *err
 
 /* ---- checks */
 
-int change_signing_check_state(const struct change_session *s, struct err *err)
-{
-    const struct pending_change *p = s->chosen;
-    if (p->progress.state == CHANGE_OUTDATED)
-        return err_set(err, ERR_USAGE, "change %s is outdated: %s; have it planned again", p->change->id,
-                       p->progress.why);
-    if (p->progress.state == CHANGE_CANCELLED)
-        return err_set(err, ERR_USAGE, "change %s was cancelled", p->change->id);
-    return 0;
-}
-
 static int refuse_conflict(const struct change_session *s, const struct pending_change *p, const struct note_key *key,
                            struct err *err)
 {
@@ -362,7 +351,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 {
     struct pending_change *p = s->chosen;
     const struct ed25519_signer *key = NULL;
-    TRY(change_signing_check_state(s, err));
+    TRY(change_pending_check_state(p, err));
     TRY(change_session_key(s, &key, err));
 
     const struct change_signer *signer = change_signatures_find(&p->signatures, key->public);
@@ -598,7 +587,7 @@ int change_signing_await(struct change_session *s, const struct change_signing *
 
     if (p->progress.state == CHANGE_OUTDATED && is_listed_as_applied(s->loader.remote, p->change))
         p->progress.state = CHANGE_APPLIED;
-    if (change_signing_check_state(s, err) != 0) {
+    if (change_pending_check_state(p, err) != 0) {
         err->code = ERR_STALE;
         return ERR_STALE;
     }

@@ -30,8 +30,6 @@ struct change_signing { /* options */
 
 /* Checks the options before anything is signed. ERR_USAGE. */
 MUST_CHECK int change_signing_check_options(const struct change_signing *o, struct err *err);
-/* Returns ERR_USAGE, with the reason, unless the chosen change can still be applied. */
-MUST_CHECK int change_signing_check_state(const struct change_session *s, struct err *err);
 /* Returns ERR_USAGE if this key has signed a pending change that conflicts with the chosen one. */
 MUST_CHECK int change_signing_check_conflicts(const struct change_session *s, const struct note_key *key,
                                               struct err *err);
