@@ -7,14 +7,19 @@
 #define KEY_NAME "status"
 #define NOTE_LEN_MAX 1024u
 
-static void write_text(const struct change *c, enum change_ending ending, struct buf *ret)
+const char *change_ending_name(enum change_ending ending)
 {
     static const char *const names[] = {
         [ENDING_APPLIED] = "applied", [ENDING_LOST] = "lost", [ENDING_CANCELLED] = "cancelled"};
+    return names[ending];
+}
+
+static void write_text(const struct change *c, enum change_ending ending, struct buf *ret)
+{
     buf_init(ret, NOTE_LEN_MAX);
     buf_printf(ret, "enfilade: change-ending/v1\nnetwork: %s\nchange: ", c->network);
     buf_hex(ret, BYTES_OF(c->hash));
-    buf_printf(ret, "\nending: %s\n", names[ending]);
+    buf_printf(ret, "\nending: %s\n", change_ending_name(ending));
 }
 
 int change_ending_sign(const struct change *c, enum change_ending ending, const struct ed25519_signer *key,

@@ -16,6 +16,7 @@
 
 /* These are bits, so that records which contradict each other add up to none of them. */
 enum change_ending { ENDING_UNKNOWN = 0, ENDING_APPLIED = 1, ENDING_LOST = 2, ENDING_CANCELLED = 4 };
+const char *change_ending_name(enum change_ending ending); /* NULL for ENDING_UNKNOWN */
 
 /* ret_note is initialised here, also after an error. Errors: ERR_NOMEM, and the signer's. */
 MUST_CHECK int change_ending_sign(const struct change *c, enum change_ending ending, const struct ed25519_signer *key,

@@ -38,8 +38,8 @@ class Finished(unittest.TestCase):
         before = self.measure()
 
         states = {self.plan_edit(): "outdated" for _ in range(6)}
-        states[w.planned] = "cancelled"
-        w.on("alice", "change", "cancel", w.planned)
+        cancelled = w.planned
+        w.on("alice", "change", "cancel", cancelled)
         states[self.plan_edit()] = "applied"
         until(lambda: self.listed() == set(states), 10, "c1 has exactly the planned changes")
         w.sign("frank", "alice", "bob")
@@ -59,6 +59,8 @@ class Finished(unittest.TestCase):
 
         shown = {change["id"]: change["state"] for change in json.loads(w.on("alice", "change", "list", "--all", "--json").out)["changes"]}
         self.assertLessEqual(states.items(), shown.items())
+        self.assertEqual(json.loads(w.on("alice", "change", "show", cancelled, "--json").out)["ending"], "cancelled")
+        self.assertIn(f"{cancelled}  cancelled", w.on("alice", "change", "list", "--all").out)
         for change in list(states)[-3:]:
             self.assertEqual(json.loads(w.on("alice", "change", "show", change, "--json").out)["state"], states[change])
 

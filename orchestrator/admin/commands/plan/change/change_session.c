@@ -547,12 +547,15 @@ void change_session_write_json(const struct change_session *s, const struct pend
     change_pending_write_summary(p, &summary);
     clock_text(p->change->created_ms, created);
 
+    /* For scripts, a cancelled change becomes "outdated" once its signatures can no longer be used. */
+    const enum change_ending ending = change_pending_ending(p);
     json_text(j, "id", p->change->id);
-    json_text(j, "state", change_pending_state_name(p));
+    json_text(j, "state", change_state_name(ending == ENDING_APPLIED ? CHANGE_APPLIED : p->progress.state));
+    json_text(j, "ending", change_ending_name(p->progress.state == CHANGE_CANCELLED ? ENDING_CANCELLED : ending));
     json_text(j, "created", created);
     json_bytes(j, "summary", buf_view(&summary));
     json_number(j, "steps", p->change->phase_count);
-    const bool is_outdated = p->progress.state == CHANGE_OUTDATED && change_pending_ending(p) != ENDING_APPLIED;
+    const bool is_outdated = p->progress.state == CHANGE_OUTDATED && ending != ENDING_APPLIED;
     json_text(j, "report", is_outdated ? p->progress.why : p->result);
     write_signers_json(&p->signatures, j);
 
