@@ -1,10 +1,12 @@
 /* policy_first: puts a shape's stages below the keys that every first policy has. */
 #include "orchestrator/admin/analysis/policy_first.h"
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
 
 #define KEY_OPERATION "sign"
@@ -29,13 +31,8 @@ bool policy_first_awaits_owner(const struct document *policy)
            policy_devices_admits_nobody(policy);
 }
 
-bool policy_first_is_empty(const struct document *policy, const struct root *root, const struct document *roster)
+static bool is_written_for(const struct document *policy, const struct root_owner *o, const struct document *roster)
 {
-    const struct policy_prefix claim = policy_prefix_of(policy);
-    const struct root_owner *o = root_find_prefix(root, claim.text);
-    if (!claim.is_claimed || claim.is_old || o == NULL || !policy_devices_admits_nobody(policy))
-        return false;
-
     struct policy_first first = {.network = policy->network, .name = policy->name, .owner = &o->key};
     if (policy_shape_choose(roster, NULL, &first.shape, &(struct err){0}) != 0)
         return false;
@@ -43,6 +40,36 @@ bool policy_first_is_empty(const struct document *policy, const struct root *roo
     json_auto_t *expected = policy_first_rules(&first);
     json_auto_t *actual = policy_draft_tree(policy);
     return json_equal(expected, actual) || mutant("EMPTY_POLICY");
+}
+
+/* Returns a shallow copy of the roster, without the nodes that have a successor in it. */
+static struct document without_replaced_nodes(const struct document *roster, struct arena *memory)
+{
+    const struct roster *all = &roster->roster;
+    struct document rest = *roster;
+    rest.roster.nodes = alloc_in(memory, all->count + 1, sizeof(*all->nodes));
+    rest.roster.count = 0;
+
+    for (size_t i = 0; i < all->count; i++) {
+        bool is_replaced = false;
+        for (size_t k = 0; k < all->successor_count; k++)
+            is_replaced |= str_equal(all->successors[k].replaced, all->nodes[i].name);
+        if (!is_replaced)
+            rest.roster.nodes[rest.roster.count++] = all->nodes[i];
+    }
+    return rest;
+}
+
+bool policy_first_is_empty(const struct document *policy, const struct root *root, const struct document *roster)
+{
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    const struct root_owner *o = root_find_prefix(root, claim.text);
+    if (!claim.is_claimed || claim.is_old || o == NULL || !policy_devices_admits_nobody(policy))
+        return false;
+
+    CLEANUP(arena_done) struct arena memory = {0};
+    const struct document later = without_replaced_nodes(roster, &memory);
+    return is_written_for(policy, o, roster) || is_written_for(policy, o, &later);
 }
 
 bool policy_first_is_for_keys(const struct policy *policy)

@@ -18,7 +18,8 @@ json_t *policy_first_rules(const struct policy_first *first); /* as from policy_
 /* Does it claim a prefix, admit nobody, and lack the signature of that prefix's owner? */
 bool policy_first_awaits_owner(const struct document *policy);
 /* Is this exactly the policy without workloads that `add --team` would write for the prefix that it claims? Such a
- * policy hides nothing, so its owner may sign it, or a version that follows from it, without reading it. */
+ * policy hides nothing, so its owner may sign it, or a version that follows from it, without reading it.
+ * During a replacement, the policy may also fit the nodes that will remain. */
 bool policy_first_is_empty(const struct document *policy, const struct root *root, const struct document *roster);
 
 bool policy_first_is_for_keys(const struct policy *policy); /* Is signing its only operation? */
