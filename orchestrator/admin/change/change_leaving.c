@@ -2,25 +2,34 @@
 #include "orchestrator/admin/change/change_leaving.h"
 #include "common/admission/impact.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_repair.h"
 #include <stdlib.h>
 
-static void mark_removed(const struct change *c, const struct document *roster, bool *is_leaving)
+static bool awaits_successor(const struct change *c, const struct document *roster, const struct roster_node *n)
+{
+    return change_repair_awaits(c, n) &&
+           roster_find(roster, bytes_str(change_repair_successor(c, n->name)->name)) == NULL;
+}
+
+static void mark_removed(const struct change *c, const struct document *roster, bool skips_replaced, bool *is_leaving)
 {
     const struct document *first = change_find(c, 0, DOCUMENT_ROSTER, "");
     const struct document *last = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct bytes name = bytes_str(roster->roster.nodes[i].name);
-        if (roster_find(first, name) != NULL && roster_find(last, name) == NULL)
+        const bool is_skipped = skips_replaced && awaits_successor(c, roster, &roster->roster.nodes[i]);
+        if (roster_find(first, name) != NULL && roster_find(last, name) == NULL && !is_skipped)
             is_leaving[i] = true;
     }
 }
 
-void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool *ret_is_leaving)
+void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool skips_replaced,
+                         bool *ret_is_leaving)
 {
     for (size_t i = 0; i < pending->count; i++) {
         const enum change_state state = pending->at[i].progress.state;
         if (state == CHANGE_READY || state == CHANGE_APPLYING)
-            mark_removed(pending->at[i].change, roster, ret_is_leaving);
+            mark_removed(pending->at[i].change, roster, skips_replaced, ret_is_leaving);
     }
 }
 
@@ -42,7 +51,7 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
     bool stays_open = true;
     struct change_pending pending = {.count = 0};
     if (change_pending_read(r, r->shelf, &pending, NULL) == 0) {
-        change_leaving_find(&pending, roster, is_leaving);
+        change_leaving_find(&pending, roster, false, is_leaving);
         for (size_t i = 0; i < roster->roster.count; i++)
             nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
         stays_open =

@@ -6,8 +6,10 @@
 #include "orchestrator/admin/remote/remote.h"
 
 /* Sets ret_is_leaving[i] for each node of `roster` that a pending change with all its signatures removes. A
- * change that still lacks signatures does not count, because any owner can propose one. */
-void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool *ret_is_leaving);
+ * change that still lacks signatures does not count, because any owner can propose one.
+ * `skips_replaced` leaves out a node that stays until the repair, if `roster` does not have its successor yet. */
+void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool skips_replaced,
+                         bool *ret_is_leaving);
 
 /* Call this after publishing an envelope that was sealed for `roster`, with the earlier result of change_leaving_find.
  * A change may have been signed in between, and the signer may have checked the secrets before this one arrived.

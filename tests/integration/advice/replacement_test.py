@@ -158,6 +158,11 @@ class Replacement(Changing):
         self.connect("erin")
         for command in ("add --workloads web-2", "add --auditors erin", "remove web-2", "remove erin"):
             self.assertRegex(self.agree(command), r"Change \w+ is applied")
+        self.connect("frank")
+        self.agree("add --team pay/=frank")
+        self.assertIn("frank runs `enfilade add --team pay/=frank`", self.people.status("alice"))
+        self.assertIn("You have signed the policy of pay/", self.type("frank", "add --team pay/=frank"))
+        self.assertEqual(len(self.changes()), 1)
         self.add_mail()
         self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")
         self.assertEqual(set(self.people.tolerances().values()), {-1})
@@ -173,6 +178,38 @@ class Replacement(Changing):
         self.people.clear(WAITS)
         self.assert_settled("c1 n1 n3 n4 n5")
         self.assertEqual(self.people.findings(HAS_LOST), "")
+
+    def test_puts_before_the_first_step(self):
+        """Three puts choose their nodes while no signer runs. They end before the first step, after the repair, and after n1 has left."""
+        net, command = self.net, "add --replace n1=n5 --nodes n5=alice"
+        self.join("n5", "alice")
+        self.type("alice", command)
+        for host in ("c1", "n2"):
+            net[host].run("kill $(cat /run/enfilade-signer.pid)")
+        self.type("carol", f"{command} --wait 0")
+        self.put("shop/early")
+        slow = {name: net["carol"].start(f"{{ head -c 2M /dev/zero; touch {name}; until test ! -e {name}; do sleep 0.1; done; }} | "
+                                         f"enfilade secret put shop/{name}") for name in ("late", "last")}
+        until(lambda: net["carol"].run("test -e late -a -e last", code=None).code == 0, 30, "both puts are sealing")
+
+        def finish(name):
+            net["carol"].run(f"rm {name}")
+            slow[name].wait()
+            self.people.secrets[f"shop/{name}"] = ("web-1", "\0" * (2 << 20))
+
+        net.do("c1", "change apply --wait 1s", code=4)
+        self.await_serving("n5")
+        self.people.finish("carol", "enfilade repair")
+        finish("late")
+        self.assertIn("waiting for `enfilade repair`", net.do("c1", "change apply --wait 1s", code=4).err)
+        for host in ("c1", "n2"):
+            net.do(host, "node start", seconds=90)
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n2 n3 n4 n5")
+
+        finish("last")
+        self.assertEqual(self.people.clear(FRAGILE)[-1], ("alice", "enfilade repair"))
+        self.assert_settled("c1 n2 n3 n4 n5")
 
     def test_halts(self):
         """The description's consents and the repair's own advice lead to the end."""

@@ -1,5 +1,6 @@
 /* put_plan: continues with the choices of the previous version, so that a new value is never weaker by accident. */
 #include "orchestrator/admin/commands/secret/put_plan.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_team.h"
@@ -122,9 +123,11 @@ static int probe_nodes(struct remote *r, struct put_plan *plan, struct err *err)
     plan->is_up = alloc_zeroed(roster->count + 1, sizeof(*plan->is_up));
     plan->has_failed_token = alloc_zeroed(roster->count + 1, sizeof(*plan->has_failed_token));
     plan->is_leaving = alloc_zeroed(roster->count + 1, sizeof(*plan->is_leaving));
+    plan->is_leaving_now = alloc_zeroed(roster->count + 1, sizeof(*plan->is_leaving_now));
 
     TRY(own_removal_read(r, &plan->pending, err));
-    change_leaving_find(&plan->pending, plan->roster, plan->is_leaving);
+    change_leaving_find(&plan->pending, plan->roster, false, plan->is_leaving);
+    change_leaving_find(&plan->pending, plan->roster, true, plan->is_leaving_now);
 
     (void)remote_ask_all(r, &status_get, MESSAGE_STATUS, REMOTE_WAIT_MAJORITY);
     for (size_t i = 0; i < roster->count; i++) {
@@ -179,6 +182,29 @@ static int name_halt(const struct put_plan *plan, struct err *err)
     return ERR_POLICY;
 }
 
+/* Returns the fewest spares that any stage would get, or -1 if no members can be chosen. */
+static int count_spares(struct members_request request, const bool *is_leaving, struct put_plan *scratch)
+{
+    request.is_leaving = is_leaving;
+    if (members_choose(&request, scratch->stages, &scratch->stage_count, &(struct err){0}) != 0)
+        return -1;
+
+    size_t fewest = SLOT_MAX;
+    for (size_t i = 0; i < scratch->stage_count; i++)
+        fewest = min_size(fewest, scratch->stages[i].count - scratch->stages[i].need);
+    return (int)fewest;
+}
+
+/* Until its successor has joined, a replaced node is used if the version would otherwise have fewer spares for good.
+ * The repair then moves its share, which it cannot do for a key in a token. */
+static bool uses_replaced_nodes(const struct members_request *request, struct put_plan *plan)
+{
+    const bool has_any = memcmp(plan->is_leaving, plan->is_leaving_now, plan->roster->roster.count * sizeof(bool)) != 0;
+    if (!has_any || !plan->policy->policy.repair.is_allowed || request->holder_count > 0)
+        return false;
+    return count_spares(*request, plan->is_leaving_now, plan) > count_spares(*request, plan->is_leaving, plan);
+}
+
 static int choose_members(struct remote *r, const struct put_choices *c, struct put_plan *plan, struct err *err)
 {
     const char *weakest = c->weakest;
@@ -199,6 +225,8 @@ static int choose_members(struct remote *r, const struct put_choices *c, struct 
                                       .is_attested = is_attested,
                                       .holders = c->token_key != NULL ? c->token_key->holders : NULL,
                                       .holder_count = c->token_key != NULL ? c->token_key->holder_count : 0};
+    if (uses_replaced_nodes(&request, plan))
+        request.is_leaving = plan->is_leaving_now;
     int rc = members_choose(&request, plan->stages, &plan->stage_count, err);
 
     /* If the choice would succeed with the nodes that are leaving, the error says so. */
@@ -352,6 +380,7 @@ void put_plan_done(struct put_plan *plan)
     free(plan->is_up);
     free(plan->has_failed_token);
     free(plan->is_leaving);
+    free(plan->is_leaving_now);
     remote_secret_done(&plan->held);
     change_pending_done(&plan->pending);
     memset(plan, 0, sizeof(*plan));

@@ -20,6 +20,7 @@ struct put_plan { /* a zeroed one is empty */
     struct document *policy, *roster, *status; /* references */
     bool *is_up, *has_failed_token; /* for each node of the roster; a node that was slow to answer has neither */
     bool *is_leaving;               /* likewise: a signed change removes it */
+    bool *is_leaving_now;           /* the same, without the nodes that wait for their successors to join */
     struct remote_secret held;      /* from remote_secret_get_latest */
     struct change_pending pending;  /* from own_removal_read */
     bool inherits[PUT_RULES];       /* the rule is that of held.latest, and a new name could get another */
