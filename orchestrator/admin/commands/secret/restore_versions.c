@@ -2,6 +2,8 @@
 #include "common/admission/impact.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
+#include "orchestrator/admin/commands/secret/put_policy.h"
+#include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024)
@@ -83,11 +85,26 @@ static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
     return write_result(j, out, err);
 }
 
+static void warn_of_old_policy(const struct edit_job *j)
+{
+    const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
+    if (current == NULL)
+        return;
+
+    const char *fitted = put_policy_successor(j->remote, &j->secret, current->envelope.policy_name);
+    if (fitted != NULL)
+        warnings_add("version %" PRIu64 " of %s is under the old policy %s, which can be weaker than policy %s. To "
+                     "move it there, an owner runs `enfilade secret put %s` (manual: Fit a policy to the network)",
+                     current->version, j->edit.name, current->envelope.policy_name, fitted, j->edit.name);
+}
+
 static int reopen(struct edit_job *j, struct err *err)
 {
     struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = edit_and_report(j, &out, err);
+    if (rc == 0 || rc == ERR_APPROVALS)
+        warn_of_old_policy(j);
     return edit_publish_finish(j, rc, err, &out);
 }
 
