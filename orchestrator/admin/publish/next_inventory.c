@@ -116,9 +116,11 @@ static int check_tpm_is_not_added(const struct merging *m, const struct device *
         return 0;
 
     return err_set(m->err, ERR_DEVICE,
-                   "workload %.*s has the TPM of workload %s. To free the TPM, revoke %s, and run `enfilade plan "
+                   "workload %.*s has the TPM of workload %s, and a machine can be only one workload. To give it a "
+                   "further prefix, run `enfilade add --workloads %s --for PREFIX`. Then run `enfilade enroll` on %s. "
+                   "Only if that workload is no longer used, revoke it, and free its TPM with `enfilade plan "
                    "--drop-revoked %s`",
-                   PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id);
+                   PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id, kept->id);
 }
 
 /* ---- text or parts */
