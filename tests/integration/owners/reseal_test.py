@@ -1,15 +1,18 @@
 #!/usr/bin/python3
-# reseal_test: after a fourth operator has joined, an owner moves the stored values to the fitted policy without knowing them.
+# reseal_test: after a fourth operator has joined, an owner moves the stored values to the fitted policy with a reseal or through SSH.
 import json
 import unittest
 
+import hardware_keys
 import machines
 from company import Company
-from setup_page import NAME, VALUE
+from follower import Follower
+from setup_page import NAME, VALUE, blocks_of
 from story import story
 from world import until
 
 LARGE, OTHER, TOKEN = "shop/large", "mail/smtp", "shop/token"
+BINARY = r"{ seq 100000; printf '\0\377\n\n'; }"
 
 
 @story
@@ -34,7 +37,7 @@ class Fitted(unittest.TestCase):
         net.agree("add --team mail/=bob,carol --workloads web-1 --for mail/", ("bob", "carol"))
         net.put(OTHER)
         net.put(TOKEN, "ci")
-        net["carol"].run(f"seq 100000 | enfilade secret put {LARGE}")
+        net["carol"].run(f"{BINARY} | enfilade secret put {LARGE}")
         net.do("web-1", "enroll")
         net.carry("bob", ".config/enfilade/key.pem", "web-1")
 
@@ -58,17 +61,53 @@ class Fitted(unittest.TestCase):
         self.assertEqual(len(net.stages()), 2)
         self.assertEqual([text for text in self.reseal("--fitted --publish").values() if text.startswith("resealed")], [])
 
-    def step_3_the_old_policy_can_go(self):
+    def step_3_a_rollback_or_restore_to_the_old_policy_warns(self):
         net = self.net
-        for name in (NAME, LARGE, TOKEN):
-            net.do("carol", f"secret withdraw {name} --before 2")
+        net.agree("add --fit mail/", ("bob", "carol"))
+        for version, warning in ((1, f"warning: .* old policy bob.*`enfilade secret put {OTHER}`"), (2, "^$"), (1, "old policy bob")):
+            self.assertIn("under policy mail.", net.do("carol", f"secret put {OTHER}", stdin=b"next").out)
+            self.assertRegex(net.do("carol", f"secret rollback {OTHER} {version}").err, warning)
+
+        net.do("carol", f"secret rm {OTHER} --yes")
+        self.assertIn("old policy bob", net.do("carol", f"secret restore {OTHER}", code=3).err)
+        net.sign("alice")
+
+    def step_4_an_owner_with_a_fido2_key_moves_one_prefix_as_the_manual_says(self):
+        net, [*_, block] = self.net, blocks_of("Fit a policy to the network", "guides/policies")
+        net["carol"].run(f"{BINARY} | enfilade secret put {LARGE} --policy carol; printf '{VALUE}' | enfilade secret put {NAME} --policy carol")
+        hardware_keys.move(net, "carol", ("alice", "bob"))
+        key = net["carol"].run(f"mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/id_ed25519.pub; "
+                               f"printf 'HostName {net['web-1'].address}\\nStrictHostKeyChecking no\\n' >.ssh/config").out
+        net["web-1"].run("mkdir -p .ssh /run/sshd; ssh-keygen -A; /usr/sbin/sshd")
+
+        # The first login delivers only the beginning of each value, and then fails.
+        for options, policy in (('command="$SSH_ORIGINAL_COMMAND | head -c 5; false" ', "carol"), ("", "shop")):
+            net["web-1"].run("cat >.ssh/authorized_keys", stdin=(options + key).encode())
+            net["carol"].run("set +e +o pipefail\n" + block, code=None, seconds=120)
+            self.assertEqual(self.policies(), {NAME: policy, LARGE: policy, TOKEN: "shop", OTHER: "bob"})
+
+    def step_5_the_old_policy_can_go(self):
+        net = self.net
+        for row in json.loads(net.do("carol", "secret list shop/ --json").out)["secrets"]:
+            net.do("carol", f"secret withdraw {row['name']} --before {row['version']}")
         net.agree("remove policy/carol")
         self.assertEqual((net.opens().out, net.opens(name=TOKEN).out), (VALUE, VALUE))
-        net["web-1"].run(f"enfilade secret get {LARGE} | cmp - <(seq 100000)")
+        net["web-1"].run(f"enfilade secret get {LARGE} | cmp - <({BINARY})")
 
         for who, name in (("ci", TOKEN), ("carol", NAME)):
             done = net.do(who, f"secret put {name}", stdin=b"next")
-            self.assertEqual(("under policy shop." in done.out, done.err), (True, ""))
+            self.assertEqual(("under policy shop." in done.out, "warning" in done.err), (True, False))
+
+    def step_6_a_second_workload_on_one_machine_becomes_a_further_prefix(self):
+        net = self.net
+        net.agree("add --team pay/=alice", ("alice", "bob"))
+        net.put("pay/key", "alice")
+        net.do("web-1", f"enroll {net.invitation} --name pay-1 --dir pay --tcti {net.tpm_of(net['web-1'])} --wait 0", code=None)
+        refused = net.do("alice", "add --workloads pay-1 --for pay/", stdin=net.messages["pay-1"].encode(), code=2).err
+        net.messages.clear()
+        steps = Follower(net, PREFIX="pay/").follow("alice", refused)
+        self.assertEqual(steps, [("alice", "enfilade add --workloads web-1 --for pay/"), ("web-1", "enfilade enroll")])
+        self.assertEqual(net.opens(name="pay/key").out, VALUE)
 
 
 if __name__ == "__main__":
