@@ -66,12 +66,7 @@ class Takeover(unittest.TestCase):
         net.everywhere("status", lambda status: f"— {a.name} " in status and "early" in status and "late" in status, 20)
         a.stop()
 
-    def step_d_a_signer_with_a_wrong_clock_does_not_take_the_lease(self):
-        self.b.start(says="differs from that of most nodes", env={"LD_PRELOAD": self.net.w.shifted["LD_PRELOAD"], "ENFILADE_SHIFT_S": "600"})
-        self.assertEqual(self.net.signer(), "")
-        self.b.stop()
-
-    def step_d_a_slow_signer_still_counts_when_its_lease_has_expired(self):
+    def step_d_a_busy_signer_still_counts_when_its_lease_has_expired(self):
         net, b = self.net, self.b
         b.start()
         b.process.send_signal(signal.SIGSTOP)
@@ -82,6 +77,11 @@ class Takeover(unittest.TestCase):
         b.process.send_signal(signal.SIGCONT)
         change.wait()
         b.stop()
+
+    def step_d_a_signer_with_a_wrong_clock_does_not_take_the_lease(self):
+        self.b.start(says="differs from that of most nodes", env={"LD_PRELOAD": self.net.w.shifted["LD_PRELOAD"], "ENFILADE_SHIFT_S": "600"})
+        self.assertEqual(self.net.signer(), "")
+        self.b.stop()
 
     def step_e_a_new_key_applies_the_change_that_replaces_the_lost_ones(self):
         net, c = self.net, self.c
