@@ -98,6 +98,7 @@ uint64_t dial_responsive_ms(const struct dial *d);
 bool dial_is_resolving(const struct dial *d);
 uint64_t dial_lookup_ms(const struct dial *d);
 #define DIAL_RESOLVING_TEXT "this host's name servers have not answered the lookup of its address"
+bool dial_has_no_address(const struct dial *d); /* in on_close: no lookup has found an address to connect to */
 
 struct conn *dial_conn(struct dial *d); /* NULL after on_close */
 

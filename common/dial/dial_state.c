@@ -12,6 +12,11 @@ bool dial_is_resolving(const struct dial *d)
     return d != NULL && d->resolve != NULL;
 }
 
+bool dial_has_no_address(const struct dial *d)
+{
+    return d->connecting_ms == 0;
+}
+
 uint64_t dial_lookup_ms(const struct dial *d)
 {
     if (d == NULL)

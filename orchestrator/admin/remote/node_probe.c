@@ -40,6 +40,7 @@ static void on_close(void *arg, const struct err *why)
 {
     struct asked *a = arg;
     a->result->clocks_differ = why != NULL && why->code == ERR_CLOCK;
+    a->result->has_no_address = dial_has_no_address(a->dial);
     disconnect(a);
 }
 
@@ -77,7 +78,7 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
     for (size_t i = 0; i < count; i++) {
         all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
         nodes[i].level = 0;
-        nodes[i].clocks_differ = false;
+        nodes[i].clocks_differ = nodes[i].has_no_address = false;
         if (nodes[i].node != NULL)
             ask(loop, config, config != NULL ? config->proxy : environment, &all[i]);
     }

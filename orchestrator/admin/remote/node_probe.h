@@ -9,6 +9,7 @@ struct node_probe {
     const char *address;            /* NULL: its addresses for workloads */
     unsigned level;                 /* the result; 0: no answer with the roster's identity */
     bool clocks_differ;             /* its certificate is not valid at this host's time */
+    bool has_no_address;            /* this host could not look up its name */
 };
 
 /* Makes one TLS handshake with each node, in parallel. `config` names the proxy; if it is NULL, the environment does.

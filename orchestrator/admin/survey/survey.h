@@ -45,7 +45,8 @@ enum survey_documents {
 struct survey_node {
     const struct roster_node *entry;
     bool is_reachable;
-    bool clocks_differ; /* it is not reachable, because its certificate is not valid at this machine's time */
+    bool clocks_differ;  /* it is not reachable, because its certificate is not valid at this machine's time */
+    bool has_no_address; /* it is not reachable, because this machine could not look up its name */
     struct message *view, *status, *health, *audit, *endings, *exposures; /* NULL where it did not answer */
     struct message *payloads;                                             /* likewise; its lists are sorted */
     bool ignores_payload_requests;

@@ -2,7 +2,6 @@
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
-#include "common/dial/dial.h"
 #include "common/documents/audit_levels.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/node_probe.h"
@@ -147,6 +146,7 @@ static int probe(struct survey *s, struct err *err)
     for (size_t i = 0; i < s->node_count; i++) {
         s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].level > 0;
         s->nodes[i].clocks_differ = probes[i].clocks_differ || gossip_probes[i].clocks_differ;
+        s->nodes[i].has_no_address = probes[i].has_no_address;
         if (!s->nodes[i].is_reachable)
             WORDS_COPY(s->nodes[i].why, s->remote->nodes[i]->err.text);
     }
@@ -314,7 +314,7 @@ static void explain_silence(const struct survey *s, struct survey_node *n)
         return;
     }
 
-    if (strstr(n->why, "host name '") != NULL || strstr(n->why, DIAL_RESOLVING_TEXT) != NULL) {
+    if (n->has_no_address) {
         (void)snprintf(n->why, sizeof(n->why),
                        "this machine could not look up %s, so the node may well work; check that name, and this "
                        "machine's name servers",
