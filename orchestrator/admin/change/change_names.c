@@ -55,7 +55,7 @@ struct place { /* of people */
 
 static void visit_person(const struct listing *k, struct place place, const char *verb, const struct note_key *key)
 {
-    k->visit(k->arg, place.group, verb, change_key_name(k->network, key));
+    k->visit(k->arg, (struct change_name){place.group, verb, change_key_name(k->network, key), NULL});
     add_detail(k, place.kind, place.name, verb, change_key_name(k->network, key));
     add_claim(k, place.kind, place.name, change_key_name(k->network, key));
 }
@@ -161,12 +161,12 @@ static void compare_people(const struct listing *k, const struct root *before, c
 
 /* ---- nodes and workloads */
 
-static void visit_node(const struct listing *k, const char *verb, const struct roster_node *n)
+static void visit_node(const struct listing *k, const char *verb, const struct roster_node *n, bool stays)
 {
     char group[GROUP_SIZE];
     (void)snprintf(group, sizeof(group), "%s that %s operates",
                    (n->roles & NODE_HSM) != 0 ? "HSM nodes" : "Servers without an HSM", n->operator_);
-    k->visit(k->arg, group, verb, n->name);
+    k->visit(k->arg, (struct change_name){group, verb, n->name, stays ? n : NULL});
     add_subject(k, "node ", n->name, verb, "");
 }
 
@@ -176,12 +176,12 @@ static void compare_nodes(const struct listing *k, const struct document *before
     for (size_t i = 0; i < after->roster.count; i++) {
         const struct roster_node *n = &after->roster.nodes[i], *old = roster_find(before, bytes_str(n->name));
         if (old == NULL || roster_entry_differs(old, n, fields))
-            visit_node(k, old == NULL ? "add" : "update", n);
+            visit_node(k, old == NULL ? "add" : "update", n, true);
     }
 
     for (size_t i = 0; i < before->roster.count; i++)
         if (roster_find(after, bytes_str(before->roster.nodes[i].name)) == NULL)
-            visit_node(k, "remove", &before->roster.nodes[i]);
+            visit_node(k, "remove", &before->roster.nodes[i], false);
 }
 
 static int visit_workload(void *listing, const struct device *before, const struct device *next)
@@ -191,8 +191,8 @@ static int visit_workload(void *listing, const struct device *before, const stru
         return 0;
 
     const char *verb = before == NULL ? "add" : "update";
-    k->visit(k->arg, bytes_is_zero(BYTES_OF(next->ak_hash)) ? WORKLOADS " without a TPM" : WORKLOADS " with a TPM",
-             verb, next->id);
+    const char *group = bytes_is_zero(BYTES_OF(next->ak_hash)) ? WORKLOADS " without a TPM" : WORKLOADS " with a TPM";
+    k->visit(k->arg, (struct change_name){group, verb, next->id, NULL});
     add_subject(k, "workload ", next->id, verb, "");
     return 0;
 }
@@ -203,7 +203,8 @@ static void visit_edits(const struct listing *k, const struct change_phase *phas
         const struct change_edit *e = &phase->edits[i];
         if (e->kind != CHANGE_REVOKE_DEVICE && e->kind != CHANGE_HALT_POLICY)
             continue;
-        k->visit(k->arg, e->kind == CHANGE_HALT_POLICY ? "Policies" : WORKLOADS, "remove", e->name);
+        const char *group = e->kind == CHANGE_HALT_POLICY ? "Policies" : WORKLOADS;
+        k->visit(k->arg, (struct change_name){group, "remove", e->name, NULL});
         add_subject(k, e->kind == CHANGE_HALT_POLICY ? "policy " : "workload ", e->name, "remove", "");
     }
 }
@@ -303,12 +304,10 @@ bool change_names_in_policy(const struct change_document *d, const char *name)
     return a != b && !json_equal(a, b);
 }
 
-static void skip_name(void *arg, const char *group, const char *verb, const char *name)
+static void skip_name(void *arg, struct change_name n)
 {
     (void)arg;
-    (void)group;
-    (void)verb;
-    (void)name;
+    (void)n;
 }
 
 /* Either object may be NULL. */

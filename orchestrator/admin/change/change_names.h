@@ -5,8 +5,13 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/cli/description.h"
 
-/* `group` is a heading such as "Owners of shop/", and `verb` is "add", "remove", "update" or "replace the key of". */
-typedef void (*change_names_visit)(void *arg, const char *group, const char *verb, const char *name);
+struct change_name {
+    const char *group; /* a heading such as "Owners of shop/" */
+    const char *verb;  /* "add", "remove", "update" or "replace the key of" */
+    const char *name;
+    const struct roster_node *node; /* its entry after the change, or NULL if it is no node then */
+};
+typedef void (*change_names_visit)(void *arg, struct change_name n);
 
 /* It also visits the policies that the change halts. For the first change, everything counts as added. A name may be
  * visited several times. Errors: those of change_devices_each. */

@@ -10,8 +10,7 @@
 #include <sys/socket.h>
 
 struct groups {
-    const struct document *roster; /* after the change */
-    json_t *names;                 /* {GROUP: {VERB: {NAME: true}}} */
+    json_t *names; /* {GROUP: {VERB: {NAME: true}}} */
     bool has_failed;
 };
 
@@ -27,16 +26,15 @@ static void add_traits(const struct roster_node *n, struct description *label)
     description_add(label, "", ")");
 }
 
-static void collect(void *groups, const char *group, const char *verb, const char *name)
+static void collect(void *groups, struct change_name n)
 {
     struct groups *g = groups;
-    const struct roster_node *n = strstr(group, " operates") != NULL ? roster_find(g->roster, bytes_str(name)) : NULL;
     struct description label = {""};
-    description_add(&label, "", "%s", name);
-    if (n != NULL)
-        add_traits(n, &label);
+    description_add(&label, "", "%s", n.name);
+    if (n.node != NULL)
+        add_traits(n.node, &label);
 
-    json_auto_t *part = json_pack("{s{s{sb}}}", group, verb, label.text, true);
+    json_auto_t *part = json_pack("{s{s{sb}}}", n.group, n.verb, label.text, true);
     g->has_failed |= json_object_update_recursive(g->names, part) != 0;
 }
 
@@ -85,7 +83,7 @@ static void delete_keys(const char *network, struct buf *lines)
 int describe_short(const struct change *c, struct change_words *w, struct err *err)
 {
     json_auto_t *names = json_object();
-    struct groups groups = {change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), names, false};
+    struct groups groups = {names, false};
     TRY(change_names_each(c, collect, &groups, err));
     if (groups.has_failed)
         return err_nomem(err);

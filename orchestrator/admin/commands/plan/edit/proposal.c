@@ -27,12 +27,11 @@ struct search {
     bool is_found;
 };
 
-static void search_name(void *search, const char *group, const char *verb, const char *name)
+static void search_name(void *search, struct change_name n)
 {
     struct search *s = search;
-    (void)group;
-    const bool is_further_role = s->root != NULL && str_equal(verb, "add") && access_people_root_has(s->root, name);
-    s->is_found |= json_object_get(s->names, name) != NULL && !is_further_role;
+    const bool is_further_role = s->root != NULL && str_equal(n.verb, "add") && access_people_root_has(s->root, n.name);
+    s->is_found |= json_object_get(s->names, n.name) != NULL && !is_further_role;
 }
 
 static bool has_names(const struct change *proposal, json_t *names, const struct root *root)
