@@ -142,19 +142,22 @@ static void note_refusal(struct progress *p, const struct repair_task *t, const 
     note_outcome(p, REPAIR_IMPOSSIBLE, t);
 }
 
-static int refuse_holder(void *node, size_t stage, const struct envelope_member *m)
+static int refuse_holder(void *name, size_t stage, const struct envelope_member *m)
 {
     (void)stage;
-    return str_equal(m->node, node) ? ERR_CHAIN : 0;
+    return str_equal(m->node, *(const char **)name) ? ERR_CHAIN : 0;
 }
 
-/* A node that has had a share was never a candidate, so a reason that is about that node explains nothing. */
-static bool blames_holder(const struct repair_task *t, const char *successor)
+/* A node that has had a share was never a candidate, so a reason that is about that node explains nothing. A stage that
+ * lacks members has the same code as such a reason, and so does a halt of the network or the policy. */
+static bool blames_holder(const struct repair_task *t, const char *successor, uint32_t members, uint64_t now_ms)
 {
-    char phrase[NAME_MAX_LEN + 8];
-    (void)snprintf(phrase, sizeof(phrase), "node %s", successor);
-    return strstr(t->err.text, phrase) != NULL &&
-           repair_each_holder(t->envelope, t->stage, refuse_holder, phrase + strlen("node ")) != 0;
+    const int code = t->err.code;
+    const bool is_halted = code == ERR_HALTED && status_halts(t->world.status, bytes_str(successor), BYTES_NONE);
+    const bool is_about_node = is_halted || code == ERR_CHAIN || code == ERR_REVOKED || code == ERR_CONFIG;
+    if (!is_about_node || members == 0 || successor_check_envelope(&t->world, now_ms, NULL) != 0)
+        return false;
+    return repair_each_holder(t->envelope, t->stage, refuse_holder, &successor) != 0;
 }
 
 /* Returns the tasks that are not repaired yet and that the policy allows to take this route. */
@@ -176,7 +179,7 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
         else
             rc = repair_route_first(&t->world, &request, now_ms, &t->route, &t->err);
         if (rc != 0) {
-            if (!b->is_searching || !blames_holder(t, successor))
+            if (!b->is_searching || !blames_holder(t, successor, members, now_ms))
                 note_refusal(&b->progress[i], t, successor);
             continue;
         }
