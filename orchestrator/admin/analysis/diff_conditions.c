@@ -4,6 +4,7 @@
 #include "orchestrator/admin/analysis/diff_conditions.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/documents/policy_end.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -24,6 +25,9 @@ static const char accepted_values[] =
 /* Keys that a place does not need. That holds while no key of `evidence` is also that of a stage or of a factor. */
 static const char unspoken_keys[] = " factors evidence values patterns cidrs sha256 ";
 
+/* Keys that admit callers which no inventory lists. */
+static const char caller_keys[] = " subject subject_claim issuer issuer_keys claims device_ca ";
+
 /* Lists that are compared item by item, and what an item is called. The parser ensures that names and indexes are
  * unique in them. Their order matters only for stages and templates. */
 static const char *const item_words[][2] = {
@@ -42,8 +46,9 @@ static const char *const item_words[][2] = {
 };
 
 struct comparison {
-    json_t *sentences; /* maps each to the stages of which it is true, in the order of their first use */
-    bool is_whole, has_failed;
+    json_t *sentences;     /* maps each to the stages of which it is true, in the order of their first use */
+    json_t *about_callers; /* has some of the sentences as keys */
+    bool is_whole, has_new_pcr_values, has_failed;
 };
 
 struct place {
@@ -51,7 +56,7 @@ struct place {
     struct description stage; /* "gate", "template/" or "template/gate"; empty at the top level */
     struct description path;  /* "alternative 2 PCR 7"; the parser's limits keep both far below their size */
     const char *key;          /* the innermost one */
-    bool is_factor, is_in_new_item;
+    bool is_factor, is_in_new_item, is_about_callers;
     bool is_new; /* the old version has nothing here, and each part gets its own line */
 };
 
@@ -113,6 +118,12 @@ static void add_sentence(const struct place *p, const char *sentence)
     c->has_failed |= json_object_set_new(c->sentences, sentence, stages) != 0;
 }
 
+static bool admits_callers(const void *arg, const char *key, const char *text)
+{
+    (void)arg;
+    return is_among(key, caller_keys) || str_starts_with(text, "spiffe://");
+}
+
 /* `value` and `old` may be NULL. */
 static void say(const struct place *p, const char *verb, const json_t *value, const json_t *old)
 {
@@ -122,6 +133,11 @@ static void say(const struct place *p, const char *verb, const json_t *value, co
     write_value(" ", value, "", &text);
     write_value(" (was ", old, ")", &text);
     add_sentence(p, buf_cstr(&text));
+
+    const bool lists_callers =
+        policy_body_has("", value, admits_callers, NULL) || policy_body_has("", old, admits_callers, NULL);
+    if (p->is_about_callers || lists_callers)
+        p->comparison->has_failed |= json_object_set(p->comparison->about_callers, buf_cstr(&text), json_true()) != 0;
 }
 
 /* Says which values of `list` are not in `other`. */
@@ -226,7 +242,7 @@ static void compare_named(struct place p, const char *word, const char *name, js
     json_auto_t *after = json_deep_copy(now);
     p.comparison->has_failed |= (before == NULL) != (was == NULL) || (after == NULL) != (now == NULL);
     compare(&p, was, now);
-    pcr_factors_describe(before, after, say_sentence, &p);
+    p.comparison->has_new_pcr_values |= pcr_factors_describe(before, after, say_sentence, &p);
 }
 
 /* `number` is the item's position in the old list, or in the new one if it is added. */
@@ -326,6 +342,7 @@ static void compare_order(struct place p, const json_t *was, const json_t *now)
 static void compare_key(struct place p, const char *key, json_t *was, json_t *now)
 {
     p.is_factor = is_among(p.key, " factors all ");
+    p.is_about_callers |= is_among(key, caller_keys);
     p.key = key;
     for (size_t i = 0; i < COUNT_OF(item_words); i++) {
         if (!str_equal(item_words[i][0], key) || !json_is_array(was != NULL ? was : now))
@@ -356,7 +373,7 @@ static void compare_keys(const struct place *p, json_t *was, json_t *now)
     }
 }
 
-static void write_lines(const struct comparison *c, struct buf *out)
+static void write_lines(const struct comparison *c, struct buf *out, struct buf *callers)
 {
     const json_t *previous = NULL;
     size_t line_start = 0;
@@ -371,21 +388,31 @@ static void write_lines(const struct comparison *c, struct buf *out)
             line_start = out->len;
             buf_printf(out, "%s%s\n", json_string_value(stages), sentence);
         }
+        if (json_object_get(c->about_callers, sentence) != NULL)
+            buf_printf(callers, "%s%s\n", json_string_value(stages), sentence);
         previous = stages;
     }
 }
 
-int diff_conditions(const struct document *was, const struct document *now, struct buf *ret_lines, struct err *err)
+int diff_conditions(const struct document *was, const struct document *now, struct conditions *ret, struct err *err)
 {
-    struct comparison c = {.sentences = json_object(), .is_whole = was == NULL};
+    json_auto_t *sentences = json_object(), *about_callers = json_object();
+    struct comparison c = {.sentences = sentences, .about_callers = about_callers, .is_whole = was == NULL};
     json_auto_t *before = read_rules(&c, was);
     json_auto_t *after = read_rules(&c, now);
     compare_keys(&(struct place){.comparison = &c, .key = "policy", .is_new = c.is_whole}, before, after);
 
-    buf_init(ret_lines, LINES_MAX);
-    write_lines(&c, ret_lines);
-    json_decref(c.sentences);
-    if (c.has_failed || !buf_ok(ret_lines))
+    ret->has_new_pcr_values = c.has_new_pcr_values;
+    buf_init(&ret->lines, LINES_MAX);
+    buf_init(&ret->caller_lines, LINES_MAX);
+    write_lines(&c, &ret->lines, &ret->caller_lines);
+    if (c.has_failed || !buf_ok(&ret->lines) || !buf_ok(&ret->caller_lines))
         return err_nomem(err);
     return 0;
+}
+
+void diff_conditions_done(struct conditions *c)
+{
+    buf_done(&c->lines);
+    buf_done(&c->caller_lines);
 }

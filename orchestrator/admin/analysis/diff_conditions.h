@@ -11,10 +11,17 @@
 
 #include "common/documents/document.h"
 
-/* Initialises ret_lines, which the caller frees also after a failure. If `was` is NULL, the lines state the whole of
+struct conditions {
+    struct buf lines;
+    struct buf caller_lines; /* those of them about callers that no inventory lists, such as a token's subjects */
+    bool has_new_pcr_values;
+};
+
+/* Initialises *ret, which the caller releases also after a failure. If `was` is NULL, the lines state the whole of
  * `now`, and short ones are joined. They leave out the name, the version, the dates other than an end date, and the
  * tables of time zones, which signers check against their own tzdata. Errors: ERR_NOMEM. */
-MUST_CHECK int diff_conditions(const struct document *was, const struct document *now, struct buf *ret_lines,
+MUST_CHECK int diff_conditions(const struct document *was, const struct document *now, struct conditions *ret,
                                struct err *err);
+void diff_conditions_done(struct conditions *c);
 
 #endif

@@ -255,7 +255,7 @@ static void describe_removed(const struct pcr_factors *before, const struct pcr_
         say(arg, text.text);
 }
 
-void pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const char *sentence), void *arg)
+bool pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const char *sentence), void *arg)
 {
     struct pcr_factors before, after;
     pcr_factors_list(was, &before);
@@ -295,5 +295,6 @@ void pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const
             say(arg, text);
     }
     if (changed != 0)
-        say(arg, PCR_NEW_VALUES_WARNING);
+        say(arg, "A stolen or compromised host would look the same. Sign only if you know why these values changed.");
+    return changed != 0;
 }

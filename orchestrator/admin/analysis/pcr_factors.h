@@ -6,8 +6,6 @@
 #include <jansson.h>
 
 #define PCR_KEY_MAX 32 /* such as "pcrs_sha384.11" */
-#define PCR_NEW_VALUES_WARNING                                                                                         \
-    "A stolen or compromised host would look the same. Sign only if you know why these values changed."
 #define PCR_BIT(index) (UINT32_C(1) << (index))
 /* The head of a `for` loop in which the iterator i visits the members of a JSON object. */
 #define EACH_MEMBER(i, object)                                                                                         \
@@ -47,7 +45,8 @@ bool pcr_factors_read_quoted(struct bytes name, struct bytes actual, json_t *val
 bool pcr_factors_split_list(json_t *stage);
 bool pcr_factors_join_lists(json_t *stage);
 
-/* Says what follows from the PCR values that the stage `now` admits and `was` did not. `was` may be NULL. */
-void pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const char *sentence), void *arg);
+/* Says what follows from the PCR values that the stage `now` admits and `was` did not. `was` may be NULL. Returns
+ * true if a workload gets a new value. */
+bool pcr_factors_describe(json_t *was, json_t *now, void (*say)(void *arg, const char *sentence), void *arg);
 
 #endif

@@ -1,12 +1,13 @@
 /* policy_approvers: searches a root for names, and a policy for keys. */
 #include "orchestrator/admin/analysis/policy_approvers.h"
-#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/approval_check.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/team.h"
 #include "common/factors/approvals.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include <string.h>
 
@@ -83,24 +84,24 @@ const struct note_key *policy_approvers_find(const struct document *policy, cons
     return who != NULL ? &who->key : NULL;
 }
 
+static bool is_key(const void *key_text, const char *key, const char *text)
+{
+    (void)key;
+    return strlen(text) >= KEY_TEXT_LEN && str_equal(text + strlen(text) - KEY_TEXT_LEN, key_text);
+}
+
 /* A team's first key stays in `owners` as its identifier, which gives its holder no say. */
 bool policy_approvers_has_other_use(const struct document *policy, const struct note_key *key)
 {
-    CLEANUP(buf_done) struct buf vkey;
-    buf_init(&vkey, NOTE_MAX);
-    note_key_text(key, &vkey);
-    if (!buf_ok(&vkey))
+    json_auto_t *listed = policy_body_key(key);
+    const char *text = listed != NULL ? json_string_value(listed) + json_string_length(listed) - KEY_TEXT_LEN : NULL;
+    if (text == NULL || !bytes_contain(policy->text, text))
         return false;
 
-    const uint8_t *text = vkey.p + vkey.len - KEY_TEXT_LEN, *end = policy->text.p + policy->text.len;
-    size_t count = 0;
-    for (const uint8_t *at = policy->text.p; (at = memmem(at, (size_t)(end - at), text, KEY_TEXT_LEN)) != NULL; at++)
-        count++;
-
-    size_t known_count = policy_owners_find(policy, key->public) != NULL;
-    for (size_t i = 0; i < policy->policy.approver_set_count; i++)
-        known_count += approver_by_key(&policy->policy.approver_sets[i], key->public) != NULL;
-    return count > known_count;
+    json_auto_t *rules = policy_body_tree(policy->text);
+    (void)json_object_del(rules, "owners");
+    (void)json_object_del(rules, "approvers");
+    return policy_body_has("", rules, is_key, text);
 }
 
 /* One key can identify several prefixes. A policy that claims none of them needs an owner of each. */

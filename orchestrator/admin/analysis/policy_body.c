@@ -144,3 +144,13 @@ bool policy_body_list_has(const json_t *list, const json_t *item)
             return true;
     return false;
 }
+
+bool policy_body_has(const char *key, const json_t *value, policy_body_match matches, const void *arg)
+{
+    bool is_found = matches(arg, key, json_is_string(value) ? json_string_value(value) : "");
+    for (size_t i = 0; i < json_array_size(value); i++)
+        is_found |= policy_body_has("", json_array_get(value, i), matches, arg);
+    for (void *i = json_object_iter((json_t *)value); i != NULL; i = json_object_iter_next((json_t *)value, i))
+        is_found |= policy_body_has(json_object_iter_key(i), json_object_iter_value(i), matches, arg);
+    return is_found;
+}

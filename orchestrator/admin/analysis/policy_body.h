@@ -20,4 +20,8 @@ void policy_body_dump(const json_t *value, size_t flags, struct buf *out); /* ap
 json_t *policy_body_key(const struct note_key *key);               /* as a policy lists it; NULL without memory */
 bool policy_body_list_has(const json_t *list, const json_t *item); /* false if `list` is not an array */
 
+/* Does `value` match under `key`, or a part of it at any depth? Items have the key "", and only scalars a text. */
+typedef bool (*policy_body_match)(const void *arg, const char *key, const char *text);
+bool policy_body_has(const char *key, const json_t *value, policy_body_match matches, const void *arg);
+
 #endif

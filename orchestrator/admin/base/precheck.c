@@ -105,6 +105,18 @@ bool precheck_stage_is_empty(const struct document *policy, const struct policy_
     return false;
 }
 
+bool precheck_asks_evidence(const struct document *policy, const char *format)
+{
+    for (size_t i = 0; i < policy->policy.stage_count; i++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        const size_t count = factors_leaves(&policy->policy.stages[i].factors, leaves);
+        for (size_t k = 0; k < count; k++)
+            if (evidence_asked(leaves[k]) != NULL && (format == NULL || str_equal(evidence_asked(leaves[k]), format)))
+                return true;
+    }
+    return false;
+}
+
 /* Reports the smallest subtree that cannot be met. */
 static int check_tree(struct policy_location at, struct span when, struct err *err)
 {

@@ -32,4 +32,7 @@ bool precheck_keeps_apart(const struct policy_template *t, size_t a, size_t b, e
 #define PRECHECK_NOBODY_ELSE "nobody-else"
 bool precheck_stage_is_empty(const struct document *policy, const struct policy_stage *s);
 
+/* Does a stage ask for evidence of this format, or of any if it is NULL? */
+bool precheck_asks_evidence(const struct document *policy, const char *format);
+
 #endif

@@ -56,10 +56,7 @@ static bool could_be_checked(const struct compared *k, struct compared_policy *p
 {
     struct device d;
     const struct document *before = p->version[BEFORE], *after = p->version[AFTER];
-    const struct bytes key = bytes_str("evidence:");
-    if (memmem(after->text.p, after->text.len, key.p, key.len) != NULL)
-        return true;
-    if (before != NULL && memmem(before->text.p, before->text.len, key.p, key.len) != NULL)
+    if (precheck_asks_evidence(after, NULL) || (before != NULL && precheck_asks_evidence(before, NULL)))
         return true;
     return devices_by_id(k->network[BEFORE].inventory, bytes_str(workload), &d, NULL) == 0 &&
            (!bytes_is_zero(BYTES_OF(d.ak_hash)) || d.chip_id_len > 0);

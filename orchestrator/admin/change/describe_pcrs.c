@@ -103,10 +103,9 @@ static void describe_refusal(void *listing, const struct msg_explain *x)
 void describe_pcrs_refusals(const struct document *before, const struct document *after, struct remote *r,
                             struct change_words *w)
 {
-    CLEANUP(buf_done) struct buf differences;
+    CLEANUP(diff_conditions_done) struct conditions differences;
     (void)!diff_conditions(before, after, &differences, &(struct err){0});
-    const char *text = buf_cstr(&differences);
-    if (text == NULL || strstr(text, PCR_NEW_VALUES_WARNING) == NULL)
+    if (!differences.has_new_pcr_values)
         return;
 
     json_auto_t *shown = json_object();

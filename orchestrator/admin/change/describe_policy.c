@@ -141,45 +141,35 @@ static void add_finding(void *arg, bool is_weaker, struct bytes sentence)
                      PRINTF_BYTES(sentence));
 }
 
-/* These conditions admit callers that no inventory lists, so describe_access cannot name them. */
-static bool is_about_callers(struct bytes line)
-{
-    static const char *const words[] = {"subject", "issuer", "claims", "spiffe://", "device_ca"};
-    for (size_t i = 0; i < COUNT_OF(words); i++)
-        if (bytes_contain(line, words[i]))
-            return true;
-    return false;
-}
-
 /* If anything is weaker, all conditions are listed as that, because one edit can change what another one means. */
 static int add_changed_conditions(const struct change_document *d, struct change_words *w, struct err *err)
 {
     const char *name = d->next->name;
-    CLEANUP(buf_done) struct buf lines = {0};
-    TRY(diff_conditions(d->before, d->next, &lines, err));
+    CLEANUP(diff_conditions_done) struct conditions changed;
+    TRY(diff_conditions(d->before, d->next, &changed, err));
 
     bool is_weaker = true;
-    TRY(diff_each(d->before, d->next, w->is_brief && lines.len > 0, add_finding, &(struct findings){name, w},
+    TRY(diff_each(d->before, d->next, w->is_brief && changed.lines.len > 0, add_finding, &(struct findings){name, w},
                   &is_weaker, err));
 
     struct bytes line;
-    for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;) {
+    for (struct cursor c = {buf_view(&changed.lines)}; cursor_line(&c, &line) == 0;)
         change_words_add(w, is_weaker ? WORDS_WEAKER : WORDS_CHANGES, "Policy %s: %.*s", name, PRINTF_BYTES(line));
-        if (is_about_callers(line))
-            change_words_add(w, WORDS_ACCESS, "The callers that policy %s accepts change: %.*s", name,
-                             PRINTF_BYTES(line));
-    }
+
+    /* No inventory lists these callers, so describe_access cannot name them. */
+    for (struct cursor c = {buf_view(&changed.caller_lines)}; cursor_line(&c, &line) == 0;)
+        change_words_add(w, WORDS_ACCESS, "The callers that policy %s accepts change: %.*s", name, PRINTF_BYTES(line));
     return 0;
 }
 
 int describe_all_conditions(const struct document *policy, const char *reason, struct change_words *w, struct err *err)
 {
-    CLEANUP(buf_done) struct buf lines = {0};
-    TRY(diff_conditions(NULL, policy, &lines, err));
+    CLEANUP(diff_conditions_done) struct conditions all;
+    TRY(diff_conditions(NULL, policy, &all, err));
 
     struct bytes line;
     change_words_add(w, WORDS_CHANGES, "Policy %s in full, because %s:", policy->name, reason);
-    for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;)
+    for (struct cursor c = {buf_view(&all.lines)}; cursor_line(&c, &line) == 0;)
         change_words_add(w, WORDS_CHANGES, "  %.*s", PRINTF_BYTES(line));
     return 0;
 }

@@ -144,6 +144,18 @@ class Conditions(Case):
         self.assertIn("The callers that policy p0 accepts change: gate: subject also admits repo:shop*",
                       section(self.show_edits([(narrow, wide)]), "Who gains and loses access"))
 
+    def test_no_line_depends_on_a_word_in_the_text(self):
+        def with_factors(text):
+            return copy.deepcopy(POLICIES[-1]) | yaml.load(policy_edits.STAGES % (text, text), yaml.BaseLoader)
+        named = "{device_name: {patterns: [%s]}}"
+        checked = f"{{all: [{named % 'a'}, {{evidence: {{format: tpm2, pcrs: [{{index: 7, values: ['{'7' * 64}']}}]}}}}]}}"
+        shown = self.show_edits([(with_factors(named % "a"), with_factors(named % "a, claims-api")),
+                                 (with_factors(checked), with_factors(f"{{any: [{checked}, {named % 'b'}]}}"))])
+        with self.subTest("a workload's name is no claim of a token"):
+            self.assertNotIn("The callers that", shown)
+        with self.subTest("the key `evidence` may be in quotes"):
+            self.assertIn("Policy p1 admits b without checking a TPM", shown)
+
     def test_alternatives_and_keys_without_a_wording_of_their_own(self):
         def with_factors(text):
             return copy.deepcopy(POLICIES[-1]) | yaml.load(policy_edits.STAGES % (text, text), yaml.BaseLoader)

@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/plan/plan_signers.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 
@@ -27,7 +28,7 @@ static bool has_stale_entry(const struct document *policy, const struct join_req
     const json_t *checks = json_object_get(entries, q->device.id);
     if (!is_target)
         return checks != NULL;
-    return checks != NULL && q->evidence.len > 0 && bytes_contain(policy->text, "tpm2") &&
+    return checks != NULL && q->evidence.len > 0 && precheck_asks_evidence(policy, "tpm2") &&
            access_workloads_match(&policy->policy, &q->device, NULL) == MATCH_ADMITTED;
 }
 
