@@ -54,16 +54,14 @@ static void add_build(const struct search *s, const struct reference *want, cons
     if (evidence_builds_check(want, e, s->facts, NULL, &why) == 0)
         return;
     add_difference(s->verdict, &why);
+    if (!evidence_builds_is_unlisted(want, e, s->facts))
+        return;
 
     for (const struct build_measure *m = want->builds->measures;
          m < want->builds->measures + want->builds->measure_count; m++) {
-        const char *value = build_measure_claim(&e->claims, m->rule, m->index);
-        if (value == NULL || strstr(why.actual, m->key) == NULL)
-            continue;
-
         struct explanation row = {"", ""};
         explanation_expected(&row, "%s of a signed version of build %s", m->key, want->builds->name);
-        explanation_actual(&row, "%s = %s", m->key, value);
+        explanation_actual(&row, "%s = %s", m->key, build_measure_claim(&e->claims, m->rule, m->index));
         add_difference(s->verdict, &row);
     }
 }

@@ -122,7 +122,7 @@ static int search_statements(struct search *s, struct builds_used *to, struct ex
     for (size_t i = 0; i < s->terms->measure_count; i++)
         explanation_actual(ret, "%s %s = %.*s", i > 0 ? "," : "", s->terms->measures[i].key,
                            s->terms->measure_count > 1 ? 16 : 128, s->values[i]);
-    return ERR_EVIDENCE;
+    return ERR_NOT_FOUND;
 }
 
 static int check_statements(const struct reference *want, const struct claims *c, const struct appraise_facts *facts,
@@ -179,6 +179,7 @@ static int check_pcr11(const struct build_terms *t, const struct claims *c, cons
 
 /* ---- both */
 
+/* ERR_NOT_FOUND means that no statement lists the measurements. */
 static int check(const struct reference *want, const struct appraise_evidence *e, const struct appraise_facts *facts,
                  struct builds_used *to, struct explanation *ret)
 {
@@ -223,13 +224,19 @@ int evidence_builds_check(const struct reference *want, const struct appraise_ev
     if (rc != 0) {
         explain_terms(want->builds, &failure);
         *ret = failure;
-        return rc;
+        return rc == ERR_NOT_FOUND ? ERR_EVIDENCE : rc;
     }
 
     if (used != NULL)
         for (size_t i = 0; i < found.count; i++)
             add_used(used, &found.at[i]);
     return 0;
+}
+
+bool evidence_builds_is_unlisted(const struct reference *want, const struct appraise_evidence *e,
+                                 const struct appraise_facts *facts)
+{
+    return check(want, e, facts, &(struct builds_used){.count = 0}, &(struct explanation){"", ""}) == ERR_NOT_FOUND;
 }
 
 static bool is_revoked(const struct build_facts *node, const struct build_used *u)

@@ -35,6 +35,9 @@ struct builds_used {
 MUST_CHECK int evidence_builds_check(const struct reference *want, const struct appraise_evidence *e,
                                      const struct appraise_facts *facts, struct builds_used *used,
                                      struct explanation *ret);
+/* Does that check fail because no statement lists the evidence's measurements? `want` must ask for a build. */
+bool evidence_builds_is_unlisted(const struct reference *want, const struct appraise_evidence *e,
+                                 const struct appraise_facts *facts);
 /* Returns ERR_REVOKED if the status in `node` revokes anything that `used` lists. */
 MUST_CHECK int evidence_builds_recheck(const struct builds_used *used, const struct build_facts *node, struct err *err);
 
