@@ -6,7 +6,7 @@ foreach(drill everyday_changes dead_node restored_server revocation_in_a_partiti
   enf_test(setup.drills.${drill} PYTHON drills_test.py ARGS Drills.test_${drill} TIMEOUT 1800 ENV ENFILADE_LONG=${LONG}
            PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-foreach(case halts halted_before returned_node revocation_and_objection advice_while_it_waits two_new_nodes old_version_of_a_signing_key)
+foreach(case halts lagging_mirrors halted_before returned_node revocation_and_objection advice_while_it_waits two_new_nodes old_version_of_a_signing_key)
   enf_test(setup.obstacles.${case} PYTHON obstacles_test.py ARGS Obstacles.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 foreach(case dead_standby certificate future_root reset new_nodes new_identities)

@@ -75,6 +75,19 @@ class Obstacles(unittest.TestCase):
         self.net.do("c1", "document status")
         self.assertEqual(json.loads(self.net.do("carol", "change list --json").out)["changes"], [], "the replacement is not applied again")
 
+    def test_lagging_mirrors(self):
+        """Only n1 gets the last entries of n4, and cannot pass them on at first."""
+        net, lift = self.net, "plan --lift-revocation n4 --dry-run"
+        for host in ("n1", "n4"):
+            net[host].run("for last in 12 13; do ip route add blackhole 10.0.0.$last; done")
+        net.do("carol", "secret put shop/other", stdin=b"a value")
+        for name in ADMINISTRATORS:
+            net.do(name, "remove n4 --force", seconds=90)
+        self.assertIn("Try again in a few seconds", net.do("alice", lift, code=2).err)
+
+        net["n1"].run("ip route flush type blackhole")
+        until(lambda: net.do("alice", lift, code=None).code == 0, 30, "the mirrors have caught up")
+
     def test_halted_before(self):
         """A halted node works, so it is not removed at once like a dead one."""
         self.net.do("c1", "halt node/n3")

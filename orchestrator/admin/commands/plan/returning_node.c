@@ -4,6 +4,7 @@
  * mirrors that lack the longest copy must be too few to be that quorum. */
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "common/base/minmax.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/former_nodes.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include <inttypes.h>
@@ -20,25 +21,32 @@ static uint64_t held_size(const struct remote_node *node, const char *author)
     return 0;
 }
 
-static size_t count_lacking(const struct remote *r, const struct document *roster, const char *author, uint64_t size,
-                            size_t *ret_mirror_count)
+struct mirror_counts {
+    size_t all, lacking;
+    size_t silent; /* these count as lacking too */
+};
+
+static struct mirror_counts count_mirrors(const struct remote *r, const struct document *roster, const char *author,
+                                          uint64_t size)
 {
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
-    size_t lacking = 0;
-    *ret_mirror_count = roster_mirrors(roster, bytes_str(author), mirrors);
+    struct mirror_counts counts = {.all = roster_mirrors(roster, bytes_str(author), mirrors)};
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
-        for (size_t k = 0; k < *ret_mirror_count; k++)
-            lacking += str_equal(mirrors[k].name, n->mirror.name) && held_size(remote_find(r, n->name), author) < size;
+        const struct remote_node *asked = remote_find(r, n->name);
+        if (note_keys_find(mirrors, counts.all, n->mirror.public) == NULL)
+            continue;
+        counts.lacking += held_size(asked, author) < size;
+        counts.silent += asked == NULL || asked->answer == NULL;
     }
-    return lacking;
+    return counts;
 }
 
+/* ERR_BUSY: enough mirrors answer, but they have not copied the whole log from each other yet. Otherwise ERR_CONFIG. */
 static int check_log(struct remote *r, const struct document *roster, const char *author, struct err *err)
 {
     const struct message question = {.type = MESSAGE_HISTORY_GET};
     uint64_t longest = 0;
-    size_t mirror_count = 0;
     if (r == NULL)
         return err_set(
             err, ERR_CONFIG,
@@ -47,18 +55,19 @@ static int check_log(struct remote *r, const struct document *roster, const char
     (void)remote_ask_all(r, &question, MESSAGE_HISTORY, REMOTE_WAIT_ALL);
     for (size_t i = 0; i < r->count; i++)
         longest = max_u64(held_size(r->nodes[i], author), longest);
-    const size_t lacking = count_lacking(r, roster, author, longest, &mirror_count);
+    const struct mirror_counts mirrors = count_mirrors(r, roster, author, longest);
+    const size_t quorum = committee_start_quorum(mirrors.all);
 
     if (longest == 0)
         return err_set(err, ERR_CONFIG,
                        "no node that answers holds the log of %s, so it would start over and contradict its old "
                        "receipts",
                        author);
-    if (lacking >= committee_start_quorum(mirror_count))
-        return err_set(err, ERR_CONFIG,
+    if (mirrors.lacking >= quorum)
+        return err_set(err, mirrors.silent < quorum ? ERR_BUSY : ERR_CONFIG,
                        "%zu of the %zu mirrors of %s do not show all %" PRIu64 " entries of its log, so it could start "
                        "without them and fork it",
-                       lacking, mirror_count, author, longest);
+                       mirrors.lacking, mirrors.all, author, longest);
     return 0;
 }
 
@@ -66,11 +75,15 @@ static int report_risk(struct remote *r, const struct document *roster, const ch
                        struct err *err)
 {
     struct err why = {0};
-    if (check_log(r, roster, author, &why) == 0)
+    const int rc = check_log(r, roster, author, &why);
+    if (rc == 0)
         return 0;
+
+    const char *remedy = rc == ERR_BUSY ? "Try again in a few seconds, when they have copied it from each other"
+                                        : "Start the nodes that mirrored it";
     if (w == NULL)
         return err_set(err, ERR_CONFIG, "%s. %s, or accept that with --lose-log", why.text,
-                       r != NULL ? "Start the nodes that mirrored it" : "Plan on a connected machine");
+                       r != NULL ? remedy : "Plan on a connected machine");
 
     change_words_add(w, WORDS_WEAKER, "Node %s may lose entries of its log, and be excluded for that: %s.", author,
                      why.text);
