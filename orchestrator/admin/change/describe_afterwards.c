@@ -52,6 +52,26 @@ static void describe_hosts(const struct change *c, const struct document *root, 
                              before->roster.nodes[i].name);
 }
 
+/* A node loses its status key with the first step of its replacement, and does not get it back if that is given up. */
+static void describe_standby(const struct change *c, const struct document *root, struct change_words *w)
+{
+    const struct roster *before = &shelf_roster(c->base)->roster;
+    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    for (size_t i = 0; i < before->successor_count && root->root.role[ROLE_STATUS].count == 1; i++) {
+        const char *successor = before->successors[i].successor;
+        const struct roster_node *n = roster_find(after, bytes_str(before->successors[i].replaced));
+        const bool loses_signer =
+            has_holder(c->base_root, ROLE_STATUS, successor) && !has_holder(root, ROLE_STATUS, successor);
+        if (n != NULL && loses_signer && !has_holder(root, ROLE_STATUS, n->name))
+            change_words_add(w, WORDS_AFTERWARDS,
+                             "No standby signer remains. On %s, run `enfilade node join %s INVITATION --status-key "
+                             "--address %s --region %s --operator %s`, "
+                             "with any further options of its first join. The administrators then give its lines to "
+                             "`enfilade add --signers %s`.",
+                             n->name, n->name, n->addresses[0], n->region, n->operator_, n->name);
+    }
+}
+
 static void describe_prefix(const struct root *before, const struct root_owner *o, struct change_words *w)
 {
     const struct root_owner *old = root_owner_of(before, o->prefix);
@@ -69,6 +89,7 @@ void describe_afterwards(const struct change *c, struct change_words *w)
 {
     const struct document *root = c->phases[c->phase_count - 1].root;
     describe_hosts(c, root, w);
+    describe_standby(c, root, w);
     for (size_t i = 0; i < root->root.owner_count; i++)
         describe_prefix(&c->base_root->root, &root->root.owners[i], w);
 }

@@ -47,6 +47,7 @@ class Replacement(Changing):
             self.assertIn("`enfilade remove n5`, which keeps n2", said)
             self.assertNotIn("--skip-repair", said)
 
+        [standby] = re.findall("No standby signer remains.*", self.type("alice", "remove n5 --dry-run"))
         self.assertEqual(self.people.clear(WAITS)[-1], ("alice", "enfilade remove n5"))
         self.assertIn("n2", self.members())
         self.assertRegex(self.people.status("alice"), r"Secrets at risk:\n.*shop/meanwhile")
@@ -54,9 +55,8 @@ class Replacement(Changing):
         self.assert_settled(AS_BEFORE)
         self.assertEqual(self.people.findings(HAS_LOST), "")
         self.assertIn("removed or revoked", self.type("alice", "add --nodes n5=bob --signers n5", code=2))
-        self.net.do("n2", f"node join {self.invitation()} --address 10.0.0.12 --region east --operator bob --status-key")
-        self.agree("add --signers n2")
-        self.wait_for(lambda: len(self.people.report()["signers"]) == 2, "n2 runs a signer again, as maintenance.md says")
+        self.people.follow("alice", standby)
+        self.wait_for(lambda: len(self.people.report()["signers"]) == 2, "n2 runs a signer again")
         self.assertIn("shop/meanwhile", self.net.do("alice", "audit report --json", seconds=90).out)
 
     def test_new_node_is_revoked(self):

@@ -213,7 +213,9 @@ void survey_signer_write(const struct survey *s, struct buf *out)
         }
 
     if (s->signer[0] != '\0' && is_only_signer(s, &l))
-        buf_str(out, "; no standby, so all secrets stop opening within days if this signer stops");
+        buf_str(
+            out,
+            "; no standby, so all secrets stop opening within days if this signer stops. Add one (manual: The signer)");
 }
 
 void survey_signer_write_json(const struct survey *s, struct json *j)
