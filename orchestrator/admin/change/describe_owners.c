@@ -14,9 +14,10 @@
 #define SECRETS_SHOWN 10u
 
 struct comparison {
-    const struct document *before, *next;
+    const struct document *before, *next, *status;
     struct change_words *words;
     size_t moved_count, closed_count;
+    struct access_names former; /* secrets under a new prefix that an earlier owner of it has stored */
 };
 
 static struct access_names owners_of(const struct document *root, const struct root_owner *o)
@@ -76,7 +77,10 @@ static void describe_move(struct comparison *k, const char *prefix)
 
     k->moved_count++;
     if (is == NULL)
-        change_words_add(k->words, WORDS_WEAKER, "The names %s* are taken from %s, and have no owner afterwards.",
+        change_words_add(k->words, WORDS_WEAKER,
+                         "The names %s* are taken from %s, and have no owner afterwards. Existing workloads pin that "
+                         "key, and go on opening its secrets until `enfilade enroll` runs there. To make the nodes "
+                         "refuse them, remove the secrets' policy too.",
                          prefix, describe_key(k->next, &was->key).text);
     else
         change_words_add(k->words, WORDS_WEAKER,
@@ -149,11 +153,51 @@ static int check_secrets(struct comparison *k, struct remote *r, struct err *err
     return rc;
 }
 
+/* ---- a prefix that returns with another key */
+
+static int collect_former(void *comparison, struct document *d, struct err *err)
+{
+    struct comparison *k = comparison;
+    const struct envelope *e = &d->envelope;
+    const struct root_owner *was = root_owner_of(&k->before->root, e->secret_name);
+    const struct root_owner *is = root_owner_of(&k->next->root, e->secret_name);
+    (void)err;
+
+    const bool is_former = !root_owner_has_key(was, e->owner) && !root_owner_has_key(is, e->owner);
+    if (e->secret_name[0] != '\0' && is_former && !status_lists_policy_halt(k->status, e->policy_name))
+        access_names_add(&k->former, e->secret_name);
+    return 0;
+}
+
+/* Workloads pin the key of a removed team until `enroll` runs there, which every new prefix requires. */
+static void describe_return(struct comparison k, const struct root_owner *o, struct remote *r)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    k.status = shelf_last_status(r->shelf);
+    if (remote_envelopes_list_prefix(r, NULL, o->prefix, false, &list, &(struct err){0}) == 0 && list.count > 0)
+        (void)!remote_batches_fetch(r, list.at, list.count, collect_former, &k, &(struct err){0});
+    if (k.former.count == 0)
+        return;
+
+    change_words_add(k.words, WORDS_SECRETS,
+                     "The names %s* get another key than before, so a workload can no longer open the stored values of "
+                     "%s once `enfilade enroll` has run there.",
+                     o->prefix, access_names_describe(&k.former).text);
+    change_words_add(
+        k.words, WORDS_AFTERWARDS,
+        "Before any workload enrols again, %s runs `enfilade secret put NAME` for each former secret of %s* that is "
+        "still needed. Until then, a workload that knows the former key can open the old value.",
+        owners_of(k.next, o).at[0], o->prefix);
+}
+
 void describe_owners(const struct document *before, const struct document *next, struct remote *r,
                      struct change_words *w)
 {
     struct comparison k = {.before = before, .next = next, .words = w};
     describe_prefixes(&k);
+    for (size_t i = 0; r != NULL && !before->root.is_founding && i < next->root.owner_count; i++)
+        if (root_find_prefix(&before->root, next->root.owners[i].prefix) == NULL)
+            describe_return(k, &next->root.owners[i], r);
     if (k.moved_count == 0)
         return;
 

@@ -49,7 +49,16 @@ class Years(unittest.TestCase):
         net.agree("add --team glass/=carol --approvers glass/=alice,bob,carol --team mail/=bob,carol --workloads web-1 --for mail/")
         net.put("mail/smtp", who="bob")
         policy = json.loads(net.do("bob", "secret show mail/smtp --json").out)["policy"]
-        self.assertNotIn("still trusts", section(net.agree("remove team/mail/ --force")[0], "Warnings"))
+        net.learn_owners("web-1")
+        read = net.agree("remove team/mail/ --force")[0]
+        self.assertNotIn("still trusts", section(read, "Warnings"))
+        self.assertTrue(net.can_open("web-1", "mail/smtp"))
+        with self.subTest("the description says who keeps access"):
+            self.assertIn("go on opening its secrets until `enfilade enroll`", read)
+        with self.subTest("the prefix returns with Carol's key"):
+            read = net.attempt("add --team mail/=carol,bob --dry-run").out
+            self.assertIn("can no longer open the stored values of mail/smtp once `enfilade enroll`", section(read, "Secrets"))
+            self.assertRegex(section(read, "What to do afterwards"), "^ *Before any workload enrols again, carol runs `enfilade secret put")
         net.agree(f"remove policy/{policy} --force")
 
         self.people.placeholders |= {"DIR": "former", "FILE": f"$(grep -lx 'policy: {policy}' former/*.note)"}
