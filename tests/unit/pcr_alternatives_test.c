@@ -151,11 +151,13 @@ static void test_the_signers_are_told_of_a_replacement(void **state)
     assert_false(is_admitted(0, 1));
 
     struct document *now = parse();
-    struct buf lines;
-    assert_int_equal(diff_conditions(was, now, &lines, &(struct err){0}), 0);
-    assert_non_null(strstr(buf_cstr(&lines), "web-7 and 492 more are refused if they boot with the removed values"));
-    assert_non_null(strstr(buf_cstr(&lines), "PCR 7 has a new value"));
-    buf_done(&lines);
+    struct conditions changed;
+    assert_int_equal(diff_conditions(was, now, &changed, &(struct err){0}), 0);
+    assert_non_null(
+        strstr(buf_cstr(&changed.lines), "web-7 and 492 more are refused if they boot with the removed values"));
+    assert_non_null(strstr(buf_cstr(&changed.lines), "PCR 7 has a new value"));
+    assert_true(changed.has_new_pcr_values);
+    diff_conditions_done(&changed);
     document_unref(was);
     document_unref(now);
 }
