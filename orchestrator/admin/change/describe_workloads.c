@@ -375,8 +375,9 @@ static void describe_moved(const struct compared *both, const struct compared_po
     const char *when = side == AFTER ? "now" : "no longer";
     const bool is_pinned = side == BEFORE && has_new_owner(both, p->version[side], prefixes);
     if (d->kept.count > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can %s open %s%s.", access_names_describe(&d->kept).text, when,
-                         secrets.text, is_pinned ? ", except with the former owner's key in client.yaml" : "");
+        change_words_add(
+            w, WORDS_ACCESS, "%s can %s open %s%s.", access_names_describe(&d->kept).text, when, secrets.text,
+            is_pinned ? ", except with the former owner's key, which enrolled workloads keep in client.yaml" : "");
     if (keeps_guests)
         change_words_add(w, WORDS_ACCESS, "The policy's callers that are not enrolled can %s open %s.", when,
                          secrets.text);

@@ -77,7 +77,7 @@ static void note_old_policy(const struct sharing *k, const struct document *poli
         findings_add(k->survey, SURVEY_OK, NULL,
                      "%s* has %zu version%s under its old policy %s, including the current value of %s. An owner "
                      "changes each value at its source, and runs `enfilade secret put NAME`. If no single person could "
-                     "read them, a reseal can move them instead (manual: Fit a policy to the network)",
+                     "read them, an owner can move them unchanged instead (manual: Fit a policy to the network)",
                      o->prefix, count, description_plural(count), policy->name, current.text);
     else if (count > 0)
         findings_add(
