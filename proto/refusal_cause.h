@@ -5,6 +5,7 @@
 /* The cause begins with this if no node is known to have granted the workload. A reader may show it as it is. */
 #define REFUSAL_CAUSE_NEVER "never granted: "
 #define REFUSAL_CAUSE_UNNAMED "the policy does not name this workload"
+#define REFUSAL_CAUSE_FACTOR "(factor " /* the failed factor's name and a parenthesis follow, and end the cause */
 #define REFUSAL_CAUSE_OLDER "the workload runs release 0." /* the beginning; its level follows */
 
 #endif

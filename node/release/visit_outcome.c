@@ -8,6 +8,7 @@
 #include "node/base/refusals.h"
 #include "node/release/peer.h"
 #include "node/release/visit_inside.h"
+#include "proto/refusal_cause.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -173,7 +174,7 @@ void visit_outcome_note_denial(const struct visit *v)
     const char *factor = failed_factor(v);
     const bool has_public_text = v->err.code == ERR_REVOKED || v->err.code == ERR_EXPIRED || v->err.code == ERR_TLS;
     if (factor != NULL)
-        (void)snprintf(cause, sizeof(cause), "%s (factor %s)", v->err.text, factor);
+        (void)snprintf(cause, sizeof(cause), "%s " REFUSAL_CAUSE_FACTOR "%s)", v->err.text, factor);
     else
         WORDS_COPY(cause, has_public_text ? v->err.text : err_advice_text(v->err.code));
 

@@ -94,16 +94,29 @@ static void forget_large_values(struct depot *d)
     d->fetched = (struct secret_version){0};
 }
 
-/* An outdated roster counts too, although it is never verified. At worst, a signed address replaces client.yaml's. */
-static void note_listed_servers(struct depot *d, struct bytes note)
+bool depot_roster_has_address(const struct document *roster, const char *address)
 {
+    for (size_t i = 0; i < roster->roster.count; i++)
+        for (size_t k = 0; k < roster->roster.nodes[i].address_count; k++)
+            if (str_equal(roster->roster.nodes[i].addresses[k], address))
+                return true;
+    return false;
+}
+
+/* An outdated roster counts too, although it is never verified. At worst, a signed address replaces client.yaml's.
+ * `accepted` is NULL if the shelf has refused the note. */
+static void note_listed_servers(struct depot *d, struct bytes note, const struct document *accepted)
+{
+    CLEANUP_POINTER(document_unref) struct document *parsed = NULL;
+    struct bytes text;
     if (!bytes_start_with(note, "enfilade: roster/"))
         return;
+    if (accepted == NULL && (note_text(note, &text, NULL) != 0 || document_parse(text, "a roster", &parsed, NULL) != 0))
+        return;
 
-    for (size_t i = 0; i < d->config->server_count; i++) {
-        const char *address = d->config->servers[i].address;
-        d->was_listed[i] |= memmem(note.p, note.len, address, strlen(address)) != NULL;
-    }
+    for (size_t i = 0; i < d->config->server_count; i++)
+        d->was_listed[i] |=
+            depot_roster_has_address(accepted != NULL ? accepted : parsed, d->config->servers[i].address);
 }
 
 /* A document counts, whether it can be saved or not. */
@@ -116,8 +129,8 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
 
     const struct document *root = shelf_root(d->shelf);
     const uint64_t floor = root != NULL ? restore_floor_of(root->version) : 0;
-    note_listed_servers(d, note);
     int rc = shelf_offer(d->shelf, note, source, at_ms, &outcome, &doc, err);
+    note_listed_servers(d, note, rc == 0 ? doc : NULL);
     if (rc == ERR_STALE)
         return 0;
     if (rc == ERR_EXPIRED)

@@ -330,7 +330,7 @@ static bool has_moved(const struct depot *d, const struct document *roster, cons
 {
     for (size_t i = 0; i < d->config->server_count; i++)
         if (d->was_listed[i] && str_equal(d->config->servers[i].address, address))
-            return memmem(roster->note.p, roster->note.len, address, strlen(address)) == NULL;
+            return !depot_roster_has_address(roster, address);
     return false;
 }
 

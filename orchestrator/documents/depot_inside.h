@@ -68,4 +68,6 @@ struct depot {
     bool was_listed[CONFIG_SERVERS_MAX];  /* some roster had the address of this server of client.yaml */
 };
 
+bool depot_roster_has_address(const struct document *roster, const char *address);
+
 #endif

@@ -173,6 +173,6 @@ void describe_pcrs_left(const struct compared *k, struct change_words *w)
             find_new_values(k, p, newest);
 
     for (const struct compared_policy *p = k->policies; p != NULL && p < k->policies + k->policy_count; p++)
-        if (p->version[AFTER] != NULL)
+        if (p->version[AFTER] != NULL && !describe_old_policy_is_affected(k, p->version[AFTER]->name))
             describe_if_left(k, p, newest, w);
 }

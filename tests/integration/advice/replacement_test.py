@@ -158,10 +158,9 @@ class Replacement(Changing):
         self.connect("erin")
         for command in ("add --workloads web-2", "add --auditors erin", "remove web-2", "remove erin"):
             self.assertRegex(self.agree(command), r"Change \w+ is applied")
-        self.connect("frank")
-        self.agree("add --team pay/=frank")
-        self.assertIn("frank runs `enfilade add --team pay/=frank`", self.people.status("alice"))
-        self.assertIn("You have signed the policy of pay/", self.type("frank", "add --team pay/=frank"))
+        self.agree("add --team pay/=dave")
+        self.assertIn("dave runs `enfilade add --team pay/=dave`", self.people.status("alice"))
+        self.assertIn("You have signed the policy of pay/", self.type("dave", "add --team pay/=dave"))
         self.assertEqual(len(self.changes()), 1)
         self.add_mail()
         self.net["web-1"].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'1' * 64}")

@@ -13,6 +13,7 @@ enf_test(applications.each_person PYTHON each_person_test.py ARGS -k each_person
 enf_test(applications.each_person.forbidden_repair PYTHON each_person_test.py ARGS -k forbidden_repair TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.each_person.grown PYTHON each_person_test.py ARGS -k grown_network TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.fit PYTHON fit_test.py ARGS Growth TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(applications.fit.skipped PYTHON fit_test.py ARGS Skipped TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.fit.conditions PYTHON fit_test.py ARGS Conditions TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 foreach(case pairs wrong_policy further_policy reused_workload reused_weaker_workload reused_prefix owner_signs_later signing_keys words)
   enf_test(applications.accident.${case} PYTHON accident_test.py ARGS Accident.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -178,7 +178,9 @@ class Skipped(Fitting):
 
         self.assertIn("web-2 cannot open what is still under the old policy carol", self.add("web-2"))
         net.put("mail/stray", "--policy mail")
-        net.do("carol", "secret withdraw mail/stray --before 2")
+        self.assertIn("under policy carol, which can be weaker than policy mail", net.do("carol", "secret rollback mail/stray 1").err)
+        net.put("mail/stray", "--policy mail")
+        net.do("carol", f"secret withdraw mail/stray --before {self.shown('mail/stray')['version']}")
         self.follow(net.opens("web-2").err)
         self.assertTrue(net.can_open("web-2", NAME))
 

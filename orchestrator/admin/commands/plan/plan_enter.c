@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
@@ -347,6 +348,14 @@ int plan_enter(struct planning *p, struct err *err)
     TRY(fetch_requests(p, err));
     TRY(plan_targets_find(p, true, &targets, err));
     TRY(plan_reuse_workloads(p, &targets, err));
+
+    /* During a replacement, release 0.9 writes a second policy in place of one that still awaits its owner. */
+    for (size_t i = 0; i < targets.count; i++) {
+        const struct document *held =
+            shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(targets.at[i]->document->name));
+        if (held != NULL && policy_first_awaits_owner(held) && plan_roster_for_policies(p) != plan_final_roster(p))
+            plan_note_correction(p);
+    }
 
     json_auto_t *old_policies = plan_old_policies_find(p, access->targets);
     for (size_t i = 0; i < targets.count; i++)

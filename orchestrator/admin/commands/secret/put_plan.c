@@ -199,10 +199,16 @@ static int count_spares(struct members_request request, const bool *is_leaving, 
  * The repair then moves its share, which it cannot do for a key in a token. */
 static bool uses_replaced_nodes(const struct members_request *request, struct put_plan *plan)
 {
-    const bool has_any = memcmp(plan->is_leaving, plan->is_leaving_now, plan->roster->roster.count * sizeof(bool)) != 0;
-    if (!has_any || !plan->policy->policy.repair.is_allowed || request->holder_count > 0)
+    int replaced_count = 0;
+    for (size_t i = 0; i < plan->roster->roster.count; i++)
+        replaced_count += plan->is_leaving[i] && !plan->is_leaving_now[i];
+    if (replaced_count == 0 || !plan->policy->policy.repair.is_allowed || request->holder_count > 0)
         return false;
-    return count_spares(*request, plan->is_leaving_now, plan) > count_spares(*request, plan->is_leaving, plan);
+
+    /* The put would fail if it needed those nodes, and they left before it was stored. */
+    const int with = count_spares(*request, plan->is_leaving_now, plan),
+              without = count_spares(*request, plan->is_leaving, plan);
+    return with > without && (with >= replaced_count || without < 0);
 }
 
 static int choose_members(struct remote *r, const struct put_choices *c, struct put_plan *plan, struct err *err)

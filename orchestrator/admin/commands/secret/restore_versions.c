@@ -85,17 +85,23 @@ static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
     return write_result(j, out, err);
 }
 
-static void warn_of_old_policy(const struct edit_job *j)
+static void warn_of_other_policy(const struct edit_job *j)
 {
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
     if (current == NULL)
         return;
 
-    const char *fitted = put_policy_successor(j->remote, &j->secret, current->envelope.policy_name);
+    const char *policy = current->envelope.policy_name, *newest = j->held.envelopes[0]->envelope.policy_name;
+    const char *fitted = put_policy_successor(j->remote, &j->secret, policy);
     if (fitted != NULL)
         warnings_add("version %" PRIu64 " of %s is under the old policy %s, which can be weaker than policy %s. To "
                      "move it there, an owner runs `enfilade secret put %s` (manual: Fit a policy to the network)",
-                     current->version, j->edit.name, current->envelope.policy_name, fitted, j->edit.name);
+                     current->version, j->edit.name, policy, fitted, j->edit.name);
+    else if (!str_equal(policy, newest))
+        warnings_add("version %" PRIu64
+                     " of %s is under policy %s, which can be weaker than policy %s of a later version. To move it "
+                     "there, an owner runs `enfilade secret put %s --policy %s`",
+                     current->version, j->edit.name, policy, newest, j->edit.name, newest);
 }
 
 static int reopen(struct edit_job *j, struct err *err)
@@ -104,7 +110,7 @@ static int reopen(struct edit_job *j, struct err *err)
     buf_init(&out, OUTPUT_MAX);
     int rc = edit_and_report(j, &out, err);
     if (rc == 0 || rc == ERR_APPROVALS)
-        warn_of_old_policy(j);
+        warn_of_other_policy(j);
     return edit_publish_finish(j, rc, err, &out);
 }
 

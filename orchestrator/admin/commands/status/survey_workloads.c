@@ -88,8 +88,7 @@ static size_t count_alike(const struct refusal_list *l, size_t first, struct acc
 
 static const char *advice_for(struct bytes cause)
 {
-    const struct bytes tpm = bytes_str("(factor evidence:tpm2)");
-    if (cause.len == 0 || memmem(cause.p, cause.len, tpm.p, tpm.len) == NULL)
+    if (!bytes_contain(cause, REFUSAL_CAUSE_FACTOR "evidence:tpm2)"))
         return "";
     return ". If an update has changed the PCRs, run `enfilade plan --admit PATTERN` with a name or a pattern of names";
 }

@@ -254,13 +254,28 @@ static int choose_rival(struct edit_session *e, struct err *err)
     return 0;
 }
 
+/* A replacement that waits for its repair has already made its changes to people. */
+static bool has_only_other_nodes_left(const struct edit_session *e, const struct pending_change *p)
+{
+    const struct document *root = shelf_root(e->session.loader.shelf);
+    if (p->progress.state != CHANGE_APPLYING ||
+        !change_progress_needs_only_roster(&p->signatures, p->progress.phases_done, root))
+        return false;
+
+    const struct document *roster = change_find(p->change, p->progress.phases_done, DOCUMENT_ROSTER, "");
+    for (EACH_MEMBER(i, e->names))
+        if (roster_find(roster, bytes_str(json_object_iter_key(i))) != NULL)
+            return false;
+    return true;
+}
+
 /* The network has what the arguments name, but a pending change may be about to alter that. */
 static int check_unchanged(const struct edit_session *e, struct err *err)
 {
     const struct change_session *s = &e->session;
     for (size_t i = 0; i < s->pending.count; i++) {
         const struct pending_change *p = &s->pending.at[i];
-        if (!change_pending_is_open(p) || !proposal_concerns(p->change, e->names))
+        if (!change_pending_is_open(p) || !proposal_concerns(p->change, e->names) || has_only_other_nodes_left(e, p))
             continue;
 
         if (!proposal_alters(p->change, e->names))
