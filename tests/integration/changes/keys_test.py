@@ -60,8 +60,8 @@ class Keys(Case):
         w.describe("workloads", "web-2")
 
         w.on("c1", "document", "status", "--halt-network")
-        self.assertEqual(self.states()[change["id"]], "outdated")  # it cannot lift the next halt too
-        self.assertIn("outdated", w.on("c1", "change", "apply", change["id"], code=2).err)
+        self.assertEqual(self.states()[change["id"]], "applied")
+        self.assertIn("has changed again since", w.on("c1", "change", "apply", change["id"], code=2).err)  # it cannot lift the next halt too
         change = json.loads(w.on("bob", "plan", "--lift-halt", "network", "--lift-halt", "node/n4", "--sign", "--json").out)
         w.sign("heidi", change=change["id"])
         self.assert_opens()
