@@ -14,6 +14,15 @@ static bool is_name_with_verdict(const json_t *factor, const char *workload, boo
     return patterns != NULL && json_object_size(terms) == 1 && matches == verdict;
 }
 
+/* The text that approvers read has the policy's name, and demands nothing. */
+static bool is_same_factor(const json_t *a, const json_t *b)
+{
+    json_auto_t *x = json_deep_copy(a), *y = json_deep_copy(b);
+    (void)json_object_del(json_object_get(x, "approvals"), "text");
+    (void)json_object_del(json_object_get(y, "approvals"), "text");
+    return json_equal(x, y) != 0;
+}
+
 static bool implies(const json_t *given, const json_t *wanted, const char *workload)
 {
     if (is_name_with_verdict(given, workload, false) || is_name_with_verdict(wanted, workload, true))
@@ -30,7 +39,7 @@ static bool implies(const json_t *given, const json_t *wanted, const char *workl
         return holds;
 
     const json_t *facts = json_object_get(given, "all"), *choices = json_object_get(wanted, "any");
-    holds = json_equal(given, wanted) != 0;
+    holds = facts == NULL && choices == NULL && is_same_factor(given, wanted);
     for (size_t i = 0; !holds && i < json_array_size(facts); i++)
         holds = implies(json_array_get(facts, i), wanted, workload);
     for (size_t i = 0; !holds && i < json_array_size(choices); i++)
@@ -53,6 +62,10 @@ bool policy_demands_includes(json_t *rules, json_t *other, const char *workload)
 {
     json_auto_t *given = join_stages(rules), *wanted = join_stages(other);
     if (given == NULL || wanted == NULL || json_object_get(rules, "templates") != NULL)
+        return false;
+
+    const json_t *approvers = json_object_get(other, "approvers");
+    if (approvers != NULL && !json_equal(approvers, json_object_get(rules, "approvers")))
         return false;
     return implies(given, wanted, workload) || mutant("OLD_POLICY_DEMANDS");
 }

@@ -8,6 +8,7 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_names.h"
+#include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_early.h"
@@ -267,7 +268,7 @@ static bool was_applied(const struct change_pending *list, const struct pending_
 
     for (const struct pending_change *other = list->at; other < list->at + list->count; other++) {
         const bool has_begun = other->progress.state == CHANGE_APPLIED || other->progress.state == CHANGE_APPLYING;
-        const bool is_later = other->change->base_status->version > p->change->base_status->version;
+        const bool is_later = change_progress_is_past_base(p->change, other->change->base_status);
         if (has_begun && is_later && change_progress_has_base(other->change, live) &&
             change_progress_was_applied(&p->signatures, live, other->change->base))
             return true;
@@ -423,6 +424,11 @@ int change_pending_check_state(const struct pending_change *p, struct err *err)
     if (ending == ENDING_APPLIED)
         return err_set(err, ERR_USAGE,
                        "the signer has recorded change %s as applied, and the network has changed again since", id);
+    if (change_repair_phase(p->change) < p->change->phase_count && change_signatures_are_complete(&p->signatures))
+        return err_set(err, ERR_USAGE,
+                       "change %s is outdated: %s. Its replacement may have begun, so `enfilade network status` says "
+                       "what is left to do",
+                       id, p->progress.why);
     if (ending == ENDING_LOST || p->change->restore_since_ms != 0)
         return err_set(err, ERR_USAGE, "change %s is outdated: %s; have it planned again", id, p->progress.why);
     return err_set(err, ERR_USAGE, "change %s is outdated: %s. " CHANGE_UNKNOWN_ENDING, id, p->progress.why);
@@ -640,7 +646,7 @@ bool change_pending_is_finished(const struct remote *r, const struct pending_cha
 
     const enum change_state state = change_progress_of(&p->signatures, live).state;
     if (state == CHANGE_OUTDATED)
-        return p->change->base_status->version < shelf_status(live)->version;
+        return change_progress_is_past_base(p->change, shelf_status(live));
     return state == CHANGE_APPLIED;
 }
 

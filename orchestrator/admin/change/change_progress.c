@@ -314,12 +314,24 @@ static struct change_progress compare_with(const struct change_signatures *s, co
 
 /* ---- how has it ended? */
 
+/* New status keys may begin with a lower version. */
+bool change_progress_is_past_base(const struct change *c, const struct document *status)
+{
+    const struct status_entry *root = status_find_entry(&status->status, DOCUMENT_ROOT, bytes_str(""));
+    return status->version > c->base_status->version || (root != NULL && root->version > c->base_root->version);
+}
+
+static bool has_same_status_keys(const struct change *c, const struct shelf *live)
+{
+    return shelf_roots_have_same_role(c->base_root, shelf_root(live), ROLE_STATUS);
+}
+
 /* The network has not reached this version, or has another document with it. */
-static bool was_never_published(const struct change_document *d, const struct shelf *live)
+static bool was_never_published(const struct change *c, const struct change_document *d, const struct shelf *live)
 {
     const struct document *next = d->next, *status = shelf_last_status(live);
     if (next->type == DOCUMENT_STATUS)
-        return status->version <= next->version;
+        return status->version <= next->version && has_same_status_keys(c, live);
     if (next->type == DOCUMENT_ROOT && find_root(live, next->version) != NULL)
         return !starts_from(live, next);
 
@@ -341,13 +353,13 @@ static bool lacks_edit(const struct document *status, const struct change_edit *
 static bool is_refuted(const struct change *c, const struct shelf *live)
 {
     const struct document *status = shelf_last_status(live);
-    if (status == NULL || status->version <= c->base_status->version)
+    if (status == NULL || shelf_root(live) == NULL || !change_progress_is_past_base(c, status))
         return false;
 
     for (size_t i = 0; i < c->document_count; i++)
-        if (was_never_published(&c->documents[i], live))
+        if (was_never_published(c, &c->documents[i], live))
             return true;
-    if (was_status_overridden(c, live))
+    if (was_status_overridden(c, live) || !has_same_status_keys(c, live)) /* the edits may have been lifted */
         return false;
 
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)

@@ -32,6 +32,8 @@ bool change_progress_needs_only_roster(const struct change_signatures *s, size_t
  * begun. */
 bool change_progress_was_applied(const struct change_signatures *s, const struct shelf *live,
                                  const struct shelf *proof);
+/* Is this status later than the one from which the change starts? */
+bool change_progress_is_past_base(const struct change *c, const struct document *status);
 /* Does the caller's own chain of roots have the one from which the change starts? */
 bool change_progress_has_base(const struct change *c, const struct shelf *live);
 /* Given that both start from the current documents, does applying one of them make the other outdated? */

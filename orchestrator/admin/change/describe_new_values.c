@@ -54,10 +54,13 @@ static void describe_group(json_t *group, struct change_words *w)
     (void)json_unpack(group, "[iibo]", &before, &after, &fits, &prefixes);
 
     CLEANUP(buf_done) struct buf list;
+    CLEANUP(buf_done) struct buf option;
     buf_init(&list, CHANGE_MAX);
+    buf_init(&option, CHANGE_MAX);
     for (size_t i = 0; i < json_array_size(prefixes); i++) {
         const char *prefix = json_string_value(json_array_get(prefixes, i));
-        buf_printf(&list, "%s%s", i > 0 ? "," : "", prefix[0] != '\0' ? prefix : "''");
+        buf_printf(&list, "%s%s", i > 0 ? ", " : "", prefix[0] != '\0' ? prefix : "all other names");
+        buf_printf(&option, "%s%s", i > 0 ? "," : "", prefix[0] != '\0' ? prefix : "''");
     }
 
     struct description effect = {""};
@@ -70,7 +73,7 @@ static void describe_group(json_t *group, struct change_words *w)
         change_words_add(w, WORDS_WEAKER,
                          "New values of %.*s %s. Once this change is applied, `enfilade add --fit %.*s` gives them a "
                          "policy for the remaining nodes.",
-                         PRINTF_BYTES(list), effect.text, PRINTF_BYTES(list));
+                         PRINTF_BYTES(list), effect.text, PRINTF_BYTES(option));
     else
         change_words_add(w, WORDS_WEAKER, "New values of %.*s %s.", PRINTF_BYTES(list), effect.text);
 }

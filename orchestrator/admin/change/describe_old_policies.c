@@ -1,22 +1,24 @@
 /* describe_old_policies: says what a change means for the versions that are still under a prefix's old policy. */
 #include "common/admission/tolerance.h"
+#include "common/base/cleanup.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
+#include "orchestrator/admin/analysis/policy_prefixes.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/change/describe_compared.h"
 
 #define MOVING "until an owner has put or resealed them, and has withdrawn them (manual: Fit a policy to the network)"
 
 /* Such as "shop/db up to version 3, shop/key up to version 1". */
-static struct description describe_versions(const struct compared_policy *old, const char *prefix)
+static struct description describe_versions(json_t *versions, const char *prefix)
 {
     struct description text = {""};
     size_t count = 0;
-    for (EACH_MEMBER(i, old->old_versions))
+    for (EACH_MEMBER(i, versions))
         if (count++ < ACCESS_NAMES_SHOWN)
             description_add(&text, ", ", "%s up to version %lld", json_object_iter_key(i),
                             (long long)json_integer_value(json_object_iter_value(i)));
@@ -46,9 +48,12 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
                      own->name, prefix, name);
     if (json_object_size(old->old_versions) > 0)
         change_words_add(w, WORDS_WARNINGS, "These stay under policy %s, " MOVING ": %s.", name,
-                         describe_versions(old, prefix).text);
+                         describe_versions(old->old_versions, prefix).text);
 
     const unsigned needed = policy_fit_count_nodes(own), was_needed = policy_fit_count_nodes(old->version[BEFORE]);
+    if (needed > was_needed)
+        change_words_add(w, WORDS_ACCESS, "New values of %s need %u nodes%s instead of %u.", prefix, needed,
+                         policy_fit_separates_operators(own) ? " of at least two operators" : "", was_needed);
     if (needed < was_needed)
         change_words_add(w, WORDS_WEAKER, "New values of %s need %u node%s instead of %u.", prefix, needed,
                          description_plural(needed), was_needed);
@@ -108,16 +113,16 @@ static struct access_names list_gaining(const json_t *had, json_t *has, const js
 }
 
 static void describe_excluded(const struct access_names *excluded, const json_t *entries, const struct document *own,
-                              const char *old, const char *versions, struct change_words *w)
+                              const char *old, const char *versions, const char *when, struct change_words *w)
 {
     const char *first = excluded->at[0];
     const bool has_values = json_array_size(json_object_get(entries, first)) > 0;
-    change_words_add(
-        w, WORDS_WARNINGS,
-        "%s cannot open what is still under the old policy %s: %s. Once this change is applied, `enfilade add "
-        "--workloads %s%s%s --for policy/%s` proposes that%s.",
-        access_names_describe(excluded).text, old, versions, first, has_values ? "=" : " --weaker-evidence ",
-        has_values ? own->name : first, old, excluded->count > 1 ? " for the first of them" : "");
+    change_words_add(w, WORDS_WARNINGS,
+                     "%s cannot open what is still under the old policy %s: %s. Once %s, `enfilade add "
+                     "--workloads %s%s%s --for policy/%s` proposes that%s.",
+                     access_names_describe(excluded).text, old, versions, when, first,
+                     has_values ? "=" : " --weaker-evidence ", has_values ? own->name : first, old,
+                     excluded->count > 1 ? " for the first of them" : "");
 }
 
 static void describe_edit(const struct compared_policy *old, const struct compared_policy *own, const char *prefix,
@@ -125,19 +130,22 @@ static void describe_edit(const struct compared_policy *old, const struct compar
 {
     json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
     json_auto_t *was = policy_entries_list(old->version[BEFORE]), *stays = policy_entries_list(old->version[AFTER]);
-    const struct access_names remaining = list_remaining(had, has, stays), excluded = list_gaining(had, has, stays);
+    const bool is_lifted = old->version[BEFORE] == NULL; /* it has missed what happened during its halt */
+    const struct access_names remaining = list_remaining(had, has, stays),
+                              excluded = list_gaining(is_lifted ? NULL : had, has, stays);
     const struct access_names included = list_gaining(was, stays, NULL);
-    const struct description versions = describe_versions(old, prefix);
+    const struct description versions = describe_versions(old->old_versions, prefix);
     const char *name = old->version[AFTER]->name;
 
-    if (included.count > 0 && old->version[BEFORE] != NULL)
+    if (included.count > 0 && !is_lifted)
         change_words_add(w, WORDS_ACCESS, "Older versions open for %s too, under the old policy %s: %s.",
                          access_names_describe(&included).text, name, versions.text);
     if (excluded.count > 0)
-        describe_excluded(&excluded, has, own->version[AFTER], name, versions.text, w);
+        describe_excluded(&excluded, has, own->version[AFTER], name, versions.text, "this change is applied", w);
     if (remaining.count > 0)
         change_words_add(w, WORDS_WARNINGS,
-                         "The old policy %s still admits %s as before, also with kernels that this change refuses: %s.",
+                         "The old policy %s still admits %s as before, although this change refuses them or some of "
+                         "their kernels: %s.",
                          name, access_names_describe(&remaining).text, versions.text);
     else if (!old->has_new_rules && excluded.count == 0)
         change_words_add(w, WORDS_WARNINGS,
@@ -166,8 +174,63 @@ bool describe_old_policy_is_affected(const struct compared *k, const char *polic
     return false;
 }
 
+/* ---- old policies that are halted */
+
+struct halted {
+    const struct compared *both;
+    json_t *versions; /* {POLICY: {SECRET: the highest version}} */
+};
+
+static bool is_halted_and_affected(void *halted, const struct document *policy, const struct root_owner *o)
+{
+    const struct compared *k = ((const struct halted *)halted)->both;
+    const struct policy_prefix claim = policy_prefix_of(policy);
+    if (!claim.is_old || !str_equal(claim.text, o->prefix) ||
+        !status_lists_policy_halt(k->network[AFTER].status, policy->name))
+        return false;
+
+    const struct compared_policy *own = find_own(k, AFTER, o->prefix);
+    return own != NULL && own->has_new_rules;
+}
+
+static void add_halted_version(void *halted, const struct prefix_version *v)
+{
+    json_t *versions = ((const struct halted *)halted)->versions;
+    const char *name = v->envelope->envelope.secret_name;
+    const json_int_t version = (json_int_t)v->envelope->version;
+    json_auto_t *part = json_pack("{s{sI}}", v->policy->name, name, version);
+    if (version > json_integer_value(json_object_get(json_object_get(versions, v->policy->name), name)))
+        (void)json_object_update_recursive(versions, part);
+}
+
+static void describe_halted(const struct compared *k, struct change_words *w)
+{
+    if (k->network[AFTER].status->status.halt_count == 0 || shelf_root(k->live) == NULL)
+        return;
+
+    CLEANUP(prefix_policies_done) struct prefix_policies all;
+    prefix_policies_open_with_halted(&all, k->live);
+    json_auto_t *versions = json_object();
+    const struct policy_prefixes_search search = {
+        &all, 1, false, is_halted_and_affected, add_halted_version, &(struct halted){k, versions}};
+    (void)!policy_prefixes_find(k->remote, &search, &(struct err){0});
+
+    for (EACH_MEMBER(i, versions)) {
+        const struct document *old = prefix_policies_find(&all, json_object_iter_key(i));
+        const struct policy_prefix claim = policy_prefix_of(old);
+        const struct compared_policy *own = find_own(k, AFTER, claim.text);
+        json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
+        json_auto_t *stays = policy_entries_list(old);
+        const struct access_names excluded = list_gaining(had, has, stays);
+        if (excluded.count > 0)
+            describe_excluded(&excluded, has, own->version[AFTER], old->name,
+                              describe_versions(json_object_iter_value(i), claim.text).text, "its halt is lifted", w);
+    }
+}
+
 void describe_old_policies(const struct compared *k, struct change_words *w)
 {
+    describe_halted(k, w);
     for (const struct compared_policy *old = k->policies; old != NULL && old < k->policies + k->policy_count; old++) {
         if (old->version[AFTER] == NULL || !describe_old_policy_is_affected(k, old->version[AFTER]->name))
             continue;

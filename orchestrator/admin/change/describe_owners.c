@@ -80,7 +80,7 @@ static void describe_move(struct comparison *k, const char *prefix)
         change_words_add(k->words, WORDS_WEAKER,
                          "The names %s* are taken from %s, and have no owner afterwards. Existing workloads pin that "
                          "key, and go on opening its secrets until `enfilade enroll` runs there. To make the nodes "
-                         "refuse them, remove the secrets' policy too.",
+                         "refuse them, also run `enfilade remove policy/NAME --force` with the secrets' policy.",
                          prefix, describe_key(k->next, &was->key).text);
     else
         change_words_add(k->words, WORDS_WEAKER,
@@ -180,8 +180,8 @@ static void describe_return(struct comparison k, const struct root_owner *o, str
         return;
 
     change_words_add(k.words, WORDS_SECRETS,
-                     "The names %s* get another key than before, so a workload can no longer open the stored values of "
-                     "%s once `enfilade enroll` has run there.",
+                     "The names %s* get another key than before, so a workload can no longer open %s once `enfilade "
+                     "enroll` has run there.",
                      o->prefix, access_names_describe(&k.former).text);
     change_words_add(
         k.words, WORDS_AFTERWARDS,

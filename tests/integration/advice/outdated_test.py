@@ -70,6 +70,22 @@ class Outdated(unittest.TestCase):
         self.assertEqual(waiting.returncode, 0, said)
         self.assertIn(f"Change {change} is applied", said)
 
+    def test_new_status_keys_begin_with_a_lower_version(self):
+        w, file = self.w, self.w.dir / "status.change"
+        for _ in range(3):
+            w.on("c1", "document", "status")
+        adding.run(w, "alice", "add --auditors dave", "dave")
+        w.connect("signer")
+        for who in ("bob", "carol"):
+            adding.run(w, who, f"add --only-signers signer --file {file}", "signer")
+        w.on("bob", "change", "apply", file, "--key", w.home("signer") / ".config/enfilade/key.pem")
+        self.assertIn("was not applied", w.on("alice", "change", "list").out)
+
+        for who in ("alice", "bob"):
+            adding.run(w, who, "add --auditors dave --wait 0", "dave")
+        w.on("signer", "change", "apply")
+        self.assertEqual(w.on("alice", "change", "list").out, "No change is pending.\n")
+
 
 if __name__ == "__main__":
     unittest.main()

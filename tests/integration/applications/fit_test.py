@@ -6,7 +6,7 @@ import unittest
 
 import grown
 import machines
-from applications import section
+from applications import access_in, section
 from follower import Follower
 from setup_page import NAME, VALUE
 from story import story
@@ -113,6 +113,12 @@ class Growth(Fitting):
         self.assertEqual([stage["need"] for stage in self.shown("shop/new")["stages"]], [1, 2])
         self.assertTrue(self.net.can_open("web-3", "shop/new"))
 
+    def step_9_later_approvers_do_not_separate_the_policies(self):
+        self.net.agree("add --approvers shop/=alice,bob,carol")
+        self.net.new_workload("web-4")
+        read = self.net.attempt("add --workloads web-4 --for shop/ --dry-run").out
+        self.assertEqual({policy for _, _, _, policy in access_in(read)}, {"shop", "shop-2"})
+
 
 @story
 class Conditions(Fitting):
@@ -184,12 +190,21 @@ class Skipped(Fitting):
         self.follow(net.opens("web-2").err)
         self.assertTrue(net.can_open("web-2", NAME))
 
-    def step_2_it_asks_less_than_the_current_policy(self):
+    def step_2_it_is_halted(self):
+        net = self.net
+        net.do("c1", "halt policy/carol")
+        net.new_workload("soft", has_tpm=False)
+        self.assertRegex(net.agree("add --workloads soft --weaker-evidence soft --for shop/")[0], "soft cannot open .*shop/db.*halt is lifted")
+        self.follow(section(net.agree_to_plan("--lift-halt policy/carol")[0], "Warnings"))
+        self.assertTrue(net.can_open("soft", NAME))
+        net.agree("remove soft --for shop/")
+
+    def step_3_it_asks_less_than_the_current_policy(self):
         self.edit_policy("shop", r"s/^( *)- evidence:$/\1- quota: {count: 99, window_s: 60, per: device}\n&/")
         self.follow(section(self.add("web-3"), "Warnings"))
         self.assertTrue(self.net.can_open("web-3", NAME))
 
-    def step_3_a_new_kernel_is_admitted_only_under_the_current_policy(self):
+    def step_4_a_new_kernel_is_admitted_only_under_the_current_policy(self):
         net = self.net
         net.update_kernel("web-3")
         self.assertFalse(net.can_open("web-3", "shop/new"))
@@ -198,9 +213,9 @@ class Skipped(Fitting):
         self.follow(section(read, "Warnings"))
         self.assertTrue(net.can_open("web-3", NAME))
 
-    def step_4_no_fit_lets_one_operator_read_alone(self):
+    def step_5_no_fit_lets_one_operator_read_alone(self):
         net = self.net
-        self.assertIn("New values of shop/,mail/ cannot be put", net.agree("remove n1 n2 --force")[0])
+        self.assertIn("New values of shop/, mail/ cannot be put", net.agree("remove n1 n2 --force")[0])
         self.assertIn("it needs several operators", net.do("alice", "add --fit shop/", code=2).err)
         self.assertEqual(self.findings("--fit"), [])
 

@@ -57,7 +57,7 @@ class Years(unittest.TestCase):
             self.assertIn("go on opening its secrets until `enfilade enroll`", read)
         with self.subTest("the prefix returns with Carol's key"):
             read = net.attempt("add --team mail/=carol,bob --dry-run").out
-            self.assertIn("can no longer open the stored values of mail/smtp once `enfilade enroll`", section(read, "Secrets"))
+            self.assertIn("can no longer open mail/smtp once `enfilade enroll`", section(read, "Secrets"))
             self.assertRegex(section(read, "What to do afterwards"), "^ *Before any workload enrols again, carol runs `enfilade secret put")
         net.agree(f"remove policy/{policy} --force")
 

@@ -209,12 +209,14 @@ static struct description advise_enrolling(const struct document *policy, const 
     if (policy_fit_separates_operators(policy))
         description_add(&text, "", "%s, or edit the policy by hand", reason);
     else
-        description_add(
-            &text, "",
-            "it does not need the nodes of two operators, but two must report the values. Run `enfilade enroll "
-            "INVITATION` on %s. With its line, the administrators and an owner run `enfilade add --workloads %s --for "
-            "%s`",
-            workload, workload, targets.text);
+        description_add(&text, "",
+                        "only one operator's nodes have seen the new values, and two must report them. Let the "
+                        "workload ask for a secret "
+                        "whose policy needs two operators, and try again. If it has none, and you know why its values "
+                        "have changed, run `enfilade "
+                        "enroll INVITATION` on %s. With its line, the administrators and an owner run `enfilade add "
+                        "--workloads %s --for %s`",
+                        workload, workload, targets.text);
     return text;
 }
 

@@ -260,8 +260,11 @@ static bool is_proposed(const struct newcomer *n, const char *policy)
 }
 
 /* Gives the old policy what the prefix's own one accepts of the workload. Returns false if it must stay as it was. */
-static bool copy_entry(const struct newcomer *n, const struct document *own, struct planned_policy *old)
+static bool copy_entry(struct newcomer admitted, const struct document *own, struct planned_policy *old)
 {
+    const struct newcomer *n = &admitted;
+    admitted.may_be_weaker = true; /* the owners have accepted this evidence for the prefix */
+
     json_auto_t *entries = policy_entries_list(own), *none = json_object();
     const json_t *source = json_object_get(entries, n->device.id);
     struct err why = {0};
@@ -282,7 +285,7 @@ static void enter_old_policy(const struct newcomer *n, struct planned_policy *ol
         return;
 
     struct planned_policy trial = {.document = document_ref(old->document)};
-    if (copy_entry(n, own->document, &trial) && trial.document != old->document) {
+    if (copy_entry(*n, own->document, &trial) && trial.document != old->document) {
         document_unref(old->document);
         old->document = document_ref(trial.document);
         plan_note_correction(n->plan);

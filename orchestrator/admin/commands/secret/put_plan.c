@@ -308,7 +308,7 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
         plan->warning = "the policy of the removed version is no longer yours, so this one has the default rules";
         return 0;
     }
-    if (c->weakest == NULL && !has_same_choices(previous, &held->envelopes[0]->envelope))
+    if (c->weakest == NULL && fitted == NULL && !has_same_choices(previous, &held->envelopes[0]->envelope))
         plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
 
     bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';

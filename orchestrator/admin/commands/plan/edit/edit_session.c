@@ -433,13 +433,20 @@ static void cancel_duplicates(struct change_session *s)
     }
 }
 
-static void advise_earlier_releases(const struct edit_session *e, const char *operand)
+/* `change sign FILE` has no connection, so it cannot test a workload's TPM. */
+static void advise_earlier_releases(const struct edit_session *e)
 {
-    if (e->is_corrected && !change_signatures_are_complete(&e->session.chosen->signatures))
-        (void)fprintf(stderr,
-                      "enfilade: whoever has release 0.9 or earlier signs with `enfilade change sign %s`, because "
-                      "their `add` would plan another change\n",
-                      operand);
+    const struct pending_change *p = e->session.chosen;
+    if (!e->is_corrected || change_signatures_are_complete(&p->signatures))
+        return;
+
+    struct description sending = {""};
+    if (e->path != NULL)
+        description_add(&sending, "", " first runs `enfilade change send %s`, and", e->path);
+    (void)fprintf(stderr,
+                  "enfilade: whoever has release 0.9 or earlier%s signs with `enfilade change sign %s`, because their "
+                  "`add` would plan another change\n",
+                  sending.text, p->change->id);
 }
 
 static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
@@ -453,7 +460,7 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
                                ? ""
                                : " Each further signer runs the same command with that file.");
         change_signing_say_last_step(s, e->path);
-        advise_earlier_releases(e, e->path);
+        advise_earlier_releases(e);
         return 0;
     }
 
@@ -464,7 +471,7 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
         if (!change_signatures_are_complete(&s->own.signatures))
             TRY(check_alone(e, err));
         change_session_say(s, "The change is proposed. The others who must sign run the same command.");
-        advise_earlier_releases(e, s->own.change->id);
+        advise_earlier_releases(e);
     }
 
     TRY(change_signing_await(s, &e->signing, err));
