@@ -107,9 +107,9 @@ def level(net, person="alice"):
 class Network(setup_page.Network):
     """setup.md's network, whose people connect with the keys that these functions give them."""
 
-    def __init__(self, **devices):
+    def __init__(self, page=setup_page.PAGE, **devices):
         self.devices = devices
-        super().__init__()
+        super().__init__(page)
 
     def follow(self, machine, line):
         if line.startswith("enfilade connect ") and machine.name in self.devices:

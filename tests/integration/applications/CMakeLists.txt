@@ -3,8 +3,6 @@ enf_test(applications.second.further_policy PYTHON second_test.py ARGS FurtherPo
 enf_test(applications.second.enrolled PYTHON second_test.py ARGS Enrolled TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.second.weaker PYTHON second_test.py ARGS Weaker TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.second.incidents PYTHON second_test.py ARGS Incidents TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(applications.random PYTHON random_test.py TIMEOUT 900 ENV ENFILADE_STEPS=20 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(applications.random.full PYTHON random_test.py TIMEOUT 7200 ENV ENFILADE_STEPS=200 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.upgrade PYTHON upgrade_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77) # may have to build release 0.7
 enf_test(applications.choice PYTHON choice_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.status PYTHON status_test.py ARGS Status TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

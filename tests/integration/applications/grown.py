@@ -28,11 +28,8 @@ FOURTH_OPERATOR = {"n5": "dave"}
 
 
 def grow(net, operators):
-    invitation = net.do("alice", "invite").out.strip()
     for node, operator in operators.items():
-        host = net.add(node, 10 + int(node[1:]))
-        host.run("apt-get install enfilade-node")
-        net.do(node, f"node join {invitation} --address {host.address} --region at-{node} --operator {operator}")
+        net.new_node(node, operator)
     read = net.agree("add --nodes " + ",".join(map("=".join, operators.items())))
 
     def all_serve():

@@ -1,0 +1,25 @@
+# allowed: every case in which the test accepts less than people have asked for, with the sentence of the manual that says so.
+import re
+
+from world import TOP
+
+SENTENCES = {
+    "rival": ("reference/network.md", "They sign a rival only if their own plan has the same documents and revocations."),
+    "choice of a policy": ("reference/network.md", "`put` needs `--policy` for a new name that such a policy could serve"),
+    "choice of values": ("reference/network.md", "The other policies have different values for an enrolled workload."),
+    "no values": ("reference/network.md", "No policy has values for an enrolled workload with a TPM."),
+    "name that returns": ("reference/network.md", "names the `remove NAME --for` that must come first"),
+    "another policy admits": ("reference/network.md", "or if another policy would for a version of that prefix"),
+    "one operator has refused": ("reference/network.md", "the latest refusal and the latest at another operator must have the same values and boot"),
+    "no workload": ("monitoring.md", "A `note` lists what may be intended, such as a secret without a workload."),
+    "refused workload": ("monitoring.md", "a secret has no spare node, or a workload is refused"),
+    "share without a successor": ("nodes.md", "It names each version that it cannot repair."),
+    "too many failures": ("setup.md", "any one node may fail"),
+}
+
+
+def allow(case, is_that_case, said):
+    """Fails unless the record shows that this is the case, and the manual still has its sentence."""
+    page, sentence = SENTENCES[case]
+    assert sentence in re.sub(r"\s+", " ", (TOP / "deploy/manual" / page).read_text()), f"{page} no longer says: {sentence}"
+    assert is_that_case, f"the record does not show the case '{case}', which alone would excuse this:\n{said}"

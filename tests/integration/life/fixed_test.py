@@ -1,0 +1,43 @@
+#!/usr/bin/python3
+# fixed_test: runs a fixed list of steps, which its argument names.
+"""To repeat a random run, paste the steps that it has printed into LISTS, and give its ENFILADE_SEED."""
+import os
+import sys
+
+import machines
+from world import TOP
+
+sys.path.append(str(TOP / "tests/integration/applications"))
+from life import Life  # noqa: E402
+
+GROWN = ["add_node n5 dave", "fit shop/"]
+FROM_FIRST_DAY = ["add_node n2,n3,n4 bob,carol,carol", "fit shop/"]  # A list that begins with these steps starts with one HSM node.
+LISTS = {
+    # How a change has ended
+    "last_signature": ["propose add_workload web-2 shop/", "wait 3", "without n3 sign add_workload web-2 shop/", "take_away web-2 shop/"],
+    "later_node": ["add_workload web-2 shop/", "take_away web-2 shop/", "add_node n5 dave", "add_auditor erin"],
+    "opposite_change": ["add_workload web-2 shop/", "propose take_away web-2 shop/", "without n4 sign take_away web-2 shop/", "grant web-2 shop/"],
+    "waiting_replacement": ["replace_node n3 n5", "repair", "replace_node n4 n6", "add_auditor erin", "give_up"],
+    "dropped_workload": ["add_workload web-2 shop/", "remove_workload web-2", "drop_revoked web-2", "reuse_name web-2 shop/"],
+    "lifted_halt": ["halt network", "lift_halt", "halt network", "lift_halt", "halt policy/carol", "lift_halt"],
+    "cancelled": ["propose add_auditor erin", "without n3 cancel add_auditor erin", "add_owner shop/ alice", "put shop/db"],
+    "lost": ["propose add_workload web-2 shop/", "add_workload web-3 shop/", "wait 5", "without n1 sign add_workload web-2 shop/"],
+
+    # A fitted prefix is still one prefix
+    "new_server": [*GROWN, "add_workload web-2 shop/", "remove_workload web-1", "put shop/db", "roll_back shop/db"],
+    "rebuilt_machine": [*GROWN, "put shop/new", "rebuild web-1", "admit web-1"],
+    "one_node_refuses": [*FROM_FIRST_DAY, "admit web-1", "put shop/new", "admit web-1"],
+    "last_workload": ["add_workload web-2 shop/", "take_away web-1 shop/", "remove_workload web-2", "grant web-1 shop/", "take_away web-1 shop/"],
+    "fit_is_done": [*FROM_FIRST_DAY, "put shop/db", "roll_back shop/db"],
+
+    # A network that shrinks
+    "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
+    "fit_during_replacement": ["replace_node n2 n5", "put shop/new", "repair"],
+}
+
+if __name__ == "__main__":
+    machines.isolate()
+    steps = LISTS[sys.argv[1]] if sys.argv[1] in LISTS else sys.argv[1:]
+    life = Life(os.environ.get("ENFILADE_SEED", "1"), is_first_day=steps[0] == FROM_FIRST_DAY[0])
+    for step in steps:
+        life.take(step)

@@ -1,0 +1,217 @@
+# people: type the commands of a step on setup.md's network, and enter the results into the record.
+import contextlib
+import dataclasses
+import itertools
+import json
+import random
+import re
+import typing
+
+import grown
+import hardware_keys
+import setup_page
+import words
+from allowed import allow
+from applications import ADMINISTRATORS, Applications
+from follower import Follower
+from record import ANY_STATE, Change, Record, Version
+from world import until
+
+PEOPLE = (*ADMINISTRATORS, "ivan")
+HALF_APPLIED = "The new nodes are added"
+
+
+class Impossible(Exception):
+    """The step makes no sense in this state. Nothing has been changed."""
+
+
+def require(condition):
+    if not condition:
+        raise Impossible
+
+
+@dataclasses.dataclass
+class Request:
+    command: str
+    effect: typing.Callable = lambda description: None  # enters the applied change into the record
+    is_in_force: typing.Callable | None = None  # tries what the change allows, unless the checks after each step do that
+    proposer: str | None = None
+
+
+class Network(hardware_keys.Network, Applications):
+    approvers_of = None
+
+    def opens(self, workload="web-1", name=setup_page.NAME):
+        """If the record has approvers for the secret, the request must wait for two of them, and for nobody else."""
+        if not (approvers := self.approvers_of(name)):
+            return super().opens(workload, name)
+
+        job = self[workload].start(f"enfilade secret get {name}")
+        answered = set()
+
+        def approve():
+            for request in set(re.findall(r"request (\w+) waits", job.output())) - answered:
+                answered.add(request)
+                for who in set(ADMINISTRATORS) - approvers:
+                    assert self.do(who, f"approve yes {request}", code=None).code != 0, f"{who} is no approver of {name}, and has approved"
+                for who in sorted(approvers)[:2]:
+                    until(lambda who=who: request in self.do(who, "approve").out or job.has_ended(), 20, f"{who} sees the request")
+                    self.do(who, f"approve yes {request}", code=None)
+            return job.has_ended()
+
+        until(approve, 20, f"{workload} gets an answer for {name}")
+        done = job.wait(code=None)
+        assert answered or done.code != 0, f"{name} has opened without its approvers"
+        return done
+
+
+class People(Follower):
+    def __init__(self, is_first_day):
+        super().__init__(Network(grown.FIRST_DAY if is_first_day else setup_page.PAGE, carol=hardware_keys.fido2))
+        self.record = Record({"n1": "alice"}, {"c1"}) if is_first_day else Record({"n1": "alice"} | grown.THREE_OPERATORS, {"c1", "n2"})
+        self.net.approvers_of = lambda name: name in self.record.current and self.record.policy_of(name).approvers
+        self.random, self.numbers = random.Random(), itertools.count(1)
+        self.off = set()  # for the present step
+        self.enrolling = {}  # the running `enroll` of each workload
+        self.record.changes = {name: Change("setup", {"applied"}) for name in self.listed("--all")}
+
+    def do(self, who, command, code=0):
+        done = self.run(who, f"enfilade {command}")
+        assert code in (None, done.code), f"{who}: {command}\nexit code {done.code}, not {code}:\n{done.out}{done.err}"
+        return done
+
+    def refusal(self, command):
+        return self.do("alice", f"{command} --dry-run", code=None).err
+
+    def invitation(self):
+        return self.do("alice", "invite").out.strip()
+
+    def listed(self, options=""):
+        return {row["id"]: row["state"] for row in json.loads(self.do("alice", f"change list --json {options}").out)["changes"]}
+
+    # ---- nodes
+
+    def await_nodes(self):
+        """Waits until the nodes of the record, and no others, have the same documents and mirror each other."""
+        record = self.record
+        nodes = {"c1", *record.nodes, *(record.replacement or ())[1:2]}
+
+        def is_ready(row):
+            return row["node"] in self.off or (row["documents_state"] == "current" and (row["state"] == "serving" or record.halted)
+                                               and (self.off or record.halted or row.get("mirrors_cosigning") == row.get("mirrors")))
+
+        def are_ready():
+            rows = self.report()["nodes"]
+            return {row["node"] for row in rows} == nodes and all(map(is_ready, rows))
+
+        if not record.failed:
+            until(are_ready, 20, f"exactly {sorted(nodes - self.off)} serve")
+
+    @contextlib.contextmanager
+    def stopped(self, *nodes):
+        for node in nodes:
+            self.do(node, "node stop")
+        self.off = set(nodes)
+        try:
+            yield
+        finally:
+            self.off = set()
+            for node in nodes:
+                self.do(node, "node start", code=None)
+            self.await_nodes()
+
+    # ---- values
+
+    def store(self, secret, policy, who=None):
+        """An owner puts a value, which must get this policy."""
+        record, value = self.record, f"value {next(self.numbers)}"
+        rules = record.policies[policy]
+        who = who or self.random.choice(record.owners[rules.prefix])
+        command = f"secret put {secret}" + f" --policy {policy}" * (rules.kind == "further" and secret not in record.current)
+        done = self.net.do(who, command, stdin=value.encode(), code=None)
+        if done.code == 2 and "--policy" in done.err:
+            allow("choice of a policy", secret not in record.current and any(other.kind in ("further", "ended") for other in record.policies.values()), done)
+            done = self.net.do(who, f"{command} --policy {policy}", stdin=value.encode(), code=None)
+        if done.code != 0:
+            allow("too many failures", record.failed or (self.off and rules.tolerance == 0), done)
+        else:
+            self.note_value(secret, policy, value, done)
+
+    def note_value(self, secret, policy, value, done):
+        number, tolerance = words.check_put(self.record, policy, done, is_whole=not self.off and not self.record.failed)
+        self.record.current[secret] = Version(number, policy, value, tolerance)
+        self.record.versions.setdefault(secret, []).append(self.record.current[secret])
+
+    def discard(self, secret):
+        self.do(self.record.owners[self.record.policy_of(secret).prefix][0], f"secret rm {secret}")
+        del self.record.current[secret], self.record.versions[secret]
+
+    # ---- changes
+
+    def cancel(self, name):
+        done = self.do(self.random.choice(ADMINISTRATORS), f"change cancel {name}", code=None)
+        if done.code == 0:
+            self.record.changes[name].states = {"cancelled"}
+        else:
+            allow("too many failures", self.record.failed, done)
+
+    def type_past_rivals(self, who, command, step):
+        while (done := self.do(who, command, code=None)).code == 5:
+            rivals = [name for name in self.record.waiting().values() if name in done.out + done.err]
+            allow("rival", rivals and (self.record.failed or words.may_be_rivals(self.record, self.record.changes[rivals[0]], step)), done)
+            self.cancel(rivals[0])
+            if self.record.changes[rivals[0]].states != {"cancelled"}:
+                break
+        return done
+
+    def sign_once(self, step, request):
+        """The next person signs the change that waits for this step, or proposes one. Returns its id and their result."""
+        record = self.record
+        name = record.waiting().get(step)
+        if name:
+            asked = set(re.findall(r"\w+", record.changes[name].missing)) & set(PEOPLE)
+            who = self.random.choice(sorted(asked - set(record.changes[name].signed)) or ADMINISTRATORS)
+        else:
+            who = request.proposer or self.random.choice(ADMINISTRATORS)
+
+        command = request.command
+        if command.startswith("plan "):
+            command = f"change sign {name}" if name else f"{command} --sign"
+        done = self.type_past_rivals(who, command + " --wait 10s" * bool(record.failed and "plan " not in command), step)
+
+        if name not in record.waiting().values() or "You are proposing" in done.out:
+            assert name not in record.waiting().values() or record.failed, f"change {name} was listed as waiting, but:\n{done.out}"
+            name = next((new for new in self.listed() if new not in record.changes), None)
+            if name:
+                record.changes[name], self.proposals[name] = Change(step, {"waiting"}), (who, f"enfilade {request.command}")
+        if name:
+            record.changes[name].signed.append(who)
+            record.changes[name].missing = "".join(re.findall(r"(?m)^Still to sign: (.*)", done.out))
+        return name, done
+
+    def agree(self, step, request, is_left_waiting=False):
+        """People sign until the change is applied."""
+        record, read = self.record, []
+        for _ in range(2 * len(PEOPLE)):
+            name, done = self.sign_once(step, request)
+            read.append(done.out)
+            if is_left_waiting or done.code != 0 or not name or not record.changes[name].missing:
+                break
+
+        if record.failed:  # The record learns the result when the nodes work again.
+            assert done.code in (0, 2, 3, 4, 5), done.err
+            record.outdate()
+            if name and not (done.code == 0 and record.changes[name].missing):
+                record.changes[name].states = {"applied"} if f"{name} is applied" in done.out else set(ANY_STATE)
+            return
+
+        assert done.code == 0 and name, f"{request.command}: exit code {done.code}\n{done.out}{done.err}"
+        if not is_left_waiting:
+            assert f"Change {name} is applied" in done.out or HALF_APPLIED in done.out, done.out + done.err
+            record.changes[name].states = {"applying" if HALF_APPLIED in done.out else "applied"}
+            record.outdate()
+            with words.held_against(record, read):
+                request.effect(read[-1])
+            self.await_nodes()
+        if request.is_in_force:
+            assert request.is_in_force() != is_left_waiting, f"`{request.command}` has the wrong effect after:\n{done.out}"

@@ -1,0 +1,124 @@
+# record: what people have asked for, from which the test knows what must open.
+"""Only the names of policies, the numbers of versions and the ids of changes come from the product. A tolerance begins as the manual's promise,
+and changes only when the product announces that."""
+import dataclasses
+
+from setup_page import NAME, VALUE
+
+NO_TPM = "any kernel"
+ENDINGS = {"applied", "cancelled", "outdated"}
+ANY_STATE = ENDINGS | {"waiting", "ready", "applying"}
+NEEDED_NODES = {1: 1, 4: 2, 5: 3}  # by a first policy, for each number of HSM nodes (guides/policies.md, "How many nodes")
+
+
+@dataclasses.dataclass
+class Policy:
+    prefix: str
+    kind: str  # own, old, further, or ended once its prefix has been removed
+    node_count: int  # the HSM nodes for which it was written
+    tolerance: int  # of new values
+    kernels: dict = dataclasses.field(default_factory=dict)  # the latest that it accepts for each workload
+    approvers: frozenset = frozenset()
+
+
+@dataclasses.dataclass
+class Version:
+    number: int
+    policy: str
+    value: str
+    tolerance: int
+
+
+@dataclasses.dataclass
+class Change:
+    step: str
+    states: set  # those that the product may report
+    signed: list = dataclasses.field(default_factory=list)
+    missing: str = ""  # whom the last signer was told to ask
+
+
+class Record:
+    def __init__(self, nodes, signers):
+        self.nodes, self.signers = nodes, signers  # the operator of each HSM node, and the hosts with a status key
+        self.replacement = None  # the old node, the new node and its operator, until the repair
+        self.failed = set()  # nodes that stay down until people follow the advice
+        self.joined, self.former_nodes = set(nodes), set()
+        self.halted = None
+
+        self.owners, self.former_owners, self.auditors = {"shop/": ["carol", "bob"]}, set(), set()
+        self.kernels = {"web-1": 0}  # what each workload has booted
+        self.revoked, self.dropped = set(), set()  # former workloads
+        self.policies = {"carol": self.first_policy("shop/", {"web-1": 0})}
+        self.current = {NAME: Version(1, "carol", VALUE, self.policies["carol"].tolerance)}
+        self.versions = {NAME: [self.current[NAME]]}
+        self.changes = {}  # by id
+
+    def first_policy(self, prefix, kernels, approvers=frozenset()):
+        """setup.md promises that any one node may fail."""
+        return Policy(prefix, "own", len(self.nodes), int(len(self.nodes) > 1), dict(kernels), approvers)
+
+    # ---- policies
+
+    def used(self):
+        return {name: policy for name, policy in self.policies.items() if policy.kind != "ended"}
+
+    def of_prefix(self, prefix, *kinds):
+        return [name for name, policy in self.policies.items() if policy.prefix == prefix and policy.kind in kinds]
+
+    def own(self, prefix):
+        return self.of_prefix(prefix, "own")[0]
+
+    def target_of(self, name):
+        """Returns what `--for` calls this policy."""
+        return f"policy/{name}" if self.policies[name].kind in ("further", "ended") else self.policies[name].prefix
+
+    def targets(self, workload=None):
+        return sorted({self.target_of(name) for name, policy in self.used().items() if workload in (None, *policy.kernels)})
+
+    def covered_by(self, *targets):
+        return [policy for name, policy in self.policies.items() if self.target_of(name) in targets]
+
+    def unfitted(self):
+        return {prefix for prefix in self.owners if self.policies[self.own(prefix)].node_count != len(self.nodes)}
+
+    # ---- access
+
+    def policy_of(self, secret):
+        return self.policies[self.current[secret].policy]
+
+    def admitted(self):
+        """Descriptions name these pairs. They include a workload whose new kernel the policy does not accept yet."""
+        return {(workload, name) for name, policy in self.used().items() if self.halted != f"policy/{name}" for workload in policy.kernels}
+
+    def is_accepted(self, workload):
+        return all(policy.kernels.get(workload, self.kernels[workload]) == self.kernels[workload] for policy in self.used().values())
+
+    def openers(self, secret):
+        if self.halted in ("network", f"policy/{self.current[secret].policy}"):
+            return set()
+        return {workload for workload, kernel in self.policy_of(secret).kernels.items() if kernel == self.kernels[workload]}
+
+    def revoke(self, workload):
+        del self.kernels[workload]
+        self.revoked.add(workload)
+        for policy in self.policies.values():
+            policy.kernels.pop(workload, None)
+
+    def fragile(self):
+        """Returns the secrets of which some version has no spare node."""
+        return [secret for secret, versions in self.versions.items() if any(version.tolerance == 0 for version in versions)]
+
+    # ---- changes
+
+    def waiting(self):
+        return {change.step: name for name, change in self.changes.items() if "waiting" in change.states}
+
+    def proposed(self):
+        """Returns the steps whose latest change waits or was lost."""
+        latest = {change.step: change.states for change in self.changes.values()}
+        return [step for step, states in latest.items() if states <= {"waiting", "outdated"}]
+
+    def outdate(self):
+        """The network has changed, so each change that waits may be lost."""
+        for name in self.waiting().values():
+            self.changes[name].states.add("outdated")
