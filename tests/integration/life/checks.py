@@ -65,11 +65,11 @@ def check_changes(people, report):
     assert set(re.findall(LOST, notes)) <= record.changes.keys(), f"nobody has proposed this:\n{notes}"
     for name, change in record.changes.items():
         state = listed.get(name)
-        assert state in change.states or (not state and change.states & ENDINGS and (record.failed or "waiting" not in change.states)), \
-            f"`change list --all` calls change {name} ({change.step}) {state}, but it is {' or '.join(sorted(change.states))}"
         if name in re.findall(LOST, notes):
             assert "outdated" in change.states and state in ("outdated", None), \
                 f"change {name} ({change.step}) is {state}, but: {re.search(f'change {name} was not applied.*', notes)[0]}"
+        assert state in change.states or (not state and change.states & ENDINGS and (record.failed or "waiting" not in change.states)), \
+            f"`change list --all` calls change {name} ({change.step}) {state}, but it is {' or '.join(sorted(change.states))}"
 
         if state == "outdated" and "waiting" in change.states:
             who = next(who for who in people.administrators if who not in change.signed[:2])

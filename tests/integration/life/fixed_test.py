@@ -20,7 +20,7 @@ LISTS = {
     "waiting_replacement": ["replace_node n3 n5", "repair", "replace_node n4 n6", "add_auditor erin", "give_up"],
     "dropped_workload": ["add_workload web-2 shop/", "remove_workload web-2", "drop_revoked web-2", "reuse_name web-2 shop/"],
     "lifted_halt": ["halt network", "lift_halt", "halt network", "lift_halt", "halt policy/carol", "lift_halt"],
-    "cancelled": ["propose add_auditor erin", "without n3 cancel add_auditor erin", "add_owner shop/ alice", "put shop/db"],
+    "cancelled": ["propose add_auditor erin", "without n3 cancel add_auditor erin", "without n1 add_owner shop/ alice", "wait 1", "put shop/db"],
     "lost": ["propose add_workload web-2 shop/", "add_workload web-3 shop/", "wait 5", "without n1 sign add_workload web-2 shop/"],
 
     # A fitted prefix is still one prefix
@@ -32,7 +32,7 @@ LISTS = {
 
     # A network that shrinks
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
-    "fit_during_replacement": ["replace_node n2 n5", "put shop/new", "repair"],
+    "fit_during_replacement": ["replace_node n2 n5", "repair", "add_node n6 dave", "replace_node n3 n7", "put shop/new", "repair", "fit shop/"],
 }
 
 if __name__ == "__main__":

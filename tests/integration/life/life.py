@@ -8,6 +8,7 @@
 import contextlib
 import inspect
 import os
+import time
 
 import access_steps
 import checks
@@ -38,6 +39,7 @@ class Life:
         with setup_page.programs_of(release) if release else contextlib.nullcontext():
             self.people = People(is_first_day)
         self.record, self.seed, self.is_thorough, self.steps = self.people.record, seed, is_thorough, []
+        self.start_s = time.monotonic()
 
     def act(self, step):
         """Returns the kind of step that has taken effect, if any."""
@@ -62,7 +64,7 @@ class Life:
         self.people.random.seed(f"{self.seed} {len(self.steps)}")
         try:
             kind = self.act(step)
-            print(f"{len(self.steps) + 1}: {step}", flush=True)
+            print(f"{len(self.steps) + 1}: {step} ({time.monotonic() - self.start_s:.0f} s)", flush=True)
             checks.check_all(self.people)
             if kind in CHANGES_REDUNDANCY and not self.record.failed:
                 checks.check_redundancy(self.people, self.is_thorough)

@@ -19,6 +19,8 @@ from world import until
 
 PEOPLE = (*ADMINISTRATORS, "ivan")
 HALF_APPLIED = "The new nodes are added"
+STATES = {(state, None): state for state in ANY_STATE} | {  # for each state and ending of the JSON
+    ("applied", "applied"): "applied", ("outdated", "lost"): "outdated", ("cancelled", "cancelled"): "cancelled", ("outdated", "cancelled"): "cancelled"}
 
 
 class Impossible(Exception):
@@ -87,7 +89,8 @@ class People(Follower):
         return self.do("alice", "invite").out.strip()
 
     def listed(self, options=""):
-        return {row["id"]: row["state"] for row in json.loads(self.do("alice", f"change list --json {options}").out)["changes"]}
+        rows = json.loads(self.do("alice", f"change list --json {options}").out)["changes"]
+        return {row["id"]: STATES.get((row["state"], row.get("ending") or None), f"{row['state']} and {row.get('ending')}") for row in rows}
 
     # ---- nodes
 
@@ -156,13 +159,23 @@ class People(Follower):
             allow("too many failures", self.record.failed, done)
 
     def type_past_rivals(self, who, command, step):
-        while (done := self.do(who, command, code=None)).code == 5:
-            rivals = [name for name in self.record.waiting().values() if name in done.out + done.err]
-            allow("rival", rivals and (self.record.failed or words.may_be_rivals(self.record, self.record.changes[rivals[0]], step)), done)
-            self.cancel(rivals[0])
-            if self.record.changes[rivals[0]].states != {"cancelled"}:
+        """People cancel a change that stands in their way."""
+        record = self.record
+        while (done := self.do(who, command, code=None)).code == 5 or (done.code == 2 and "which conflicts with this one" in done.err):
+            name = next((name for name in record.waiting().values() if f"enfilade change cancel {name}" in done.out + done.err), None)
+            if done.code == 5:
+                allow("rival", name and (record.failed or words.may_be_rivals(record, record.changes[name], step)), done)
+            else:
+                allow("conflict", name and who in record.changes[name].signed, done)
+            self.cancel(name)
+            if record.changes[name].states != {"cancelled"}:
                 break
         return done
+
+    def choose_signer(self, names):
+        """Those who have signed no waiting change come first, so that forgotten changes are lost rather than cancelled."""
+        busy = {who for name in self.record.waiting().values() for who in self.record.changes[name].signed}
+        return self.random.choice(sorted(set(names) - busy or names))
 
     def sign_once(self, step, request):
         """The next person signs the change that waits for this step, or proposes one. Returns its id and their result."""
@@ -170,9 +183,9 @@ class People(Follower):
         name = record.waiting().get(step)
         if name:
             asked = set(re.findall(r"\w+", record.changes[name].missing)) & set(PEOPLE)
-            who = self.random.choice(sorted(asked - set(record.changes[name].signed)) or ADMINISTRATORS)
+            who = self.choose_signer(asked - set(record.changes[name].signed) or ADMINISTRATORS)
         else:
-            who = request.proposer or self.random.choice(ADMINISTRATORS)
+            who = request.proposer or self.choose_signer(ADMINISTRATORS)
 
         command = request.command
         if command.startswith("plan "):
