@@ -50,6 +50,7 @@ def end_prefix(people, prefix, own_policy):
     """With `keep`, the prefix's own policy stays behind, with its workloads."""
     record = people.record
     require(len(record.targets()) > 2 and len(record.owners) > 1 and not any(other.startswith(prefix) for other in record.owners.keys() - {prefix}))
+    require(not record.replacement)
     own, removed = record.own(prefix), record.of_prefix(prefix, "old", "further", *["own"] * (own_policy != "keep"))
     for secret in [secret for secret in record.current if record.policy_of(secret).prefix == prefix]:
         people.discard(secret)
@@ -310,6 +311,7 @@ def roll_back(people, stored):
 def renew(people, stored):
     """The owner puts a new value, and withdraws the earlier ones."""
     record = people.record
+    require(not record.replacement)
     put(people, stored)
     people.do(record.owners[record.policy_of(stored).prefix][0], f"secret withdraw {stored} --before {record.current[stored].number}")
     record.versions[stored] = [record.current[stored]]

@@ -46,6 +46,7 @@ class Life:
         people, (word, _, rest) = self.people, step.partition(" ")
         if word == "without":
             node, _, rest = rest.partition(" ")
+            require(self.record.signers != {node})
             with people.stopped(node):
                 return self.act(rest)
         if word == "cancel":

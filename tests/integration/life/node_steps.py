@@ -59,6 +59,10 @@ def move_signer(people, node):
 
 # ---- replacements
 
+def has_ended(people):
+    return "applying" not in people.listed().values()
+
+
 def end_replacement(people, states):
     people.record.replacement = None
     for change in people.record.changes.values():
@@ -84,8 +88,8 @@ def replace_node(people, node, new_node):
                 if change.states == {"applying"} and change.step.endswith(f" {earlier[1]}"):
                     change.states = {"cancelled", "outdated"}
             forget_node(people, earlier[1])
-        until(lambda: {row["node"]: row["state"] for row in people.report()["nodes"]}.get(new_node) == "serving", 20, f"{new_node} serves")
-        if not json.loads(people.do("alice", "repair --dry-run --json", code=None).out)["consents"]:  # The old node has no share.
+        until(lambda: has_ended(people) or "`enfilade repair`" in people.do("c1", "change apply --wait 1s", code=None).err, 20, "the signer decides")
+        if has_ended(people):  # The old node had no share of a readable version.
             await_removal(people)
     return Request(f"add --replace {node}={new_node} --nodes {new_node}={operator}" + f" --signers {new_node}" * is_signer, effect)
 
@@ -106,7 +110,7 @@ def await_removal(people):
     record.nodes[new] = operator
     end_replacement(people, {"applied"})
     forget_node(people, old)
-    until(lambda: "applying" not in people.listed().values(), 20, "the replacement has ended")
+    until(lambda: has_ended(people), 20, "the replacement has ended")
 
 
 def give_up(people):
