@@ -11,6 +11,7 @@ from record import NEEDED_NODES, NO_TPM
 from world import until
 
 TARGETS_MAX, WORKLOADS_MAX, SECRETS_MAX = 4, 3, 6
+STILL_OPEN = r"could still open \S+ under policy ([^\s,]+)"
 
 
 # ---- prefixes and policies
@@ -241,7 +242,7 @@ def take_away(people, workload, target):
     further = {name for name, policy in others.items() if policy.kind == "further" and policy.prefix == target}
 
     targets = [target]
-    while named := set(re.findall(r"could still open \S+ under policy ([^\s,]+)", said := people.refusal(f"remove {workload} --for {','.join(targets)}"))):
+    while named := set(re.findall(STILL_OPEN, said := people.refusal(f"remove {workload} --for {','.join(targets)}"))):
         allow("another policy admits", named <= further | {name for name, policy in others.items() if policy.kind == "ended"}, said)
         targets += [f"policy/{name}" for name in sorted(named)]
     assert {f"policy/{name}" for name in further} <= set(targets), f"{workload} keeps {further}, and `remove --for {target}` accepts that"
@@ -305,7 +306,7 @@ def roll_back(people, stored):
     done = people.do(people.random.choice(record.owners[before.prefix]), f"secret rollback {stored} {versions[0].number}")
     record.current[stored] = versions[0]
     if NEEDED_NODES[after.node_count] < NEEDED_NODES[before.node_count]:
-        assert "warning" in done.err, f"the value returns to the weaker policy {versions[0].policy} without a warning:\n{done.out}{done.err}"
+        assert f"old policy {versions[0].policy}" in done.err, f"the value returns to a weaker policy without a warning:\n{done.out}{done.err}"
 
 
 def renew(people, stored):

@@ -5,6 +5,7 @@ import re
 from allowed import allow
 from record import ENDINGS
 from words import FIT, names_in
+from world import until
 
 LOST = r"change (\w+) was not applied, because"
 
@@ -27,6 +28,9 @@ def check_access(people):
             assert real < expected and record.failed, said
             allow("too many failures", len(record.failed) > version.tolerance or record.replacement, said)
         closed |= set() if real else {secret}
+
+    for workload in people.enrolling.keys() - record.kernels.keys():  # Its change waits, was cancelled or is lost.
+        assert all(people.net.opens(workload, secret).code != 0 for secret in record.current), f"{workload} was never added, and opens a secret"
     return closed
 
 
@@ -74,6 +78,8 @@ def check_changes(people, report):
         if state == "outdated" and "waiting" in change.states:
             who = next(who for who in people.administrators if who not in change.signed[:2])
             assert people.do(who, f"change sign {name}", code=None).code != 0, f"change {name} is called lost, and {who} can still sign it"
+            if [other.step for other in record.changes.values()].count(change.step) == 1 and not record.failed:
+                until(lambda name=name: name in re.findall(LOST, people.do("bob", "change list").out), 5, f"a note says that {name} is lost")
         if state in ENDINGS:
             change.states = {state}
 

@@ -15,14 +15,9 @@ READ_BACK = ("replace_node", "give_up", "add_auditor", "remove_auditor")  # The 
 
 
 def join(people, node, operator, is_signer=False):
-    net = people.net
-    if node not in net.machines:
+    if node not in people.record.joined:
         people.record.joined.add(node)
-        net.add(node, 10 + int(node[1:])).run("apt-get install enfilade-node")
-    elif node not in people.record.nodes:
-        return
-    region = {row["node"]: row["region"] for row in people.report()["nodes"]}.get(node, f"at-{node}")
-    people.do(node, f"node join {people.invitation()} --address {net[node].address} --region {region} --operator {operator}" + " --status-key" * is_signer)
+        people.net.new_node(node, operator, "--status-key" * is_signer)
 
 
 def add_node(people, new_node, operator):
@@ -53,7 +48,9 @@ def move_signer(people, node):
     """The node runs the standby signer from now on."""
     record = people.record
     require(node not in record.signers)
-    join(people, node, record.nodes[node], is_signer=True)
+    region, = (row["region"] for row in people.report()["nodes"] if row["node"] == node)
+    place = f"--address {people.net[node].address} --region {region} --operator {record.nodes[node]}"
+    people.do(node, f"node join {people.invitation()} {place} --status-key")
     return Request(f"add --only-signers c1,{node}", lambda _: setattr(record, "signers", {"c1", node}))
 
 
@@ -128,6 +125,7 @@ def give_up(people):
 def fail_successor(people, failure):
     """The new node of a replacement that has begun, or that waits for a signature, is lost, reset or revoked."""
     record = people.record
+    require(record.failed or record.has_spares())
     proposed = [step.split()[-1] for step in record.waiting() if step.startswith("replace_node ") and failure != "revoked"]
     require(nodes := [node for node in [*(record.replacement or ())[1:2], *proposed] if node not in record.failed and people.is_on(node)])
     record.failed.add(nodes[0])
@@ -142,7 +140,7 @@ def fail_successor(people, failure):
 
 def stop_node(people, node):
     """A node stops only while all others serve. A successor may fail besides."""
-    require(not people.record.failed)
+    require(not people.record.failed and people.record.has_spares())
     people.do(node, "node stop")
     people.record.failed.add(node)
     lose_track(people.record)
@@ -159,11 +157,11 @@ def follow_advice(people):
         print(f"    {trouble}: {people.clear_if_present(trouble)}", flush=True)
 
 
-def read_back(people, count):
+def read_back(people):
     """The follower has chosen its own way, so the record takes the nodes from the roster, and tries what the auditors can do."""
     record, report = people.record, people.report()
     nodes = {row["node"]: row["operator"] for row in report["nodes"] if row["role"] == "hsm"}
-    assert sorted(nodes.values()) == count, f"the advice has led to the nodes {nodes}"
+    assert sorted(nodes.values()) == sorted(record.nodes.values()), f"the advice has led to the nodes {nodes}"
     record.nodes, record.replacement, record.failed = nodes, None, set()
     record.signers = {"c1"} | set(re.findall(r"name: (n\d+), key:", people.do("alice", "plan --export").out))
     record.auditors = {name for name in ("erin", "frank") if name in people.net.machines and access_steps.can_read(people, name)}
@@ -178,10 +176,10 @@ def read_back(people, count):
 
 
 def recover(people):
-    """People do what the descriptions have told them, and then only what status and the errors say. That must lead to a network in which
+    """People do only what status and the errors say. That must lead to a network in which
     all nodes serve, nothing is pending, a further change is applied, and every secret has a spare."""
     record = people.record
-    require(record.failed or record.replacement)
+    require(record.failed or (record.replacement and record.has_spares()))
     for step, name in record.waiting().items():
         if not step.startswith(READ_BACK):
             people.cancel(name)
@@ -195,7 +193,7 @@ def recover(people):
     record.outdate()
 
     is_auditor = "frank" not in record.auditors
-    read_back(people, sorted(record.nodes.values()))
+    read_back(people)
     assert ("frank" in record.auditors) == is_auditor, "the further change has no effect"
     assert becomes_true(lambda: not people.listed(), 60), f"changes are still pending: {people.listed()}"
     for version in record.current.values():

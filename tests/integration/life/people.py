@@ -20,7 +20,8 @@ from world import until
 PEOPLE = (*ADMINISTRATORS, "ivan")
 HALF_APPLIED = "The new nodes are added"
 STATES = {(state, None): state for state in ANY_STATE} | {  # for each state and ending of the JSON
-    ("applied", "applied"): "applied", ("outdated", "lost"): "outdated", ("cancelled", "cancelled"): "cancelled", ("outdated", "cancelled"): "cancelled"}
+    ("applied", "applied"): "applied", ("outdated", "lost"): "outdated",
+    ("cancelled", "cancelled"): "cancelled", ("outdated", "cancelled"): "cancelled"}
 
 
 class Impossible(Exception):
@@ -133,7 +134,8 @@ class People(Follower):
         command = f"secret put {secret}" + f" --policy {policy}" * (rules.kind == "further" and secret not in record.current)
         done = self.net.do(who, command, stdin=value.encode(), code=None)
         if done.code == 2 and "--policy" in done.err:
-            allow("choice of a policy", secret not in record.current and any(other.kind in ("further", "ended") for other in record.policies.values()), done)
+            has_choice = any(other.kind in ("further", "ended") for other in record.policies.values())
+            allow("choice of a policy", secret not in record.current and has_choice, done)
             done = self.net.do(who, f"{command} --policy {policy}", stdin=value.encode(), code=None)
         if done.code != 0:
             allow("too many failures", record.failed or (self.off and rules.tolerance == 0), done)
@@ -141,7 +143,7 @@ class People(Follower):
             self.note_value(secret, policy, value, done)
 
     def note_value(self, secret, policy, value, done):
-        number, tolerance = words.check_put(self.record, policy, done, is_whole=not self.off and not self.record.failed)
+        number, tolerance = words.check_put(self.record, policy, done, self.off)
         self.record.current[secret] = Version(number, policy, value, tolerance)
         self.record.versions.setdefault(secret, []).append(self.record.current[secret])
 

@@ -20,7 +20,7 @@ STEP_COUNT = int(os.environ.get("ENFILADE_STEPS", "12"))
 USUAL = {"add_prefix": 4, "end_prefix": 3, "copy_policy": 1, "fit": 16, "add_owner": 3, "remove_owner": 4, "add_auditor": 1, "remove_auditor": 2,
          "add_approvers": 1, "remove_approver": 8, "add_workload": 6, "remove_workload": 2, "drop_revoked": 4, "reuse_name": 8, "grant": 8,
          "take_away": 4, "admit": 4, "rebuild": 2, "put": 5, "roll_back": 5, "renew": 2, "revoke": 1, "halt": 1, "wait": 3, "add_node": 4,
-         "remove_node": 8, "move_signer": 1, "replace_node": 3, "stop_node": 0.5, "fail_successor": 4, "sign": 8, "cancel": 2}
+         "remove_node": 8, "move_signer": 1, "replace_node": 3, "stop_node": 0.5, "fail_successor": 4, "sign": 14, "cancel": 3}
 WHILE_REPLACING = USUAL | {"repair": 10, "give_up": 4, "fail_successor": 8, "stop_node": 3, "recover": 2, "move_signer": 0}
 AFTER_FAILURE = {"recover": 6, "replace_node": 2, "give_up": 2, "fail_successor": 4, "add_auditor": 1, "remove_auditor": 1, "put": 1, "sign": 4,
                  "cancel": 1}
@@ -91,7 +91,7 @@ def main():
 
     if life.record.halted:
         life.take("lift_halt")
-    if life.record.failed or life.record.replacement:
+    if life.record.failed:
         life.take("recover")
     print(dict(collections.Counter(word for step in life.steps for word in step.split() if word in {*WHILE_REPLACING, "propose", "without"})))
 

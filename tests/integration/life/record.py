@@ -108,6 +108,10 @@ class Record:
         """Returns the secrets of which some version has no spare node."""
         return [secret for secret, versions in self.versions.items() if any(version.tolerance == 0 for version in versions)]
 
+    def has_spares(self):
+        """Do all current values, and all new ones, tolerate a failure?"""
+        return all(item.tolerance for item in [*self.current.values(), *(policy for policy in self.used().values() if policy.kind != "old")])
+
     # ---- changes
 
     def waiting(self):

@@ -13,17 +13,16 @@ def names_in(text):
     return set(re.findall(r"[\w/-]+(?:\.[\w/-]+)*", text))
 
 
-def check_put(record, policy, done, is_whole):
-    """Returns the version and the tolerance that a put has announced. `is_whole` says that no node is down."""
+def check_put(record, policy, done, off):
+    """Returns the new version's number, and its tolerance once the nodes in `off` are back. Without a workload, put names no tolerance."""
     number, named = re.search(r"version (\d+), under policy ([\w.-]+)\.", done.out).groups()
     tolerance = int((re.findall(r"It tolerates (\d+)", done.out) or [0])[0])
-    if is_whole and "nobody can pass" in done.out and not record.policies[policy].kernels:
-        tolerance = record.policies[policy].tolerance
+    rules = record.policies[policy]
     assert named == policy, f"the value must get policy {policy}:\n{done.out}"
-    if is_whole:
-        assert tolerance >= record.policies[policy].tolerance, f"no description has said that new values tolerate less:\n{done.out}{done.err}"
-        record.policies[policy].tolerance = tolerance
-    return int(number), tolerance
+    if not record.failed and not off and rules.kernels:
+        assert tolerance >= rules.tolerance, f"no description has said that new values tolerate less:\n{done.out}{done.err}"
+        rules.tolerance = tolerance
+    return int(number), tolerance if record.failed else rules.tolerance
 
 
 def may_be_rivals(record, change, step):
