@@ -93,6 +93,9 @@ def fit(people, prefix):
 def can_put(people, person, prefix):
     secret = f"{prefix}probe{next(people.numbers)}"
     done = people.net.do(person, f"secret put {secret} --policy {people.record.own(prefix)}", stdin=b"probe", code=None)
+    if "removes your key from the team" in done.err:
+        allow("owner who is leaving", person not in people.record.staying(prefix), done)
+        return True
     return done.code == 0 and people.do(person, f"secret rm {secret}").code == 0
 
 
@@ -110,7 +113,7 @@ def add_owner(people, prefix, person):
 
 def remove_owner(people, prefix, person):
     record = people.record
-    require(person in record.owners[prefix] and len(record.owners[prefix]) > 1)
+    require(person in record.owners[prefix] and set(record.staying(prefix)) - {person})
 
     def effect(_):
         record.owners[prefix].remove(person)
@@ -303,7 +306,7 @@ def roll_back(people, stored):
     record = people.record
     require(versions := [version for version in record.versions[stored] if version is not record.current[stored]])
     before, after = record.policy_of(stored), record.policies[versions[0].policy]
-    done = people.do(people.random.choice(record.owners[before.prefix]), f"secret rollback {stored} {versions[0].number}")
+    done = people.do(people.random.choice(record.staying(before.prefix)), f"secret rollback {stored} {versions[0].number}")
     record.current[stored] = versions[0]
     if NEEDED_NODES[after.node_count] < NEEDED_NODES[before.node_count]:
         assert f"old policy {versions[0].policy}" in done.err, f"the value returns to a weaker policy without a warning:\n{done.out}{done.err}"
@@ -314,7 +317,7 @@ def renew(people, stored):
     record = people.record
     require(not record.replacement)
     put(people, stored)
-    people.do(record.owners[record.policy_of(stored).prefix][0], f"secret withdraw {stored} --before {record.current[stored].number}")
+    people.do(record.staying(record.policy_of(stored).prefix)[0], f"secret withdraw {stored} --before {record.current[stored].number}")
     record.versions[stored] = [record.current[stored]]
 
 

@@ -6,6 +6,7 @@ from world import TOP
 SENTENCES = {
     "rival": ("reference/network.md", "They sign a rival only if their own plan has the same documents and revocations."),
     "conflict": ("changes.md", "Of two pending changes, usually only one can be applied."),
+    "owner who is leaving": ("guides/teams.md", "a key cannot put while its removal is pending"),
     "choice of a policy": ("reference/network.md", "`put` needs `--policy` for a new name that such a policy could serve"),
     "choice of values": ("reference/network.md", "The other policies have different values for an enrolled workload."),
     "no values": ("reference/network.md", "No policy has values for an enrolled workload with a TPM."),

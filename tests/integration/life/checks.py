@@ -78,7 +78,8 @@ def check_changes(people, report):
         if state == "outdated" and "waiting" in change.states:
             who = next(who for who in people.administrators if who not in change.signed[:2])
             assert people.do(who, f"change sign {name}", code=None).code != 0, f"change {name} is called lost, and {who} can still sign it"
-            if [other.step for other in record.changes.values()].count(change.step) == 1 and not record.failed:
+            is_repeated = [other.step for other in record.changes.values()].count(change.step) > 1
+            if change.states == {"waiting", "outdated"} and not is_repeated and not record.failed:
                 until(lambda name=name: name in re.findall(LOST, people.do("bob", "change list").out), 5, f"a note says that {name} is lost")
         if state in ENDINGS:
             change.states = {state}

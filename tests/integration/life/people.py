@@ -126,11 +126,11 @@ class People(Follower):
 
     # ---- values
 
-    def store(self, secret, policy, who=None):
+    def store(self, secret, policy):
         """An owner puts a value, which must get this policy."""
         record, value = self.record, f"value {next(self.numbers)}"
         rules = record.policies[policy]
-        who = who or self.random.choice(record.owners[rules.prefix])
+        who = self.random.choice(record.staying(rules.prefix))
         command = f"secret put {secret}" + f" --policy {policy}" * (rules.kind == "further" and secret not in record.current)
         done = self.net.do(who, command, stdin=value.encode(), code=None)
         if done.code == 2 and "--policy" in done.err:
@@ -148,7 +148,7 @@ class People(Follower):
         self.record.versions.setdefault(secret, []).append(self.record.current[secret])
 
     def discard(self, secret):
-        self.do(self.record.owners[self.record.policy_of(secret).prefix][0], f"secret rm {secret}")
+        self.do(self.record.staying(self.record.policy_of(secret).prefix)[0], f"secret rm {secret}")
         del self.record.current[secret], self.record.versions[secret]
 
     # ---- changes
@@ -229,4 +229,4 @@ class People(Follower):
                 request.effect(read[-1])
             self.await_nodes()
         if request.is_in_force:
-            assert request.is_in_force() != is_left_waiting, f"`{request.command}` has the wrong effect after:\n{done.out}"
+            assert request.is_in_force() != is_left_waiting, f"`{request.command}` has the wrong effect: {self.net.transcript[-1]}"

@@ -117,6 +117,10 @@ class Record:
     def waiting(self):
         return {change.step: name for name, change in self.changes.items() if "waiting" in change.states}
 
+    def staying(self, prefix):
+        """Returns the owners whose removal does not wait."""
+        return [owner for owner in self.owners[prefix] if f"remove_owner {prefix} {owner}" not in self.waiting()]
+
     def proposed(self):
         """Returns the steps whose latest change waits or was lost."""
         latest = {change.step: change.states for change in self.changes.values()}
