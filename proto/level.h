@@ -59,6 +59,9 @@
  *       SaltsGet.author, Salts.author, Salt.holders; Health.copies
  *   9   release 0.9, only in networks with people's hardware keys: signatures in the SSHSIG form;
  *       a root's line `# accept-sshsig`, a change's `raise-level`
+ *  10   release 0.10, for connections only: Request.ending and .ended_ms, Board.ended;
+ *       RequestEnding, Salt.ending, SaltsGet.with_inputs = 2;
+ *       TokenPublic.signing_keys, Health.signing_keys and .lists_signing_keys
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -69,7 +72,7 @@
 #define LEVEL_FIRST 1u /* assumed for a peer that does not negotiate */
 #define LEVEL_SECOND 2u
 #define LEVEL_NEWEST 6u /* of a network, until a change raises it to LEVEL_SSHSIG */
-#define LEVEL_NEWEST_CONNECTION 9u
+#define LEVEL_NEWEST_CONNECTION 10u
 
 /* The first level that has each feature. It is the network's level, unless the comment says "of a connection". */
 #define LEVEL_ENTRY_RELEASE 2u /* a START entry names its release */
@@ -140,6 +143,9 @@
 #define LEVEL_NAMES 8u /* of a connection: nodes copy the names of entries, and the logs of nodes that have left */
 
 #define LEVEL_SSHSIG 9u /* people may sign in the SSHSIG form (common/crypto/signature.h) */
+
+#define LEVEL_ENDINGS 10u      /* of a connection: a node says how each request for approval has ended */
+#define LEVEL_SIGNING_KEYS 10u /* of a connection: a node lists the signing keys in its HSM */
 
 /* Refuses a feature below its level. Returns 0 if the network's level `present` is at least `needed`, and otherwise
  * `code`, with a text that names both levels and says how to raise the level. `feature` is a printf format for the

@@ -167,7 +167,8 @@ enum repair_action {
     X(PIECES, 0x86, pieces, 8 * 1024 * 1024)                                                                           \
     X(REQUEST, 0x87, request, 20 * 1024)                                                                               \
     X(KEY_INPUT, 0x88, key_input, 68 * 1024)                                                                           \
-    X(ENTRY_DETAILS, 0x89, entry_details, 2048)
+    X(ENTRY_DETAILS, 0x89, entry_details, 2048)                                                                        \
+    X(REQUEST_ENDING, 0x8a, request_ending, 72 * 1024)
 
 enum message_type {
 #define MESSAGE_ENUM(name, type, field, max) MESSAGE_##name = (type),

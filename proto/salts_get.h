@@ -6,6 +6,9 @@
 #define SALTS_ONLY_DOCUMENTS 2u
 #define SALTS_LEVEL_6_DETAILS 3u /* a node before level 6 takes it for 1, which asks for the details of level 5 */
 
+/* SaltsGet.with_inputs */
+#define SALTS_WITH_ENDINGS 2u /* a node before level 10 takes it for 1, which asks for the inputs alone */
+
 /* SegmentGet.former */
 #define FORMER_CONFIRMED 1u
 #define FORMER_NEWEST 2u

@@ -1,6 +1,7 @@
 /* shape: the tables of all messages. */
 #include "proto/shape.h"
 #include "proto/enfilade.pb-c.h"
+#include "proto/request_ending.h"
 #include "proto/salts_get.h"
 #include <stddef.h>
 
@@ -34,6 +35,8 @@
 #define BINDINGS_LEN_MAX (32 * 64)
 #define PCR_SIGNATURES_MAX (64 * 1024)
 #define REASON_MAX 200
+#define SIGNING_KEYS_LEN_MAX (256 * HASH_MAX)
+#define ENDING_MAX (72 * 1024)
 #define TOPIC_MAX 160
 #define CURSOR_MAX 256
 #define ITEM_MAX (3 * 1024 * 1024)
@@ -173,7 +176,8 @@ DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_
        SINCE(LEVEL_BOUND, token_public, unprotected, BYTES, 256 * HASH_MAX, NULL),
        SINCE(LEVEL_ROTATION, token_public, next_keys, BYTES, 3 * POINT_MAX, NULL),
        SINCE(LEVEL_WORKERS, token_public, workers, U64, 0, NULL),
-       SINCE(LEVEL_COUNTS, token_public, counts_fault, TEXT, TEXT_MAX, NULL))
+       SINCE(LEVEL_COUNTS, token_public, counts_fault, TEXT, TEXT_MAX, NULL),
+       SINCE(LEVEL_SIGNING_KEYS, token_public, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),
@@ -252,7 +256,9 @@ DEFINE(health, U(health, level), U(health, network_level), L(health, peers, heal
        SINCE(LEVEL_VERDICT, health, refusals, LIST, 256, &shape_refusal),
        SINCE(LEVEL_VERDICT, health, issuers, BYTES, 20000 * 48, NULL), SINCE(LEVEL_TEAMS, health, set_aside_count, U64, 0, NULL),
        SINCE(LEVEL_TEAMS, health, set_aside, LIST, 64, &shape_health_line), SINCE(LEVEL_TEAMS, health, users, BYTES, 20000 * 41, NULL),
-       SINCE(LEVEL_NAMES, health, copies, LIST, LOG_COPIES_MAX, &shape_log_copy))
+       SINCE(LEVEL_NAMES, health, copies, LIST, LOG_COPIES_MAX, &shape_log_copy),
+       SINCE(LEVEL_SIGNING_KEYS, health, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL),
+       SINCE(LEVEL_SIGNING_KEYS, health, lists_signing_keys, U64, 0, NULL))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128),
        SINCE(LEVEL_ROTATION, margins_get, seal, BYTES, POINT_MAX, NULL))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
@@ -270,9 +276,11 @@ DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, 
 DEFINE(request, B(request, chain, 16 * 1024), U(request, stage), B(request, eid, HASH_MAX), B(request, device_key, HASH_MAX),
        B(request, client_nonce, NONCE_MAX), S(request, device, WORD_MAX), B(request, address, 16),
        S(request, from, WORD_MAX), S(request, reason, REASON_MAX), U(request, until_ms), U(request, is_guest),
-       U(request, is_awaited), SINCE(LEVEL_REQUEST_CALLER, request, caller, BYTES, 2048, NULL))
+       U(request, is_awaited), SINCE(LEVEL_REQUEST_CALLER, request, caller, BYTES, 2048, NULL),
+       SINCE(LEVEL_ENDINGS, request, ending, U64, 0, NULL), SINCE(LEVEL_ENDINGS, request, ended_ms, U64, 0, NULL))
 DEFINE(uses, B(uses, standing, HASH_MAX), U(uses, count))
-DEFINE(board, L(board, requests, request, 256), L(board, notes, note, 512), L(board, uses, uses, 512))
+DEFINE(board, L(board, requests, request, 256), L(board, notes, note, 512), L(board, uses, uses, 512),
+       SINCE(LEVEL_ENDINGS, board, ended, LIST, BOARD_ENDED_MAX, &shape_request))
 DEFINE(post, B(post, note, APPROVAL_MAX))
 DEFINE(posted, U(posted, code), T(posted, text))
 static const struct shape shape_heads_get = {&enfilade__heads_get__descriptor, sizeof(struct msg_heads_get), NULL, 0};
@@ -283,7 +291,10 @@ DEFINE(salts_get, U(salts_get, from), SINCE(3, salts_get, with_inputs, U64, 0, N
        SINCE(LEVEL_OWNER_RECORDS, salts_get, secret_id, BYTES, ID_MAX, NULL), SINCE(LEVEL_NAMES, salts_get, author, STRING, WORD_MAX, NULL))
 DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX),
        SINCE(3, salt, input, BYTES, CHAIN_MAX + 2 * BODY_MAX, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, salt, details, BYTES, BODY_MAX, NULL), SINCE(LEVEL_NAMES, salt, holders, STRING, HOLDERS_MAX_LEN, NULL))
+       SINCE(LEVEL_OWNER_RECORDS, salt, details, BYTES, BODY_MAX, NULL), SINCE(LEVEL_NAMES, salt, holders, STRING, HOLDERS_MAX_LEN, NULL),
+       SINCE(LEVEL_ENDINGS, salt, ending, BYTES, ENDING_MAX, NULL))
+DEFINE(request_ending, U(request_ending, ending), S(request_ending, reason, REASON_MAX),
+       L(request_ending, approvers, approver, REQUEST_ENDING_ANSWERS_MAX), B(request_ending, notes, REQUEST_ENDING_ANSWERS_MAX * APPROVAL_MAX))
 DEFINE(entry_details, B(entry_details, owner, HASH_MAX), B(entry_details, id, ID_MAX), S(entry_details, name, DETAIL_MAX),
        U(entry_details, version), S(entry_details, operation, WORD_MAX), S(entry_details, device, WORD_MAX),
        B(entry_details, device_key, HASH_MAX), T(entry_details, subject), S(entry_details, action, WORD_MAX),

@@ -105,7 +105,8 @@ static void describe_level(unsigned level, struct buf *out)
         const struct shape *shape = shape_find((enum message_type)type);
         const bool is_of_level_5 = type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE ||
                                    type == MESSAGE_SUBTREES_GET || type == MESSAGE_SUBTREES;
-        if (shape == NULL || (is_of_level_5 && level < 5) || (type == MESSAGE_NAMES && level < LEVEL_NAMES))
+        if (shape == NULL || (is_of_level_5 && level < 5) || (type == MESSAGE_NAMES && level < LEVEL_NAMES) ||
+            (type == MESSAGE_REQUEST_ENDING && level < LEVEL_ENDINGS))
             continue;
         buf_printf(out, "\n%u %u ", level, type);
         describe(shape, level, out);

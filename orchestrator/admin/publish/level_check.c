@@ -116,7 +116,7 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
 
 int level_check_signer(const struct msg_signer *signer, uint64_t level, struct err *err)
 {
-    if (signer->level < level && signer->level < LEVEL_NEWEST_CONNECTION)
+    if (signer->level < level && signer->level < LEVEL_SSHSIG) /* later levels change nothing for a signer */
         return err_set(err, ERR_VERSION,
                        "the signer %.*s still runs release 0.%llu; upgrade its host, and run `systemctl restart "
                        "enfilade-signer` there",
