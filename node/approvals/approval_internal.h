@@ -1,7 +1,7 @@
 /* approval_internal: the state that the files of this directory share.
  *
- * Calls go in one direction: subscriber.c, approval_state.c, request_check.c, subscriber_notify.c,
- * approval_notes.c, approval_table.c. */
+ * Calls go in one direction: subscriber.c, approval_state.c, request_check.c, request_ended.c,
+ * subscriber_notify.c, approval_notes.c, approval_table.c. */
 #ifndef ENFILADE_NODE_APPROVALS_APPROVAL_INTERNAL_H
 #define ENFILADE_NODE_APPROVALS_APPROVAL_INTERNAL_H
 
@@ -18,7 +18,10 @@ struct request {
     struct subscriber *waiter;                               /* or NULL */
     uint64_t unattended_ms;                                  /* monotonic time since which it has had no waiter */
     bool is_announced;
-    bool again; /* a standing approval arrived after the visit, so the workload should visit again */
+    bool again;                 /* a standing approval arrived after the visit, so the workload should visit again */
+    enum request_ending ending; /* a refused or failed request has one while it is still announced */
+    uint64_t ended_ms;
+    uint64_t refused_until_ms; /* when its refusal expires, or 0 */
     struct request *next;
 };
 
@@ -33,6 +36,7 @@ struct approval_state {
     approval_denied_callback denied;
     void *arg;
     struct request *requests;     /* the oldest first */
+    struct request *ended;        /* no longer announced; the newest first */
     struct approval_entry *notes; /* the oldest first */
     struct subscriber *subscribers;
     uint64_t status_version; /* of the status against which the subscribers were last checked */
@@ -43,6 +47,11 @@ struct approval_state {
 static inline const struct document *approval_state_status(const struct approval_state *b)
 {
     return shelf_last_status(b->node->shelf);
+}
+
+static inline bool request_is_about(const struct request *r, const struct approval_context *c)
+{
+    return hash_equal(r->c.asked.subject, c->asked.subject) && str_equal(r->c.asked.stage, c->asked.stage);
 }
 
 /* ---- approval_state.c */
@@ -60,6 +69,14 @@ void request_note_versions(const struct approval_state *b, struct request *r); /
 /* Returns true, with the cause, if the current documents rule out a grant for this request. Missing or expired
  * documents of the network rule out nothing, because they may arrive in time. */
 bool request_is_obsolete(const struct approval_state *b, const struct request *r, uint64_t now_ms, struct err *why);
+
+/* ---- request_ended.c */
+
+void request_free(struct request *r);                                                 /* It must be in no list. */
+void request_ended_add(struct approval_state *b, struct request *r, uint64_t now_ms); /* takes ownership */
+/* Forgets the earlier ending of a request that is announced again. */
+void request_ended_forget(struct approval_state *b, const struct request *r);
+void request_ended_trim(struct approval_state *b, uint64_t now_ms); /* frees those that are too old or too many */
 
 /* ---- approval_notes.c */
 

@@ -54,37 +54,18 @@ static struct request *request_new(struct approval_state *b, const struct approv
     return r;
 }
 
-static void request_free(struct approval_state *b, struct request *r)
+static void request_unlink(struct approval_state *b, const struct request *r)
 {
     struct request **at = &b->requests;
     while (*at != r)
         at = &(*at)->next;
     *at = r->next;
-
-    document_unref(r->policy);
-    document_unref(r->chain);
-    for (size_t i = 0; i < CHAIN_ENVELOPES_MAX; i++)
-        document_unref(r->envelopes[i]);
-    message_free(r->record);
-    free(r);
 }
 
-/* `code` is sent to the waiting workload. */
-static void request_end(struct approval_state *b, struct request *r, int code)
+static void request_drop(struct approval_state *b, struct request *r)
 {
-    struct row_key key = key_of(r);
-    bool was_announced = r->is_announced;
-    const bool has_caller = r->record->request.caller.len > 0;
-    subscriber_deny(r->waiter, code);
-    request_free(b, r);
-
-    if (!was_announced)
-        return;
-    approval_table_delete(b->node, &key);
-    key.kind = ROW_CALLER;
-    if (has_caller)
-        approval_table_delete(b->node, &key);
-    subscriber_notify_approvers(b);
+    request_unlink(b, r);
+    request_free(r);
 }
 
 static struct approval_tally tally_of(const struct approval_state *b, const struct request *r, uint64_t now_ms)
@@ -92,6 +73,43 @@ static struct approval_tally tally_of(const struct approval_state *b, const stru
     struct approval_tally tally = {.count = 0};
     approval_state_tally(b, &r->c, now_ms, &tally);
     return tally;
+}
+
+/* A grant outweighs a refusal, and both outweigh the other endings. A failure stays until one of them follows. */
+static void set_ending(const struct approval_state *b, struct request *r, enum request_ending ending, uint64_t now_ms)
+{
+    const struct approval *no = tally_of(b, r, now_ms).no;
+    r->refused_until_ms = no != NULL ? no->expires_ms : 0;
+    if (no != NULL && ending != REQUEST_GRANTED)
+        ending = REQUEST_REFUSED;
+
+    const bool is_decided = ending == REQUEST_GRANTED || ending == REQUEST_REFUSED;
+    if (r->ending == ending || r->ending == REQUEST_GRANTED || (r->ending == REQUEST_FAILED && !is_decided))
+        return;
+    r->ending = ending;
+    r->ended_ms = now_ms;
+}
+
+static void request_end(struct approval_state *b, struct request *r, enum request_ending ending, uint64_t now_ms)
+{
+    /* After `not-found`, the workload visits again. */
+    const bool has_run_out = ending == REQUEST_EXPIRED || ending == REQUEST_CANCELLED;
+    subscriber_deny(r->waiter, has_run_out ? ERR_APPROVALS : ERR_NOT_FOUND);
+    if (!r->is_announced) {
+        request_drop(b, r);
+        return;
+    }
+
+    struct row_key key = key_of(r);
+    approval_table_delete(b->node, &key);
+    key.kind = ROW_CALLER;
+    if (r->record->request.caller.len > 0)
+        approval_table_delete(b->node, &key);
+
+    set_ending(b, r, ending, now_ms);
+    request_unlink(b, r);
+    request_ended_add(b, r, now_ms);
+    subscriber_notify_approvers(b);
 }
 
 /* ---- filing */
@@ -109,7 +127,7 @@ static void drop_oldest_if_full(struct approval_state *b)
     }
 
     if (filed >= APPROVAL_STATE_REQUESTS_MAX)
-        request_free(b, oldest);
+        request_drop(b, oldest);
 }
 
 static int pack(const struct msg_request *request, unsigned level, struct buf *ret, struct err *err)
@@ -202,6 +220,7 @@ int request_announce(struct approval_state *b, struct request *r)
     if (request->caller.len > 0)
         TRY(approval_table_write(b->node, &key, request->until_ms, request->caller, NULL, NULL, NULL));
     r->is_announced = true;
+    request_ended_forget(b, r);
 
     const struct approval *asked = &r->c.asked;
     char id[APPROVAL_SHORT_ID_LEN + 1];
@@ -226,9 +245,14 @@ void request_apply_note(struct approval_state *b, const struct approval *a, uint
             struct err why = {.code = 0};
             (void)err_set(&why, ERR_REFUSED, "%s" UNICODE_LINE_QUOTE "%s", a->signer.name, a->comment);
             b->denied(b->arg, &r->record->request, &r->c, r->policy, r->envelopes[0], a, &why);
+            set_ending(b, r, REQUEST_REFUSED, now_ms);
         }
         subscriber_notify(r->waiter);
     }
+
+    for (struct request *r = b->ended; r != NULL; r = r->next)
+        if (hash_equal(r->c.asked.subject, a->subject))
+            set_ending(b, r, r->ending, now_ms);
 
     subscriber_notify_approvers(b);
 }
@@ -242,14 +266,25 @@ void approval_state_set_used(struct approval_state *b, const struct approval *st
         }
 }
 
+static struct request *find_in(struct request *list, const struct approval_context *c)
+{
+    while (list != NULL && !request_is_about(list, c))
+        list = list->next;
+    return list;
+}
+
 void approval_state_granted(struct approval_state *b, const struct approval_context *c)
 {
-    struct request *r = b->requests;
-    while (r != NULL &&
-           (!hash_equal(r->c.asked.subject, c->asked.subject) || !str_equal(r->c.asked.stage, c->asked.stage)))
-        r = r->next;
+    const uint64_t now_ms = node_believed_ms(b->node);
+    struct request *r = find_in(b->ended, c);
+    if (r != NULL) {
+        set_ending(b, r, REQUEST_GRANTED, now_ms);
+        subscriber_notify_approvers(b);
+    }
+
+    r = find_in(b->requests, c);
     if (r != NULL)
-        request_end(b, r, ERR_NOT_FOUND);
+        request_end(b, r, REQUEST_GRANTED, now_ms);
 }
 
 /* Only an unanswered request ends with a denial. A refused one has its entry already, and an approved one is granted
@@ -269,8 +304,9 @@ size_t approval_state_count_waiting(const struct approval_state *b)
     return count;
 }
 
-static void request_expire(struct approval_state *b, struct request *r, uint64_t now_ms, const char *occasion)
+static void request_expire(struct approval_state *b, struct request *r, enum request_ending ending, uint64_t now_ms)
 {
+    const char *occasion = ending == REQUEST_EXPIRED ? "the request expired" : "the workload disconnected";
     struct approval_tally tally = tally_of(b, r, now_ms);
     struct err why = {.code = 0};
     (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
@@ -278,7 +314,7 @@ static void request_expire(struct approval_state *b, struct request *r, uint64_t
 
     if (is_unanswered(r, &tally))
         b->denied(b->arg, &r->record->request, &r->c, r->policy, r->envelopes[0], NULL, &why);
-    request_end(b, r, ERR_APPROVALS);
+    request_end(b, r, ending, now_ms);
 }
 
 void request_end_obsolete(struct approval_state *b, struct request *r, const struct err *why, uint64_t now_ms)
@@ -290,7 +326,7 @@ void request_end_obsolete(struct approval_state *b, struct request *r, const str
     const struct approval_tally tally = tally_of(b, r, now_ms);
     if (is_unanswered(r, &tally))
         b->denied(b->arg, &r->record->request, &r->c, r->policy, r->envelopes[0], NULL, why);
-    request_end(b, r, ERR_NOT_FOUND);
+    request_end(b, r, REQUEST_OBSOLETE, now_ms);
 }
 
 /* Continues where the last tick has stopped. */
@@ -323,12 +359,13 @@ void approval_state_tick(struct approval_state *b)
     for (struct request *r = b->requests, *next = NULL; r != NULL; r = next) {
         next = r->next;
         if (r->record->request.until_ms <= now_ms)
-            request_expire(b, r, now_ms, "the request expired");
+            request_expire(b, r, REQUEST_EXPIRED, now_ms);
         else if (r->waiter == NULL && clock_monotonic_ms(&b->node->clock) - r->unattended_ms > APPROVAL_STATE_GRACE_MS)
-            request_expire(b, r, now_ms, "the workload disconnected");
+            request_expire(b, r, REQUEST_CANCELLED, now_ms);
     }
 
     end_obsolete_requests(b, now_ms);
+    request_ended_trim(b, now_ms);
     approval_notes_expire(b, now_ms);
 
     b->ticks++;
@@ -459,7 +496,8 @@ void approval_state_free(struct approval_state *b)
     if (b == NULL)
         return;
     while (b->requests != NULL)
-        request_free(b, b->requests);
+        request_drop(b, b->requests);
+    request_ended_trim(b, UINT64_MAX);
     approval_notes_expire(b, UINT64_MAX);
     free(b);
 }

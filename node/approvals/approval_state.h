@@ -2,8 +2,8 @@
  *
  *           a visit meets all           its workload            granted, expired, obsolete, or its
  *           other factors               sends Await             workload has been away for a minute
- *   (none) ──────────────────► FILED ───────────────► ANNOUNCED ───────────────────────────────► (gone)
- *                              in memory only         on disk, and shown to approvers
+ *   (none) ──────────────────► FILED ───────────────► ANNOUNCED ───────────────────────────────► ENDED
+ *                              in memory only         on disk, and shown to approvers          in memory only
  *
  * Notes are stored separately from requests, until they expire, so that a member already has the answer when the
  * workload first visits it. All state is in memory, belongs to the loop's thread, and is written through to the
@@ -13,12 +13,16 @@
 
 #include "common/documents/approval_check.h"
 #include "node/base/node.h"
+#include "proto/request_ending.h"
 
 /* Limits announced requests. As many more may be filed, and the oldest of those is dropped for a new one. */
 #define APPROVAL_STATE_REQUESTS_MAX 256u
 /* Counts requests that are announced and not yet approved. All guests count as one device. */
 #define APPROVAL_STATE_REQUESTS_PER_DEVICE 8u
-#define APPROVAL_STATE_GRACE_MS 60000u /* how long a request outlives its workload's connection */
+#define APPROVAL_STATE_GRACE_MS 60000u  /* how long a request outlives its workload's connection */
+#define APPROVAL_STATE_ENDED_MS 300000u /* how long an ended request is remembered, unless it has a refusal */
+#define APPROVAL_STATE_REFUSED_MAX 64u  /* ended requests with a refusal that has not expired */
+#define APPROVAL_STATE_ENDED_MAX 192u   /* other ended requests */
 #define APPROVAL_STATE_NOTES_MAX 2048u
 #define APPROVAL_STATE_NOTES_PER_PERSON 64u /* beyond this, the approver's oldest yes or no is dropped */
 

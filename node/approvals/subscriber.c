@@ -115,13 +115,14 @@ int subscriber_await(struct approval_state *b, struct subscriber *l, const struc
 }
 
 int subscriber_watch(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg,
-                     const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch)
+                     const uint8_t tls_key_hash[HASH_LEN], unsigned level, const struct msg_watch *watch)
 {
     TRY(check_pass(b, tls_key_hash, watch));
 
     add_subscriber(b, l, io, arg);
     memcpy(l->key, watch->key.p, ED25519_PUBLIC_LEN);
     l->expires_ms = watch->expires_ms;
+    l->level = level;
     subscriber_notify(l);
     return 0;
 }

@@ -27,6 +27,7 @@ struct subscriber { /* Owned by its connection. A zeroed one is inactive. */
     struct request *request;         /* NULL for an approver */
     uint8_t key[ED25519_PUBLIC_LEN]; /* of an approver */
     uint64_t expires_ms;             /* of the approver's pass */
+    unsigned level;                  /* of an approver's connection */
     struct row_job *post;            /* the write of the last Post, until it is done */
     bool needs_update;
     unsigned sent, quiet_ticks; /* messages in this tick; ticks since the last message */
@@ -44,7 +45,8 @@ MUST_CHECK int subscriber_await(struct approval_state *b, struct subscriber *l, 
 /* Subscribes an approver. ERR_APPROVALS (the key is neither that nor an auditor's), ERR_REVOKED, ERR_EXPIRED,
  * ERR_SIGNATURE, and the errors of node_now. */
 MUST_CHECK int subscriber_watch(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io,
-                                void *arg, const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch);
+                                void *arg, const uint8_t tls_key_hash[HASH_LEN], unsigned level,
+                                const struct msg_watch *watch);
 bool subscriber_is_active(const struct subscriber *l);
 bool subscriber_is_approver(const struct subscriber *l);
 bool subscriber_may_post(const struct subscriber *l); /* true for an approver whose last Post has been answered */

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #define SENT_PER_TICK 8u
-#define LISTED_NOTES_MAX 512u /* the limit of a Board message */
+#define LISTED_NOTES_MAX 512u                 /* the limit of a Board message */
+#define ENDED_BYTES_MAX ((size_t)1024 * 1024) /* of the chains in Board.ended, so that a full Board still fits */
 
 struct note_list { /* the notes of one message, concatenated in `text` */
     struct buf text;
@@ -72,19 +73,50 @@ bool subscriber_is_auditor(const struct shelf *s, const uint8_t key[ED25519_PUBL
     return note_keys_find(root->root.auditors, root->root.auditor_count, key) != NULL;
 }
 
+/* An approver sees only the requests for an approver set that lists their key. */
+static bool may_see(const struct subscriber *l, const struct request *r)
+{
+    return r->is_announced &&
+           (approver_by_key(r->c.terms->set, l->key) != NULL || subscriber_is_auditor(l->state->node->shelf, l->key));
+}
+
+static bool has_room(const struct msg_board *board, const struct request *r)
+{
+    size_t len = r->record->request.chain.len;
+    for (size_t i = 0; i < board->ended.count; i++)
+        len += board->ended.at[i].chain.len;
+    return board->ended.count < BOARD_ENDED_MAX && len <= ENDED_BYTES_MAX;
+}
+
+/* Adds the ended requests of one list that have a refusal, or those that have none. */
+static void add_ended(const struct subscriber *l, const struct request *list, bool has_refusal, uint64_t now_ms,
+                      struct note_list *s, struct msg_board *board)
+{
+    for (const struct request *r = list; r != NULL; r = r->next) {
+        const bool is_wanted = r->ending != REQUEST_PENDING && (r->refused_until_ms > now_ms) == has_refusal;
+        if (!is_wanted || !may_see(l, r) || !has_room(board, r))
+            continue;
+
+        struct msg_request *ended = &board->ended.at[board->ended.count++];
+        *ended = r->record->request;
+        ended->ending = r->ending;
+        ended->ended_ms = r->ended_ms;
+        if (list == l->state->ended) /* the others have their answers on the Board already */
+            list_add_answers(s, l->state, r, now_ms);
+    }
+}
+
 static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_ms)
 {
-    struct msg_request requests[APPROVAL_STATE_REQUESTS_MAX];
+    struct msg_request requests[APPROVAL_STATE_REQUESTS_MAX], ended[BOARD_ENDED_MAX];
     struct msg_uses uses[LISTED_NOTES_MAX];
     struct message m = {.type = MESSAGE_BOARD,
-                        .board = {.requests.at = requests, .notes.at = s->note, .uses.at = uses}};
+                        .board = {.requests.at = requests, .notes.at = s->note, .uses.at = uses, .ended.at = ended}};
     struct msg_board *board = &m.board;
 
-    /* An approver sees only the requests for an approver set that lists their key. */
-    const bool sees_all = subscriber_is_auditor(l->state->node->shelf, l->key);
     for (const struct request *r = l->state->requests; r != NULL && board->requests.count < APPROVAL_STATE_REQUESTS_MAX;
          r = r->next) {
-        if (!r->is_announced || (!sees_all && approver_by_key(r->c.terms->set, l->key) == NULL))
+        if (!may_see(l, r))
             continue;
 
         requests[board->requests.count] = r->record->request;
@@ -100,6 +132,13 @@ static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_m
         list_add(s, &p->a);
         if (p->used > 0)
             uses[board->uses.count++] = (struct msg_uses){BYTES_OF(p->a.hash), p->used};
+    }
+
+    if (l->level >= LEVEL_ENDINGS) {
+        add_ended(l, l->state->requests, true, now_ms, s, board);
+        add_ended(l, l->state->ended, true, now_ms, s, board);
+        add_ended(l, l->state->requests, false, now_ms, s, board);
+        add_ended(l, l->state->ended, false, now_ms, s, board);
     }
 
     board->notes.count = list_finish(s);

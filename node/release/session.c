@@ -122,7 +122,7 @@ static void on_listen(struct session *s, struct message *m)
     if (b != NULL && m->type == MESSAGE_AWAIT)
         rc = subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await);
     else if (b != NULL)
-        rc = subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->watch);
+        rc = subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, s->peer.level, &m->watch);
 
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
     message_free(m);
