@@ -270,6 +270,15 @@ static void write_count(const struct approval_wait *p, const struct approval_tal
             buf_printf(out, "; %s does not answer", p->holds[i].node);
 }
 
+/* Until a member has accepted the request, all may still reject it. */
+static bool has_begun(const struct approval_wait *p)
+{
+    for (size_t i = 0; i < p->stage->count; i++)
+        if (p->holds[i].state == HOLDING || p->holds[i].is_unreachable)
+            return true;
+    return false;
+}
+
 static void notify_progress(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
 {
     char until[CLOCK_TEXT_LEN + 1];
@@ -327,7 +336,7 @@ static void set_rejected_error(const struct approval_wait *p, const struct appro
     err_set(ret, is_limited ? ERR_RATE : ERR_UNAVAILABLE, "stage %s: %s does not accept the request for approval: %s",
             p->stage->name, h->node,
             is_limited
-                ? "this workload has too many pending requests; each is dropped a minute after its connection closes"
+                ? "this workload has too many pending requests; eight may wait at once, and 30 may begin in a minute"
                 : err_advice_text(h->code));
 }
 
@@ -373,7 +382,7 @@ static void approval_wait_step(uv_timer_t *timer)
     uint64_t now = uv_now(p->order.loop), wake_ms = p->end_ms;
 
     approval_short_id(&p->c.asked, id);
-    if (tally.no == NULL)
+    if (tally.no == NULL && has_begun(p))
         notify_progress(p, &tally, id);
 
     if (is_over(p, &tally, id, &err)) {
