@@ -4,6 +4,7 @@
 #include "common/base/notify.h"
 #include "common/documents/roster_keys.h"
 #include "common/net/address.h"
+#include "node/approvals/approval_state.h"
 #include "node/base/leaf.h"
 #include "node/documents/papers.h"
 #include "node/server_inside.h"
@@ -165,6 +166,8 @@ static void start_mesh(struct server *s)
     struct err err = {.code = 0};
     if (mesh_start(&s->node, s->leaf, &s->loop, on_mesh_ready, s, &s->visits.mesh, &err) != 0)
         stopping_fail(s, &err);
+    else if (s->visits.approvals != NULL)
+        mesh_watch_copies(s->visits.mesh, approval_state_on_copied, s->visits.approvals);
 }
 
 static void on_leaf_changed(void *arg, const struct err *err)

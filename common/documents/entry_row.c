@@ -72,7 +72,7 @@ static unsigned parts_of_details(const char *network, const struct msg_entry *e,
 
 /* ---- approvals and inputs */
 
-static bool approvals_fit(const struct msg_entry *e, struct bytes notes)
+static bool approvals_fit(const struct msg_entry *e, struct bytes notes, bool may_be_standing)
 {
     CLEANUP(buf_done) struct buf proven;
     buf_init(&proven, (e->approvers.count + 1) * APPROVAL_MAX);
@@ -80,9 +80,22 @@ static bool approvals_fit(const struct msg_entry *e, struct bytes notes)
         struct approval a;
         if (approval_proves(notes, e, i, &a, &(struct err){0}) != 0)
             return false;
+        if (a.kind == APPROVAL_STANDING && !may_be_standing)
+            return false;
         approval_note(&a, &proven);
     }
     return bytes_equal(notes, buf_view(&proven)); /* nothing may follow them */
+}
+
+/* A standing approval names no walk, so any holder could add one. */
+static bool ending_fits(const struct msg_entry *e, struct bytes ending)
+{
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    if (e->type != ENTRY_DENY || message_unpack(MESSAGE_REQUEST_ENDING, ending, &m, NULL) != 0)
+        return false;
+
+    const struct msg_entry approvals = entry_row_approvals_of(e, &m->request_ending);
+    return approvals_fit(&approvals, m->request_ending.notes, false) || mutant("ROW_ENDING");
 }
 
 /* Every node of a walk logs the same walk id, so any one node's input also proves what the key's node was asked. */
@@ -137,9 +150,11 @@ struct entry_row entry_row_verify(const char *network, const struct msg_entry *e
     if (row->details.len > 0)
         take_field(&r, &r.views.details, ROW_DETAILS, parts_of_details(network, e, row));
     if (row->approvals.len > 0)
-        take_field(&r, &r.views.approvals, ROW_APPROVALS, approvals_fit(e, row->approvals) ? ROW_APPROVALS : 0);
+        take_field(&r, &r.views.approvals, ROW_APPROVALS, approvals_fit(e, row->approvals, true) ? ROW_APPROVALS : 0);
     if (row->input.len > 0)
         take_field(&r, &r.views.input, ROW_INPUT, input_fits(e, row->input) || mutant("ROW_INPUT") ? ROW_INPUT : 0);
+    if (row->ending.len > 0)
+        take_field(&r, &r.views.ending, ROW_ENDING, ending_fits(e, row->ending) ? ROW_ENDING : 0);
     return r;
 }
 
@@ -155,6 +170,8 @@ bool entry_row_merge(struct entry_row *to, const struct entry_row *from)
         to->views.approvals = from->views.approvals;
     if ((added & ROW_INPUT) != 0)
         to->views.input = from->views.input;
+    if ((added & ROW_ENDING) != 0)
+        to->views.ending = from->views.ending;
 
     to->parts |= added;
     return added != 0;

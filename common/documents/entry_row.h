@@ -2,11 +2,13 @@
  *
  *   details     entry.secret and entry.subject commit to a grant's secret and workload, and the secret's id to its name
  *   approvals   the entry has the hash and the signature of each approver's note
+ *   ending      each of its approvals is signed for the entry's walk, and was valid at the entry's time
  *   input       entry.link_hash = SHA-256(link body), and link body.chain_hash = SHA-256(chain), which has the input
  *               entry.walk_id = TH("walk", sid), and sid = TH("sid", network, eid, device key, client nonce, chain
  * hash)
  *
- * Nothing commits to the other fields of the details, so they are the statement of the nodes that have held the row. */
+ * Nothing commits to the other fields of the details and the ending, so they are the statement of the nodes that have
+ * held the row. */
 #ifndef ENFILADE_DOCUMENTS_ENTRY_ROW_H
 #define ENFILADE_DOCUMENTS_ENTRY_ROW_H
 
@@ -14,7 +16,7 @@
 #include "proto/message.h"
 #include "proto/salts_get.h"
 
-enum row_part { ROW_SALT = 1, ROW_DETAILS = 2, ROW_NAME = 4, ROW_APPROVALS = 8, ROW_INPUT = 16 };
+enum row_part { ROW_SALT = 1, ROW_DETAILS = 2, ROW_NAME = 4, ROW_APPROVALS = 8, ROW_INPUT = 16, ROW_ENDING = 32 };
 
 struct entry_row {
     struct msg_salt views; /* only the parts that are not false */
@@ -27,8 +29,23 @@ static inline bool entry_is_grant(const struct msg_entry *e)
     return e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE;
 }
 
+static inline size_t entry_row_len(const struct msg_salt *row) /* without its holders */
+{
+    return row->salt.len + row->approvals.len + row->input.len + row->details.len + row->ending.len;
+}
+
+/* Returns the approvals beside a denial as if they were a grant's, which is the form that approval_proves checks. */
+static inline struct msg_entry entry_row_approvals_of(const struct msg_entry *denial,
+                                                      const struct msg_request_ending *ending)
+{
+    return (struct msg_entry){.type = ENTRY_GRANT,
+                              .time_ms = denial->time_ms,
+                              .walk_id = denial->walk_id,
+                              .approvers = {ending->approvers.at, ending->approvers.count}};
+}
+
 /* Returns the parts that a complete row of this entry has, or 0 if such an entry has no row. It never includes
- * ROW_INPUT, because an entry does not show whether a token key was used. */
+ * ROW_INPUT or ROW_ENDING, because an entry does not show whether it has those. */
 unsigned entry_row_expected(const struct msg_entry *e);
 struct entry_row entry_row_verify(const char *network, const struct msg_entry *e, const struct msg_salt *row);
 /* Adds the parts of `from` that `to` lacks. The holders are those of the details. Returns whether there were any. */

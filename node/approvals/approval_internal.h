@@ -20,7 +20,13 @@ struct request {
     bool is_announced;
     bool again;                 /* a standing approval arrived after the visit, so the workload should visit again */
     enum request_ending ending; /* a refused or failed request has one while it is still announced */
+    uint64_t announced_ms;      /* monotonic; 0 after a restart */
     uint64_t ended_ms;
+    uint8_t walk_id[WALK_ID_LEN];
+    unsigned granted_members; /* one bit for each member of the stage whose log has a grant */
+    bool is_logged;
+    unsigned logged_approval_count;
+    uint64_t logged_refusers;  /* one bit for each person of the approver set */
     uint64_t refused_until_ms; /* when its refusal expires, or 0 */
     struct request *next;
 };
@@ -36,7 +42,7 @@ struct approval_state {
     approval_denied_callback denied;
     void *arg;
     struct request *requests;     /* the oldest first */
-    struct request *ended;        /* no longer announced; the newest first */
+    struct request *ended;        /* the newest first; one that was announced again has no `ending` */
     struct approval_entry *notes; /* the oldest first */
     struct subscriber *subscribers;
     uint64_t status_version; /* of the status against which the subscribers were last checked */
@@ -54,10 +60,19 @@ static inline bool request_is_about(const struct request *r, const struct approv
     return hash_equal(r->c.asked.subject, c->asked.subject) && str_equal(r->c.asked.stage, c->asked.stage);
 }
 
+static inline struct approval_tally request_tally(const struct approval_state *b, const struct request *r,
+                                                  uint64_t now_ms)
+{
+    struct approval_tally tally = {.count = 0};
+    approval_state_tally(b, &r->c, now_ms, &tally);
+    return tally;
+}
+
 /* ---- approval_state.c */
 
 struct request *request_find(const struct approval_state *b, struct bytes sid, uint64_t stage);
-MUST_CHECK int request_announce(struct approval_state *b, struct request *r); /* ERR_RATE, ERR_FULL */
+/* Checks the limits for a workload that wants to wait, and announces its request if that is new. ERR_RATE, ERR_FULL. */
+MUST_CHECK int request_admit(struct approval_state *b, struct request *r);
 /* Call this for a note that was just added. */
 void request_apply_note(struct approval_state *b, const struct approval *a, uint64_t now_ms);
 /* Ends a request that can no longer succeed. Its workload visits again, and learns the cause from that visit. */
@@ -72,10 +87,15 @@ bool request_is_obsolete(const struct approval_state *b, const struct request *r
 
 /* ---- request_ended.c */
 
+/* `why` is the cause of an obsolete or failed request. Logs the denial, unless the log has it already. */
+void request_set_ending(const struct approval_state *b, struct request *r, enum request_ending ending,
+                        const struct err *why, uint64_t now_ms);
+/* Call this for a note that was just added and counts for this announced or ended request. */
+void request_take_answer(const struct approval_state *b, struct request *r, const struct approval *a, uint64_t now_ms);
 void request_free(struct request *r);                                                 /* It must be in no list. */
 void request_ended_add(struct approval_state *b, struct request *r, uint64_t now_ms); /* takes ownership */
-/* Forgets the earlier ending of a request that is announced again. */
-void request_ended_forget(struct approval_state *b, const struct request *r);
+/* Returns the ended request of this session and stage, or NULL. */
+struct request *request_ended_find(const struct approval_state *b, const struct approval_context *c);
 void request_ended_trim(struct approval_state *b, uint64_t now_ms); /* frees those that are too old or too many */
 
 /* ---- approval_notes.c */

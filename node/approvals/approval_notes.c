@@ -188,7 +188,7 @@ int approval_notes_load(struct approval_state *b, struct bytes value)
 void approval_notes_expire(struct approval_state *b, uint64_t now_ms)
 {
     for (struct approval_entry **at = &b->notes; *at != NULL;)
-        if ((*at)->a.expires_ms <= now_ms)
+        if ((*at)->a.expires_ms + (is_answer(&(*at)->a) ? APPROVAL_STATE_LINGER_MS : 0) <= now_ms)
             remove_entry(at);
         else
             at = &(*at)->next;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define ANNOUNCED_PERIOD_MS 60000u
 #define TICKS_PER_SWEEP 600u
 #define ENVELOPES_CHECKED_PER_TICK 256u /* bounds the time that a full list takes from the loop */
 
@@ -47,6 +48,7 @@ static struct request *request_new(struct approval_state *b, const struct approv
     for (size_t i = 0; i < chain_envelope_count(&r->chain->chain); i++)
         r->envelopes[i] = document_ref(documents->envelopes[i]);
     request_note_versions(b, r);
+    context_walk_id(c->asked.subject, r->walk_id);
 
     while (*end != NULL)
         end = &(*end)->next;
@@ -68,29 +70,8 @@ static void request_drop(struct approval_state *b, struct request *r)
     request_free(r);
 }
 
-static struct approval_tally tally_of(const struct approval_state *b, const struct request *r, uint64_t now_ms)
-{
-    struct approval_tally tally = {.count = 0};
-    approval_state_tally(b, &r->c, now_ms, &tally);
-    return tally;
-}
-
-/* A grant outweighs a refusal, and both outweigh the other endings. A failure stays until one of them follows. */
-static void set_ending(const struct approval_state *b, struct request *r, enum request_ending ending, uint64_t now_ms)
-{
-    const struct approval *no = tally_of(b, r, now_ms).no;
-    r->refused_until_ms = no != NULL ? no->expires_ms : 0;
-    if (no != NULL && ending != REQUEST_GRANTED)
-        ending = REQUEST_REFUSED;
-
-    const bool is_decided = ending == REQUEST_GRANTED || ending == REQUEST_REFUSED;
-    if (r->ending == ending || r->ending == REQUEST_GRANTED || (r->ending == REQUEST_FAILED && !is_decided))
-        return;
-    r->ending = ending;
-    r->ended_ms = now_ms;
-}
-
-static void request_end(struct approval_state *b, struct request *r, enum request_ending ending, uint64_t now_ms)
+static void request_end(struct approval_state *b, struct request *r, enum request_ending ending, const struct err *why,
+                        uint64_t now_ms)
 {
     /* After `not-found`, the workload visits again. */
     const bool has_run_out = ending == REQUEST_EXPIRED || ending == REQUEST_CANCELLED;
@@ -106,7 +87,7 @@ static void request_end(struct approval_state *b, struct request *r, enum reques
     if (r->record->request.caller.len > 0)
         approval_table_delete(b->node, &key);
 
-    set_ending(b, r, ending, now_ms);
+    request_set_ending(b, r, ending, why, now_ms);
     request_unlink(b, r);
     request_ended_add(b, r, now_ms);
     subscriber_notify_approvers(b);
@@ -181,34 +162,69 @@ static bool is_same_device(const struct msg_request *a, const struct msg_request
     return a->is_guest != 0 ? b->is_guest != 0 : bytes_equal(a->device_key, b->device_key);
 }
 
-static int check_bounds(const struct approval_state *b, const struct request *r)
+static bool is_approved(const struct approval_state *b, const struct request *r, uint64_t now_ms)
 {
-    uint64_t now_ms = 0;
-    TRY(node_now(b->node, &now_ms, NULL));
+    return r->ending == REQUEST_GRANTED || request_tally(b, r, now_ms).count >= r->c.terms->count;
+}
 
-    size_t all = 0, own = 0;
-    for (const struct request *o = b->requests; o != NULL; o = o->next) {
-        if (!o->is_announced)
+static bool holds_place(const struct request *r)
+{
+    return r->waiter != NULL && r->ending == REQUEST_PENDING;
+}
+
+struct device_load { /* the other requests of one device that are not approved */
+    size_t waiting_count, recent_count;
+};
+
+static void add_load(const struct approval_state *b, const struct request *list, const struct request *r,
+                     uint64_t now_ms, struct device_load *load)
+{
+    const uint64_t monotonic_ms = clock_monotonic_ms(&b->node->clock);
+    for (const struct request *o = list; o != NULL; o = o->next) {
+        if (o == r || !is_same_device(&r->record->request, &o->record->request) || is_approved(b, o, now_ms))
             continue;
-        all++;
-        if (is_same_device(&r->record->request, &o->record->request) &&
-            tally_of(b, o, now_ms).count < o->c.terms->count)
-            own++;
+        load->waiting_count += holds_place(o);
+        load->recent_count += o->announced_ms != 0 && monotonic_ms - o->announced_ms < ANNOUNCED_PERIOD_MS;
+    }
+}
+
+/* These limits keep one workload from filling the list or flooding the approvers. */
+static int check_device(const struct approval_state *b, const struct request *r, uint64_t now_ms)
+{
+    struct device_load load = {0, 0};
+    add_load(b, b->requests, r, now_ms, &load);
+    add_load(b, b->ended, r, now_ms, &load);
+
+    const bool needs_place = r->ending == REQUEST_PENDING && !is_approved(b, r, now_ms);
+    if (needs_place && load.waiting_count >= APPROVAL_STATE_REQUESTS_PER_DEVICE && !mutant("REQUESTS_BOUND"))
+        return ERR_RATE;
+    if (!r->is_announced && load.recent_count >= APPROVAL_STATE_ANNOUNCED_PER_DEVICE && !mutant("REQUESTS_RATE"))
+        return ERR_RATE;
+    return 0;
+}
+
+/* If the list is full, the oldest request that nobody waits for ends early. */
+static int make_room(struct approval_state *b, uint64_t now_ms)
+{
+    struct request *oldest = NULL;
+    size_t count = 0;
+    for (struct request *r = b->requests; r != NULL; r = r->next) {
+        count += r->is_announced;
+        if (oldest == NULL && r->is_announced && !holds_place(r))
+            oldest = r;
     }
 
-    /* The limit for each device keeps one workload from filling the list or flooding the approvers. */
-    if (own >= APPROVAL_STATE_REQUESTS_PER_DEVICE && !mutant("REQUESTS_BOUND"))
-        return ERR_RATE;
-    if (all >= APPROVAL_STATE_REQUESTS_MAX)
+    if (count < APPROVAL_STATE_REQUESTS_MAX)
+        return 0;
+    if (oldest == NULL)
         return ERR_FULL;
+    request_end(b, oldest, REQUEST_CANCELLED, NULL, now_ms);
     return 0;
 }
 
 /* If the write fails, the request is still served. After a restart, its workload files it again. */
-int request_announce(struct approval_state *b, struct request *r)
+static int announce(struct approval_state *b, struct request *r)
 {
-    TRY(check_bounds(b, r));
-
     const struct msg_request *request = &r->record->request;
     struct row_key key = key_of(r);
     struct err err = {.code = 0};
@@ -220,7 +236,11 @@ int request_announce(struct approval_state *b, struct request *r)
     if (request->caller.len > 0)
         TRY(approval_table_write(b->node, &key, request->until_ms, request->caller, NULL, NULL, NULL));
     r->is_announced = true;
-    request_ended_forget(b, r);
+    r->announced_ms = clock_monotonic_ms(&b->node->clock);
+
+    struct request *earlier = request_ended_find(b, &r->c);
+    if (earlier != NULL)
+        earlier->ending = REQUEST_PENDING; /* it now counts only for the device's rate */
 
     const struct approval *asked = &r->c.asked;
     char id[APPROVAL_SHORT_ID_LEN + 1];
@@ -228,6 +248,18 @@ int request_announce(struct approval_state *b, struct request *r)
     log_info("request %s waits for %u of %s: operation %s, workload %s", id, r->c.terms->count, r->c.terms->of,
              asked->operation, asked->device[0] != '\0' ? asked->device : "(not enrolled)");
     return 0;
+}
+
+int request_admit(struct approval_state *b, struct request *r)
+{
+    if (r->is_announced)
+        return check_device(b, r, node_believed_ms(b->node));
+
+    uint64_t now_ms = 0;
+    TRY(node_now(b->node, &now_ms, NULL));
+    TRY(check_device(b, r, now_ms));
+    TRY(make_room(b, now_ms));
+    return announce(b, r);
 }
 
 /* ---- answers, grants and expiry */
@@ -241,18 +273,14 @@ void request_apply_note(struct approval_state *b, const struct approval *a, uint
         struct approval_tally standing;
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
-        if (r->is_announced && tally_of(b, r, now_ms).no == a) {
-            struct err why = {.code = 0};
-            (void)err_set(&why, ERR_REFUSED, "%s" UNICODE_LINE_QUOTE "%s", a->signer.name, a->comment);
-            b->denied(b->arg, &r->record->request, &r->c, r->policy, r->envelopes[0], a, &why);
-            set_ending(b, r, REQUEST_REFUSED, now_ms);
-        }
+        if (r->is_announced)
+            request_take_answer(b, r, a, now_ms);
         subscriber_notify(r->waiter);
     }
 
     for (struct request *r = b->ended; r != NULL; r = r->next)
-        if (hash_equal(r->c.asked.subject, a->subject))
-            set_ending(b, r, r->ending, now_ms);
+        if (r->ending != REQUEST_PENDING && approval_check(&r->c, approval_state_status(b), now_ms, a, NULL) == 0)
+            request_take_answer(b, r, a, now_ms);
 
     subscriber_notify_approvers(b);
 }
@@ -266,29 +294,38 @@ void approval_state_set_used(struct approval_state *b, const struct approval *st
         }
 }
 
-static struct request *find_in(struct request *list, const struct approval_context *c)
+static struct request *find_by_context(const struct approval_state *b, const struct approval_context *c)
 {
-    while (list != NULL && !request_is_about(list, c))
-        list = list->next;
-    return list;
+    struct request *r = b->requests;
+    while (r != NULL && !request_is_about(r, c))
+        r = r->next;
+    return r;
 }
 
 void approval_state_granted(struct approval_state *b, const struct approval_context *c)
 {
     const uint64_t now_ms = node_believed_ms(b->node);
-    struct request *r = find_in(b->ended, c);
+    struct request *r = request_ended_find(b, c);
     if (r != NULL) {
-        set_ending(b, r, REQUEST_GRANTED, now_ms);
+        request_set_ending(b, r, REQUEST_GRANTED, NULL, now_ms);
         subscriber_notify_approvers(b);
     }
 
-    r = find_in(b->requests, c);
+    r = find_by_context(b, c);
     if (r != NULL)
-        request_end(b, r, REQUEST_GRANTED, now_ms);
+        request_end(b, r, REQUEST_GRANTED, NULL, now_ms);
 }
 
-/* Only an unanswered request ends with a denial. A refused one has its entry already, and an approved one is granted
- * by another member. */
+void approval_state_failed(struct approval_state *b, const struct approval_context *c, const struct err *why)
+{
+    struct request *r = find_by_context(b, c);
+    if (r == NULL || !r->is_announced)
+        return;
+
+    request_set_ending(b, r, REQUEST_FAILED, why, node_believed_ms(b->node));
+    subscriber_notify_approvers(b);
+}
+
 static bool is_unanswered(const struct request *r, const struct approval_tally *tally)
 {
     return r->is_announced && !r->again && tally->no == NULL && tally->count < r->c.terms->count;
@@ -298,23 +335,10 @@ size_t approval_state_count_waiting(const struct approval_state *b)
 {
     size_t count = 0;
     for (const struct request *r = b != NULL ? b->requests : NULL; r != NULL; r = r->next) {
-        const struct approval_tally tally = tally_of(b, r, node_believed_ms(b->node));
+        const struct approval_tally tally = request_tally(b, r, node_believed_ms(b->node));
         count += r->waiter != NULL && is_unanswered(r, &tally);
     }
     return count;
-}
-
-static void request_expire(struct approval_state *b, struct request *r, enum request_ending ending, uint64_t now_ms)
-{
-    const char *occasion = ending == REQUEST_EXPIRED ? "the request expired" : "the workload disconnected";
-    struct approval_tally tally = tally_of(b, r, now_ms);
-    struct err why = {.code = 0};
-    (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
-                  r->c.terms->of, occasion);
-
-    if (is_unanswered(r, &tally))
-        b->denied(b->arg, &r->record->request, &r->c, r->policy, r->envelopes[0], NULL, &why);
-    request_end(b, r, ending, now_ms);
 }
 
 void request_end_obsolete(struct approval_state *b, struct request *r, const struct err *why, uint64_t now_ms)
@@ -323,10 +347,7 @@ void request_end_obsolete(struct approval_state *b, struct request *r, const str
     approval_short_id(&r->c.asked, id);
     log_info("request %s can no longer be granted: %s", id, err_name(why->code));
 
-    const struct approval_tally tally = tally_of(b, r, now_ms);
-    if (is_unanswered(r, &tally))
-        b->denied(b->arg, &r->record->request, &r->c, r->policy, r->envelopes[0], NULL, why);
-    request_end(b, r, REQUEST_OBSOLETE, now_ms);
+    request_end(b, r, REQUEST_OBSOLETE, why, now_ms);
 }
 
 /* Continues where the last tick has stopped. */
@@ -359,9 +380,9 @@ void approval_state_tick(struct approval_state *b)
     for (struct request *r = b->requests, *next = NULL; r != NULL; r = next) {
         next = r->next;
         if (r->record->request.until_ms <= now_ms)
-            request_expire(b, r, REQUEST_EXPIRED, now_ms);
+            request_end(b, r, REQUEST_EXPIRED, NULL, now_ms);
         else if (r->waiter == NULL && clock_monotonic_ms(&b->node->clock) - r->unattended_ms > APPROVAL_STATE_GRACE_MS)
-            request_expire(b, r, REQUEST_CANCELLED, now_ms);
+            request_end(b, r, REQUEST_CANCELLED, NULL, now_ms);
     }
 
     end_obsolete_requests(b, now_ms);

@@ -17,20 +17,30 @@
 
 /* Limits announced requests. As many more may be filed, and the oldest of those is dropped for a new one. */
 #define APPROVAL_STATE_REQUESTS_MAX 256u
-/* Counts requests that are announced and not yet approved. All guests count as one device. */
-#define APPROVAL_STATE_REQUESTS_PER_DEVICE 8u
-#define APPROVAL_STATE_GRACE_MS 60000u  /* how long a request outlives its workload's connection */
-#define APPROVAL_STATE_ENDED_MS 300000u /* how long an ended request is remembered, unless it has a refusal */
-#define APPROVAL_STATE_REFUSED_MAX 64u  /* ended requests with a refusal that has not expired */
-#define APPROVAL_STATE_ENDED_MAX 192u   /* other ended requests */
+/* These two do not count approved requests. All guests count as one device. */
+#define APPROVAL_STATE_REQUESTS_PER_DEVICE 8u   /* whose workload waits for an answer */
+#define APPROVAL_STATE_ANNOUNCED_PER_DEVICE 30u /* a minute */
+#define APPROVAL_STATE_GRACE_MS 60000u          /* how long a request outlives its workload's connection */
+#define APPROVAL_STATE_ENDED_MS 300000u         /* how long an ended request is remembered, unless it has a refusal */
+#define APPROVAL_STATE_REFUSED_MAX 64u          /* ended requests with a refusal that has not expired */
+#define APPROVAL_STATE_ENDED_MAX 192u           /* other ended requests */
+/* Approvals may expire together with their request, so its denial names those that were valid this long ago. */
+#define APPROVAL_STATE_LINGER_MS 5000u
 #define APPROVAL_STATE_NOTES_MAX 2048u
 #define APPROVAL_STATE_NOTES_PER_PERSON 64u /* beyond this, the approver's oldest yes or no is dropped */
 
-/* Reports that an announced request will not be granted, so that the caller can log a denial. `no` is the refusal,
- * or NULL if no approver refused. `envelope` is that of the first secret, or NULL if it is not loaded. */
-typedef void (*approval_denied_callback)(void *arg, const struct msg_request *request, const struct approval_context *c,
-                                         const struct document *policy, const struct document *envelope,
-                                         const struct approval *no, const struct err *why);
+struct request_denial { /* an announced request that has ended without a grant, or was refused after one */
+    const struct msg_request *request;
+    const struct approval_context *c;
+    const struct document *policy; /* NULL if the walk was granted, or may have been granted by other members */
+    struct document *const *envelopes;
+    size_t envelope_count;
+    enum request_ending ending;
+    struct approval_tally answers;
+    const struct err *why;
+};
+/* The caller logs it. That happens again for the same request only if a further approver has answered. */
+typedef void (*approval_denied_callback)(void *arg, const struct request_denial *d);
 
 struct approval_state;
 /* Reads the store and blocks. The shelf must be loaded. ERR_STORAGE, ERR_NOMEM. */
@@ -63,5 +73,10 @@ void approval_state_set_used(struct approval_state *b, const struct approval *st
 /* Counts the requests whose workload is waiting, and which are neither refused nor fully approved. */
 size_t approval_state_count_waiting(const struct approval_state *b); /* b may be NULL */
 void approval_state_granted(struct approval_state *b, const struct approval_context *c);
+/* Call this when a visit is denied although it has its approvals. */
+void approval_state_failed(struct approval_state *b, const struct approval_context *c, const struct err *why);
+/* Call this with the entries of another node's log that were just stored. Its grants show that a request has succeeded
+ * without this member, which then logs no denial for it. */
+void approval_state_on_copied(void *state, const char *author, const struct msg_segment *segment);
 
 #endif

@@ -101,9 +101,7 @@ int subscriber_await(struct approval_state *b, struct subscriber *l, const struc
     if (r == NULL || !bytes_equal(r->record->request.device_key, BYTES(tls_key_hash, HASH_LEN)))
         return ERR_NOT_FOUND;
 
-    if (!r->is_announced)
-        TRY(request_announce(b, r));
-
+    TRY(request_admit(b, r));
     subscriber_deny(r->waiter, ERR_CLOSED);
     add_subscriber(b, l, io, arg);
     l->request = r;

@@ -16,7 +16,7 @@
 #define FENCE_BYTES 65536u /* of one author's rows between two calls of store_fence */
 #define FIELDS_OF(row)                                                                                                 \
     {                                                                                                                  \
-        &(row).salt, &(row).approvals, &(row).input, &(row).details, &(row).holders                                    \
+        &(row).salt, &(row).approvals, &(row).input, &(row).details, &(row).holders, &(row).ending                     \
     }
 
 struct key {
@@ -128,6 +128,8 @@ static int decode(struct bytes value, struct names_row *ret)
     TRY(cursor_u8(&c, &flags));
     for (size_t i = 0; i < COUNT_OF(fields); i++) {
         uint32_t len = 0;
+        if (fields[i] == &ret->row.views.ending && c.left.len == 0)
+            break;
         TRY(cursor_u32be(&c, &len));
         TRY(cursor_take(&c, len, fields[i]));
     }
@@ -144,13 +146,20 @@ int names_next(const struct held_log *log, uint64_t from, struct names_row *ret)
 
     *ret = (struct names_row){.is_settled = true};
     const int rc = log->author.len == 0 ? salts_next(log->txn, from, &ret->row.views) : ERR_NOT_FOUND;
-    if (rc == ERR_STORAGE || copy.index == UINT64_MAX || (rc == 0 && ret->row.views.index <= copy.index))
+    const bool has_own = rc == 0 && ret->row.views.index <= copy.index;
+    if (rc == ERR_STORAGE || copy.index == UINT64_MAX || (has_own && ret->row.views.index < copy.index))
         return rc;
 
     /* A damaged row counts as an empty one, so it is fetched again. */
-    if (decode(copy.value, ret) != 0)
-        *ret = (struct names_row){.is_settled = false};
-    ret->row.views.index = copy.index;
+    struct names_row stored = {.is_settled = false};
+    if (decode(copy.value, &stored) != 0)
+        stored = (struct names_row){.is_settled = false};
+    stored.row.views.index = copy.index;
+
+    if (has_own)
+        ret->row.views.ending = stored.row.views.ending;
+    else
+        *ret = stored;
     return 0;
 }
 
@@ -183,6 +192,13 @@ int names_put(const struct held_log *log, const struct names_row *r, struct err 
     (void)!store_get(log->txn, STORE_NAMES, VIEW(key), &replaced);
     TRY(store_put(log->txn, STORE_NAMES, VIEW(key), buf_view(&value), false, err));
     return count_bytes(log, value.len, replaced.len, err);
+}
+
+int names_put_ending(struct store_txn *t, uint64_t index, struct bytes ending, struct err *err)
+{
+    const struct names_row r = {.row = {.views = {.index = index, .ending = ending}, .parts = ROW_ENDING},
+                                .is_settled = true};
+    return names_put(&(struct held_log){t, OWN_LOG}, &r, err);
 }
 
 /* ---- deleting */

@@ -1,10 +1,12 @@
 /* names: stores this node's copies of the rows that authors keep beside their entries (node/store/salts.h).
  *
  * A row is stored only for an entry that is held here, and only after common/documents/entry_row.h has verified it. An
- * empty author means this node's own log, whose lost rows come back into this table too. Store thread only.
+ * empty author means this node's own log, whose lost rows come back into this table too. So does the ending beside an
+ * own denial, because release 0.9 ignores it here and still erases it. Store thread only.
  *
- *   table STORE_NAMES   u8 length ‖ author ‖ u64be index   u8 flags, then salt, approvals, input, details and holders,
- *                                                          each after its u32be length
+ *   table STORE_NAMES   u8 length ‖ author ‖ u64be index   u8 flags, then salt, approvals, input, details, holders
+ *                                                          and ending, each after its u32be length. Release 0.9 omits
+ *                                                          and ignores the last.
  *                       0xfe ‖ author                      u64be for each member of struct names_position
  *                       0xff ‖ author                      u64be bytes of its rows
  *   table STORE_META    "names-erased"                     u64be own index ‖ u64be time, of the last `erase-salts`
@@ -27,6 +29,8 @@ MUST_CHECK int names_next(const struct held_log *log, uint64_t from, struct name
 MUST_CHECK int names_get(const struct held_log *log, uint64_t index, struct names_row *ret);
 /* Adds or replaces a row, whose views may point into the store. */
 MUST_CHECK int names_put(const struct held_log *log, const struct names_row *r, struct err *err);
+/* Stores a packed RequestEnding for an own entry, in that entry's transaction. */
+MUST_CHECK int names_put_ending(struct store_txn *t, uint64_t index, struct bytes ending, struct err *err);
 /* Deletes the copies below this index, in transactions of bounded size. */
 MUST_CHECK int names_erase(struct store *s, struct bytes author, uint64_t below, struct err *err);
 /* Deletes some of the oldest rows of the author whose rows take the most space, so that one author's rows cannot

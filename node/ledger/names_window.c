@@ -85,7 +85,7 @@ static int take_row(const struct held_log *log, struct names_window *w, struct n
         return 0;
 
     const struct msg_salt *views = &arrived.views;
-    const size_t len = views->salt.len + views->approvals.len + views->input.len + views->details.len;
+    const size_t len = entry_row_len(views);
     d->true_bytes += len;
 
     char holders[HOLDERS_MAX_LEN + 1];

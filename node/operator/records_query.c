@@ -25,7 +25,7 @@ struct query {
     struct checkpoint_set newest;
     struct message *explanation;
     struct buf values;
-    bool with_inputs, with_details, is_only_documents, is_filtered;
+    bool with_inputs, with_endings, with_details, is_only_documents, is_filtered;
     bool reads_level_6;
     struct owner_filter filter;
     struct store_txn *txn; /* during read_run */
@@ -50,8 +50,7 @@ static void query_free(struct query *r)
 
 static bool add_row(struct query *r, struct msg_salt row)
 {
-    if (row.salt.len + row.approvals.len + row.input.len + row.details.len + row.holders.len >
-        BYTES_MAX - r->values.len)
+    if (entry_row_len(&row) + row.holders.len > BYTES_MAX - r->values.len)
         return false;
 
     buf_put(&r->values, row.salt);
@@ -59,6 +58,7 @@ static bool add_row(struct query *r, struct msg_salt row)
     buf_put(&r->values, row.input);
     buf_put(&r->values, row.details);
     buf_put(&r->values, row.holders);
+    buf_put(&r->values, row.ending);
     r->salts[r->count] = row;
     return ++r->count < ROWS_MAX;
 }
@@ -118,6 +118,8 @@ static int read_salts(struct query *r, struct store_txn *t)
         const uint64_t index = row.index;
         if (!r->with_inputs)
             row.input = BYTES_NONE;
+        if (!r->with_endings)
+            row.ending = BYTES_NONE;
         if (!r->with_details)
             row.details = BYTES_NONE;
         if (r->author[0] == '\0')
@@ -190,7 +192,8 @@ static struct message answer_of(struct query *r)
         row->input.p = row->approvals.p + row->approvals.len;
         row->details.p = row->input.p + row->input.len;
         row->holders.p = row->details.p + row->details.len;
-        next = row->holders.p + row->holders.len;
+        row->ending.p = row->holders.p + row->holders.len;
+        next = row->ending.p + row->ending.len;
         r->notes[i].text = row->salt;
     }
 
@@ -233,6 +236,7 @@ static void take_question(struct query *r, const struct message *question)
         r->first_index = question->salts_get.from;
         WORDS_COPY_BYTES(r->author, question->salts_get.author);
         r->with_inputs = question->salts_get.with_inputs != 0;
+        r->with_endings = question->salts_get.with_inputs == SALTS_WITH_ENDINGS;
         r->with_details = question->salts_get.with_details != 0;
         r->is_only_documents = question->salts_get.with_details == SALTS_ONLY_DOCUMENTS;
         r->reads_level_6 = question->salts_get.with_details == SALTS_LEVEL_6_DETAILS;

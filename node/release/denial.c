@@ -1,8 +1,10 @@
 /* denial: refusals as entries for everyone and as explanations for this node's operator. */
 #include "node/release/denial.h"
 #include "common/base/cleanup.h"
+#include "common/base/mutant.h"
 #include "common/net/limits.h"
 #include "node/documents/entry_details.h"
+#include "node/ledger/names.h"
 #include "node/store/salts.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +28,7 @@ struct denials {
     size_t source_count;
     struct source guests; /* all of them; count: those with an entry, who came from guest_source */
     uint8_t guest_source[DENIALS_OF_GUESTS][16];
+    struct source answered, unanswered; /* requests for approval */
     bool sweeping;
 };
 
@@ -36,6 +39,7 @@ struct denial { /* one refusal on its way to the disk */
     struct approval *refusal;         /* or NULL */
     struct msg_approver refuser;
     struct buf details; /* a row for the table of salts, or empty */
+    struct buf ending;  /* a RequestEnding, or empty */
     struct err why;
     char address[64], device[NAME_MAX_LEN + 1];
     uint64_t stage, slot, time_ms;
@@ -66,6 +70,7 @@ static void free_one(struct denial *d)
         free(d->verdict);
         free(d->refusal);
         buf_done(&d->details);
+        buf_done(&d->ending);
     }
     free(d);
 }
@@ -148,6 +153,8 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
         TRY(salts_put_approvals(t, entry_index, d->refusal, 1, err));
     if (d->details.len > 0)
         TRY(salts_put_row(t, entry_index, buf_view(&d->details), err));
+    if (d->ending.len > 0)
+        TRY(names_put_ending(t, entry_index, buf_view(&d->ending), err));
     d->found_no_room = d->is_guest && store_count(t, STORE_DENIALS, &count) == 0 && count >= DENIALS_MAX / 2;
     return d->has_record && !d->found_no_room ? put_record(d, t, entry_index, err) : 0;
 }
@@ -204,6 +211,19 @@ static bool guest_has_entry(struct denials *d, const uint8_t source[16], int cod
     return true;
 }
 
+static bool source_has_entry(struct source *s, unsigned most, int code, uint64_t minute)
+{
+    if (s->minute != minute) {
+        s->minute = minute;
+        s->count = 0;
+    }
+    s->last_code = code;
+    if (s->count++ < most)
+        return true;
+    s->unwritten++;
+    return false;
+}
+
 /* True when this refusal gets an entry of its own. */
 static bool own_entry(struct denials *d, const struct denial_facts *f, uint64_t now_ms)
 {
@@ -214,15 +234,7 @@ static bool own_entry(struct denials *d, const struct denial_facts *f, uint64_t 
     struct source *s = find_source(d, source, now_ms / 60000u);
     if (s == NULL)
         return false; /* a thousand busy sources: nothing is written for new ones, the counter shows it */
-    if (s->minute != now_ms / 60000u) {
-        s->minute = now_ms / 60000u;
-        s->count = 0;
-    }
-    s->last_code = f->why->code;
-    if (s->count++ < DENIALS_PER_SOURCE)
-        return true;
-    s->unwritten++;
-    return false;
+    return source_has_entry(s, DENIALS_PER_SOURCE, f->why->code, now_ms / 60000u);
 }
 
 static void fill(struct denial *d, const struct denial_facts *f)
@@ -257,11 +269,18 @@ static void fill(struct denial *d, const struct denial_facts *f)
     d->append.arg = d;
 }
 
+static int pack_ending(const struct msg_request_ending *ending, struct buf *ret)
+{
+    buf_init(ret, message_max(MESSAGE_REQUEST_ENDING));
+    return message_pack(&(struct message){.type = MESSAGE_REQUEST_ENDING, .request_ending = *ending}, ret, NULL);
+}
+
 static struct denial *new_one(const struct denial_facts *f)
 {
     struct denial *d = calloc(1, sizeof(*d));
     if (d != NULL && ((f->verdict != NULL && (d->verdict = malloc(sizeof(*d->verdict))) == NULL) ||
                       (f->refusal != NULL && (d->refusal = malloc(sizeof(*d->refusal))) == NULL) ||
+                      (f->ending != NULL && pack_ending(f->ending, &d->ending) != 0) ||
                       (f->details != NULL && salts_make_row(NULL, f->details, &d->details, NULL) != 0))) {
         free_one(d);
         return NULL;
@@ -277,76 +296,105 @@ static int make_id(const struct node *n, uint64_t now_ms, uint8_t ret[DENIAL_ID_
     return n->rng.fill(n->rng.arg, ret + 6, DENIAL_ID_LEN - 6);
 }
 
-void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg)
+/* Returns false if the entry cannot be written. `done` may be NULL. */
+static bool write_entry(struct node *n, const struct denial_facts *f, denial_done done, void *arg)
 {
-    struct node *n = d->node;
-    uint64_t now_ms = node_believed_ms(n);
-    n->counters.denials++;
-    struct denial *one = own_entry(d, f, now_ms) && n->log != NULL ? new_one(f) : NULL;
+    const uint64_t now_ms = node_believed_ms(n);
+    struct denial *one = n->log != NULL ? new_one(f) : NULL;
     if (one == NULL || make_id(n, now_ms, one->id) != 0) {
         free_one(one);
-        done(arg, BYTES_NONE);
-        return;
+        return false;
     }
+
     one->time_ms = now_ms;
     one->has_record = true;
     one->done = done;
     one->arg = arg;
     fill(one, f);
-    bool wait = f->why->code != ERR_STORAGE && str_equal(n->token->health(n->token), "ok");
+    const bool waits = f->why->code != ERR_STORAGE && str_equal(n->token->health(n->token), "ok");
     one->append.may_wait_for_round = true;
     if (node_log_append(n->log, &one->append) != 0) {
-        answer(one, false);
         free_one(one);
-    } else if (!wait)
-        answer(one, true);
-}
-
-static void on_request_denied(void *arg, struct bytes denial_id)
-{
-    (void)arg;
-    (void)denial_id;
-}
-
-void denial_of_request(void *arg, const struct msg_request *request, const struct approval_context *c,
-                       const struct document *policy, const struct document *envelope, const struct approval *no,
-                       const struct err *why)
-{
-    char from[APPROVAL_FROM_MAX + 1];
-    uint8_t walk_id[WALK_ID_LEN];
-    WORDS_COPY_BYTES(from, request->from);
-    context_walk_id(c->asked.subject, walk_id);
-
-    const struct denials *d = arg;
-    const bool has_details = envelope != NULL && shelf_level(d->node->shelf) >= LEVEL_OWNER_RECORDS;
-    struct msg_entry_details details;
-    if (has_details) {
-        details = entry_details_of_envelope(envelope);
-        details.device = bytes_str(c->asked.device);
-        details.device_key = request->device_key;
+        return false;
     }
 
+    if (!waits)
+        answer(one, true);
+    return true;
+}
+
+void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg)
+{
+    d->node->counters.denials++;
+    if (!own_entry(d, f, node_believed_ms(d->node)) || !write_entry(d->node, f, done, arg))
+        done(arg, BYTES_NONE);
+}
+
+/* ---- requests for approval */
+
+static void write_for_secret(struct denials *d, const struct request_denial *r, size_t position, struct denial_facts f)
+{
+    struct msg_entry_details details = entry_details_of_envelope(r->envelopes[position]);
+    details.device = bytes_str(r->c->asked.device);
+    details.device_key = r->request->device_key;
+
     CLEANUP_POINTER(message_free) struct message *caller = NULL;
-    if (has_details && message_unpack(MESSAGE_ENTRY_DETAILS, request->caller, &caller, NULL) == 0) {
+    if (message_unpack(MESSAGE_ENTRY_DETAILS, r->request->caller, &caller, NULL) == 0) {
         details.subject = caller->entry_details.subject;
         details.evidence = caller->entry_details.evidence;
     }
 
-    const struct denial_facts f = {.why = why,
-                                   .details = has_details ? &details : NULL,
-                                   .address = request->address.p,
-                                   .address_text = from,
-                                   .device = c->asked.device,
-                                   .stage = request->stage,
-                                   .walk_id = walk_id,
-                                   .policy_hash = policy->hash,
-                                   .refusal = no,
-                                   .is_guest = request->is_guest != 0};
-    denial_write(arg, &f, on_request_denied, NULL);
+    uint8_t walk_id[WALK_ID_LEN];
+    context_secret_walk_id(r->c->asked.subject, position, walk_id);
+    f.walk_id = walk_id;
+    f.details = shelf_level(d->node->shelf) >= LEVEL_OWNER_RECORDS ? &details : NULL;
+
+    /* A workload can make unanswered requests at will, but only approvers can use up the other limit. */
+    const bool is_answered = (r->answers.count > 0 || r->answers.no != NULL) && !mutant("ANSWERS_BUDGET");
+    struct source *s = is_answered ? &d->answered : &d->unanswered;
+    const unsigned most = is_answered ? DENIALS_OF_ANSWERED_REQUESTS : DENIALS_OF_UNANSWERED_REQUESTS;
+    if (source_has_entry(s, most, ERR_APPROVALS, node_believed_ms(d->node) / 60000u) &&
+        !write_entry(d->node, &f, NULL, NULL))
+        s->unwritten++;
 }
+
+/* Release 0.9 takes everybody in a denial's entry for a refuser, so the approvals are stored beside it. */
+void denial_of_request(void *arg, const struct request_denial *r)
+{
+    struct denials *d = arg;
+    struct msg_approver approvers[APPROVALS_COUNT_MAX];
+    CLEANUP(buf_done) struct buf notes;
+    buf_init(&notes, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
+    for (size_t i = 0; i < r->answers.count; i++) {
+        approvers[i] = approval_in_entry(r->answers.yes[i]);
+        approval_note(r->answers.yes[i], &notes);
+    }
+
+    char from[APPROVAL_FROM_MAX + 1];
+    WORDS_COPY_BYTES(from, r->request->from);
+    const struct msg_request_ending ending = {
+        r->ending, r->request->reason, {approvers, r->answers.count}, buf_view(&notes)};
+    const struct denial_facts f = {.why = r->why,
+                                   .address_text = from,
+                                   .device = r->c->asked.device,
+                                   .stage = r->request->stage,
+                                   .policy_hash = r->policy != NULL ? r->policy->hash : NULL,
+                                   .refusal = r->answers.no,
+                                   .ending = buf_ok(&notes) ? &ending : NULL,
+                                   .is_guest = r->request->is_guest != 0};
+
+    d->node->counters.denials += r->ending != REQUEST_FAILED; /* the failed visit is counted itself */
+    for (size_t i = 0; i < r->envelope_count; i++)
+        write_for_secret(d, r, i, f);
+}
+
+/* ---- once a minute */
 
 static void write_counted(struct denials *d, struct source *s)
 {
+    if (s->unwritten == 0)
+        return;
+
     struct denial *one = calloc(1, sizeof(*one));
     if (one == NULL || d->node->log == NULL) {
         free(one);
@@ -410,10 +458,10 @@ static void sweep_done(struct worker_job *job, bool cancelled)
 void denials_tick(struct denials *d)
 {
     for (size_t i = 0; i < d->source_count; i++)
-        if (d->source[i].unwritten > 0)
-            write_counted(d, &d->source[i]);
-    if (d->guests.unwritten > 0)
-        write_counted(d, &d->guests);
+        write_counted(d, &d->source[i]);
+    write_counted(d, &d->guests);
+    write_counted(d, &d->answered);
+    write_counted(d, &d->unanswered);
     uint64_t keep = (uint64_t)d->node->config->denial_days * DAY_MS, now = 0;
     if (d->sweeping || !node_may_delete(d->node, keep) || node_now(d->node, &now, NULL) != 0 ||
         shelf_fresh(d->node->shelf, now, NULL) != 0)

@@ -8,18 +8,23 @@
  * address (for IPv6, one /64) are only counted. They share one log entry with that count, and get no record or id.
  *
  * Guests have a lower limit for each address, and a limit for all of them together. Their records never displace
- * another record. */
+ * another record.
+ *
+ * The endings of requests for approval count for neither limit. Those with an approver's answer have one of their own,
+ * and so have the others. What exceeds it is counted in an entry with the code `approvals`. */
 #ifndef ENFILADE_NODE_DENIAL_H
 #define ENFILADE_NODE_DENIAL_H
 
 #include "common/admission/appraise.h"
-#include "common/documents/approval_check.h"
+#include "node/approvals/approval_state.h"
 #include "node/base/node.h"
 
 #define DENIAL_ID_LEN 16
 #define DENIALS_PER_SOURCE 60u /* a minute */
 #define DENIALS_PER_GUEST_SOURCE 20u
 #define DENIALS_OF_GUESTS 60u
+#define DENIALS_OF_ANSWERED_REQUESTS 1024u /* a minute, and one for each secret */
+#define DENIALS_OF_UNANSWERED_REQUESTS 256u
 #define DENIAL_SOURCES_MAX 1024u
 #define DENIALS_MAX 100000u /* records */
 
@@ -33,6 +38,7 @@ struct denial_facts {
     const struct appraise_verdict *verdict;  /* or NULL */
     const struct approval *refusal;          /* or NULL */
     const struct msg_entry_details *details; /* or NULL */
+    const struct msg_request_ending *ending; /* or NULL */
     bool is_guest;
 };
 
@@ -48,11 +54,8 @@ void denials_tick(struct denials *d);
  * copied. */
 typedef void (*denial_done)(void *arg, struct bytes denial_id);
 void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg);
-/* The same for an approval request that is refused or expires outside a visit. This is an approval_denied_callback, and
- * arg is the struct denials. */
-void denial_of_request(void *arg, const struct msg_request *request, const struct approval_context *c,
-                       const struct document *policy, const struct document *envelope, const struct approval *no,
-                       const struct err *why);
+/* The same for each secret of a request. This is an approval_denied_callback, and arg is the struct denials. */
+void denial_of_request(void *arg, const struct request_denial *r);
 
 /* Reads a record, in a transaction on the store thread. Errors: ERR_NOT_FOUND. */
 MUST_CHECK int denial_find(struct store_txn *t, struct bytes denial_id, struct bytes *ret_explain);

@@ -146,6 +146,7 @@ static void refuse(struct visit *v, int code)
     if (v->err.code == 0) /* some checks return only a code */
         (void)err_plain(&v->err, code);
     visit_outcome_note_denial(v);
+    visit_approvals_denied(v);
 
     const size_t position = v->at_fault > 0 ? v->at_fault - 1 : 0;
     struct msg_entry_details details;

@@ -215,6 +215,13 @@ void visit_approvals_granted(struct visit *v)
         approval_state_granted(v->visits->approvals, &p->c);
 }
 
+void visit_approvals_denied(struct visit *v)
+{
+    const struct visit_approvals *p = v->approved;
+    if (p != NULL && p->count > 0 && visit_approvals_refusal(v) == NULL)
+        approval_state_failed(v->visits->approvals, &p->c, &v->err);
+}
+
 /* Approvers see what the audit will have about the caller. */
 static int pack_caller(const struct visit *v, struct buf *ret, struct err *err)
 {

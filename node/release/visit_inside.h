@@ -185,6 +185,7 @@ MUST_CHECK int visit_approvals_check_uses(struct visit *v, struct store_txn *t, 
 MUST_CHECK int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err);
 
 void visit_approvals_granted(struct visit *v);
+void visit_approvals_denied(struct visit *v);
 void visit_approvals_free(struct visit_approvals *p); /* NULL is fine */
 
 /* ---- issue.c */

@@ -188,6 +188,12 @@ static void not_stored(struct mesh *m, uint64_t job)
     gossip_stored(m->gossip, job, GOSSIP_BUSY, 0, &none, mesh_now(m));
 }
 
+void mesh_watch_copies(struct mesh *m, mesh_copied copied, void *arg)
+{
+    m->copied = copied;
+    m->copied_arg = arg;
+}
+
 static void on_stored(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
@@ -212,6 +218,8 @@ static void on_stored(struct mesh_job *j)
     if (s->result == GOSSIP_STORED) {
         count_growth(m, j);
         warn_if_ahead(m, o, s->state.last_ms);
+        if (m->copied != NULL)
+            m->copied(m->copied_arg, o->name, &j->message->segment);
         frontier_news(m, j->author, j->message);
     }
     gossip_stored(m->gossip, j->number, s->result, s->state.held.size, &s->state.head, mesh_now(m));

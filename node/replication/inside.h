@@ -258,6 +258,8 @@ struct mesh {
     uv_loop_t *loop;
     struct gossip *gossip;
     struct hello *hello;
+    mesh_copied copied; /* or NULL */
+    void *copied_arg;
     /* The roster of the last mesh_roster_changed. Gossip continues with it while the shelf has none, which happens when
      * a new root has given the roster role to other keys and their first roster has not arrived. */
     struct document *roster;

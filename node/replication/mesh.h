@@ -25,6 +25,9 @@ struct mesh;
 MUST_CHECK int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
                           void (*ready)(void *arg, const struct err *err), void *arg, struct mesh **ret,
                           struct err *err);
+/* `copied` then gets each segment of another node's log after it was verified and stored. */
+typedef void (*mesh_copied)(void *arg, const char *author, const struct msg_segment *segment);
+void mesh_watch_copies(struct mesh *m, mesh_copied copied, void *arg);
 void mesh_tick(struct mesh *m); /* when mesh_rest_ms says so; sooner does no harm */
 /* How long the next tick may wait; to be asked after each mesh_act. Ticks are MESH_TICK_MS to MESH_REST_MS apart:
  * waking up is most of what an idle node costs. */

@@ -24,7 +24,7 @@ static int read_rows(struct mesh_job *j, struct store_txn *t)
         if (!r.is_settled && row->holders.len == 0 && !mutant("NAMES_UNSETTLED"))
             row->holders = log.author;
 
-        len += row->salt.len + row->approvals.len + row->input.len + row->details.len;
+        len += entry_row_len(row);
         if (len > NAMES_BYTES_MAX)
             break;
         rows[answer.names.salts.count++] = *row;

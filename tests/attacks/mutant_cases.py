@@ -26,6 +26,8 @@ GROUPS = {
         Row("Access.test_removed_key_loses_its_rights", "REQUEST_RIGHTS", '["SaltsGet", "ViewGet"]', "'ViewGet': 'View'"),
         Row("Defaults.test_only_an_enrolled_key", "LISTED_KEY", "self.ask_for_policy(", "'Documents' != 'tls'"),
         Row("Defaults.test_the_status_key_alone", "RESET_NEEDS_ROOT", "line.publish(", r"\['ok'\] != \['threshold'\]")]),
+    "endings": ("integration/approvals/endings_test.py", [
+        Row("Endings.test_a_flood_of_requests", "ANSWERS_BUDGET", "self.assert_reported(other[0]", r"\[\] != \[\('refused'")]),
     "add": ("attacks/attack_add.py", [
         Row("Founder.test_a_former_node", "FOUNDING_DOCUMENTS", "self.assert_refused(", EXIT_0),
         Row("Founder.test_a_node_and_a_key", "WHOLE_NETWORK", "self.assert_refused(", EXIT_0),

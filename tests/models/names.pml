@@ -6,6 +6,7 @@
  * A node stops after two whose copies have passed through different nodes. A reader stops after any two.
  * An honest node loses its disk whenever the others have finished copying, which is what status waits for. Node 2 may
  * erase or be revoked. A new node also fetches the log of a former member, whose key the liar has.
+ * The ending beside a denial is copied and read like an input, and the model does not tell the two apart.
  * Signatures and hashes cannot be forged. Left out: pruning, full stores, operators, and the choice of three keepers.
  *
  *   truthful  no node stores false names, and no reader accepts them

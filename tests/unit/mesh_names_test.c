@@ -238,6 +238,36 @@ static void a_false_approval_is_not_stored(void **state)
     assert_false(a_holder_lies());
 }
 
+/* The approval is true, but it was signed for another walk. */
+static bool a_denial_gets_a_foreign_approval(void)
+{
+    struct made_row own, other;
+    made_row_new(&own, 1, 1000000, 100);
+    made_row_new(&other, 2, 1000000, 100);
+
+    const struct message m = {MESSAGE_REQUEST_ENDING,
+                              .request_ending = {.approvers = {&other.approver, 1}, .notes = buf_view(&other.note)}};
+    struct buf packed;
+    buf_init(&packed, message_max(m.type));
+    assert_int_equal(message_pack(&m, &packed, NULL), 0);
+
+    const struct msg_salt row = {.ending = buf_view(&packed)};
+    own.entry.type = other.entry.type = ENTRY_DENY;
+    assert_int_equal(entry_row_verify(MADE_ROW_NETWORK, &other.entry, &row).parts, ROW_ENDING);
+    const bool is_accepted = entry_row_verify(MADE_ROW_NETWORK, &own.entry, &row).parts != 0;
+
+    buf_done(&packed);
+    made_row_done(&own);
+    made_row_done(&other);
+    return is_accepted;
+}
+
+static void a_false_ending_is_refused(void **state)
+{
+    (void)state;
+    assert_defended_by("ROW_ENDING", a_denial_gets_a_foreign_approval);
+}
+
 static void send_only_a_false_salt(struct made_row *r)
 {
     r->row = (struct msg_salt){.index = r->row.index, .salt = BYTES_OF(r->owner)};
@@ -814,6 +844,7 @@ int main(void)
         NAMES_CASE(false_names_are_not_stored),
         NAMES_CASE(a_false_input_is_not_stored),
         NAMES_CASE(a_false_approval_is_not_stored),
+        NAMES_CASE(a_false_ending_is_refused),
         NAMES_CASE(a_salt_that_cannot_be_verified_is_replaced),
         NAMES_CASE(an_omitted_input_comes_from_a_second_holder),
         NAMES_CASE(a_copy_from_the_first_holder_does_not_count),

@@ -1,6 +1,7 @@
 # attack_cases: a workload and approvers that forge their own messages and notes, against real nodes.
 """The cases are written from proto/PROTOCOL.md. `must` checks what a defence promises, and `assert` checks that the honest variant is granted."""
 import calendar
+import contextlib
 import hashlib
 import os
 import re
@@ -249,11 +250,22 @@ def nobody_is_asked_where_the_rest_is_enough(fx):
     assert [entry["approvers"] for entry in fx.entries("n1", walk.walk_id(s.sid))] == [[]]
 
 
-@case("REQUESTS_BOUND")
+@case("REQUESTS_BOUND", "REQUESTS_RATE")
 def paging_without_end(fx):
-    sessions = [Session(fx, device="noisy") for _ in range(9)]
-    got = [(s.visit("n1", wait_ms=900000), s.announce("n1"))[1] for s in sessions]
+    """Eight may wait at once, and 30 may begin in a minute, however soon they end. Each run takes another node."""
+    node = NODES[("REQUESTS_BOUND", "REQUESTS_RATE", None).index(fx.mutants)]
+    with contextlib.ExitStack() as connections:
+        got = []
+        for s in [Session(fx, device="noisy") for _ in range(9)]:
+            s.visit(node, wait_ms=900000)
+            connection = connections.enter_context(s.connect(node))
+            connection.send("Await", {"sid": s.sid, "stage": 1})
+            got.append(word(node, *connection.receive()))
     must(got[-1] == "rate" and set(got) <= {"Pending", "rate"}, got)
+
+    got += [(s.visit(node, wait_ms=900000), s.announce(node))[1] for s in (Session(fx, device="noisy") for _ in range(24))]
+    must(got[9] == "Pending" and got[-1] == "rate" and got.count("Pending") <= 30, got)
+
     s = Session(fx)
     assert (s.visit("n1", wait_ms=60000), s.announce("n1")) == ("Pending", "Pending")
     assert s.visit("n1", s.yes("bob"), s.yes("carol")) == "Release"

@@ -117,7 +117,9 @@ class Inputs(unittest.TestCase):
         self.assertEqual(re.findall(r"Signed|Decrypted", browser.text(".list")), ["Signed", "Signed"])
 
     def test_lookup(self):
-        self.assertRegex(audit("lookup", w.tmp / "message-0").out, r"^\S+Z  sign  granted  workload web-1, operation unlock, .* n3:\d+\n$")
+        self.assertRegex(audit("lookup", w.tmp / "message-0").out, r"^\S+Z  sign  granted  workload web-1, operation unlock, .* n3:\d+\n    ")
+        self.assertIn(f"digest: {DIGESTS[0]}", audit("lookup", w.tmp / "message-0").out)
+        self.assertIn("an ordinary secret leaves no digest", audit("lookup", "--digest", NEVER, code=3).err)
         self.assertEqual([row["input"] for row in rows("lookup", "--digest", DIGESTS[1])], [DIGESTS[1]])
         self.assertEqual([row["use"] for row in rows("lookup", w.tmp / "read.jwe")], ["decrypt"])
         for words in (["--digest", NEVER], [w.tmp / "unread.jwe"]):

@@ -100,6 +100,10 @@ static void print_walk(const struct walk_history *c, const struct walk_record *p
     for (size_t i = 0; i < p->event_count; i++)
         printf(" %s:%" PRIu64, walk_history_node(c, p->events[i]), p->events[i]->index);
     printf("\n");
+
+    if (p->secret != NULL && p->version != 0)
+        printf("    secret %s, version %" PRIu64 "\n", p->secret, p->version);
+    report_print_details(p);
 }
 
 /* Reports that the input was never used only if the input of every granted walk is known. */
@@ -122,7 +126,10 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
     }
 
     if (exit_code == EXIT_DONE)
-        (void)fprintf(stderr, "enfilade: this matches the logged input of no granted walk%s\n",
+        (void)fprintf(stderr,
+                      "enfilade: this matches the logged input of no granted walk%s. Only a key in an HSM logs what it "
+                      "signs. A key that is an ordinary secret leaves no digest in the log; `enfilade audit report "
+                      "--secret NAME` lists who opened it\n",
                       c->pruned_ms != 0 ? "; older entries were pruned and could not be searched" : "");
     return exit_code != EXIT_DONE ? exit_code : EXIT_DENIED;
 }
@@ -131,11 +138,8 @@ static int search(const struct audit_given *g, struct loader *shelf, struct walk
                   int *ret_exit, struct err *err)
 {
     TRY(report_gather(g, shelf, c, j, ret_exit, err));
-    for (size_t i = 0; j == NULL && i < c->walk_record_count; i++) {
+    for (size_t i = 0; j == NULL && i < c->walk_record_count; i++)
         print_walk(c, &c->walk_records[i]);
-        if (g->signature != NULL)
-            report_print_digest(&c->walk_records[i]);
-    }
     (void)fflush(stdout);
     return 0;
 }

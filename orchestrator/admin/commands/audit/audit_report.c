@@ -137,6 +137,7 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
     put_statements(j, "supplied_by", p, STATEMENT_HOLDER);
     put_statements(j, "versions", p, STATEMENT_VERSION);
     put_known(j, "reason", p->reason);
+    put_known(j, "ending", walk_history_ending(p));
     if (p->builds != NULL)
         put_builds(j, p);
 
@@ -145,6 +146,8 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
         json_open(j, NULL, '{');
         json_text(j, "name", a->name);
         json_flag(j, "approved", !a->has_refused);
+        if (!a->has_refused && a->scope != SCOPE_UNKNOWN)
+            json_flag(j, "in_advance", a->scope == SCOPE_STANDING);
         json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
         put_known(j, "comment", a->comment);
         json_close(j, '}');

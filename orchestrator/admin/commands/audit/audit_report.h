@@ -34,7 +34,7 @@ MUST_CHECK int report_read_moment(const char *text, const char *option, bool is_
 void report_put_gap(struct json *j, const struct gap *gap);
 
 /* audit_report_notes.c */
-#define REPORT_GAPS_MAX 13
+#define REPORT_GAPS_MAX 14
 
 struct report_gaps {
     const struct coverage *coverage;
@@ -58,6 +58,6 @@ MUST_CHECK int report_explain_empty_list(const struct audit_given *g, const stru
 
 /* audit_report_text.c: prints the gaps, the period, the totals, the listed walks and the changes. */
 void report_print(const struct walk_history *c);
-void report_print_digest(const struct walk_record *p); /* one indented line, if the walk asked for a signature */
+void report_print_details(const struct walk_record *p); /* the indented lines of one walk */
 
 #endif

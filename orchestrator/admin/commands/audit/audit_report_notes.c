@@ -91,6 +91,11 @@ static void note_cuts(const struct walk_history *c, struct report_gaps *g)
                 "Only the newest %zu of %" PRIu64
                 " walks are listed. For others, use --count, --until or another filter.",
                 c->most, c->stats.total.all);
+    if (c->stats.left_out_count > 0)
+        add_gap(g, false,
+                "Up to %" PRIu64 " rows about requests for approval were left out, because there were too many in one "
+                "minute. The nodes have only counted them.",
+                c->stats.left_out_count);
     if (c->changes.is_cut)
         add_gap(g, false, "Only the newest puts and removals are listed. For others, use --until.");
     if (c->totals.is_cut)

@@ -53,7 +53,7 @@ static void print_quote(const char *label, const char *text)
     printf(DETAIL "%s: %.*s\n", label, AUDIT_STR(buf_view(&shown)));
 }
 
-void report_print_digest(const struct walk_record *p)
+static void print_digest(const struct walk_record *p)
 {
     if (p->input.use != KEY_USE_SIGN)
         return;
@@ -63,7 +63,7 @@ void report_print_digest(const struct walk_record *p)
     printf(DETAIL "%s: %s\n", p->input.scheme == SIGN_SCHEME_EDDSA ? "SHA-256 of the message" : "digest", hex);
 }
 
-static void print_details(const struct walk_record *p)
+void report_print_details(const struct walk_record *p)
 {
     char ended[CLOCK_TEXT_LEN + 1];
     clock_text(p->ended_ms, ended);
@@ -72,16 +72,18 @@ static void print_details(const struct walk_record *p)
         printf(", requested from %s", p->address);
     printf("\n");
 
-    report_print_digest(p);
+    print_digest(p);
     if (p->lacks_entries)
         printf(DETAIL "%s\n", WALK_LACKS_ENTRIES);
     for (const struct walk_statement *s = p->statements; s != NULL; s = s->next)
         if (walk_history_statement_name(s->kind) != NULL)
             printf(DETAIL "%s: %s\n", walk_history_statement_name(s->kind), s->text);
 
+    if (walk_history_ending(p) != NULL)
+        printf(DETAIL "request for approval: %s\n", walk_history_ending(p));
     print_quote("reason", p->reason);
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
-        printf(DETAIL "%s by %s", a->has_refused ? "refused" : "approved", a->name);
+        printf(DETAIL "%s by %s", walk_history_answer(a), a->name);
         if (a->has_refused && p->outcome == OUTCOME_GRANTED && p->last_ms > p->ended_ms)
             printf(" after the release");
         if (a->is_invalid)
@@ -117,7 +119,7 @@ static void print_walk(const struct walk_history *c, const struct walk_record *p
     if (p->outcome == OUTCOME_REFUSED)
         printf("  (%s)", err_name(err_from_wire((unsigned)p->denial_code)));
     printf("\n");
-    print_details(p);
+    report_print_details(p);
 }
 
 static void print_summary(const struct walk_history *c)

@@ -8,6 +8,7 @@
 #include "common/walk/context.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
+#include "orchestrator/admin/commands/audit/walk_history.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -346,11 +347,9 @@ static void put_denial(struct json *j, const struct follow_entry *e)
     put_text(j, "text", bytes_str(e->denial.text));
 }
 
-static void put_approvers(struct json *j, const struct msg_entry *entry, const struct found_row *found)
+static void put_approvers(struct json *j, const char *key, const struct msg_entry *entry, struct bytes notes)
 {
-    const struct bytes notes =
-        (found->row.parts & ROW_APPROVALS) != 0 ? found->row.views.approvals : found->false_approvals;
-    json_open(j, "approvers", '[');
+    json_open(j, key, '[');
     for (size_t i = 0; i < entry->approvers.count; i++) {
         struct approval a;
         struct err why = {0};
@@ -361,6 +360,8 @@ static void put_approvers(struct json *j, const struct msg_entry *entry, const s
         put_text(j, "name", entry->approvers.at[i].name);
         json_hex(j, "key", entry->approvers.at[i].key);
         json_text(j, "signature", is_proven ? "ok" : notes.len > 0 ? "wrong" : "unchecked");
+        if (is_proven && a.kind != APPROVAL_NO)
+            json_flag(j, "in_advance", a.kind == APPROVAL_STANDING);
         if (is_proven) {
             put_text(j, "reason", bytes_str(unicode_line_decode(a.reason, text)));
             put_text(j, "comment", bytes_str(unicode_line_decode(a.comment, text)));
@@ -368,6 +369,27 @@ static void put_approvers(struct json *j, const struct msg_entry *entry, const s
         json_close(j, '}');
     }
     json_close(j, ']');
+}
+
+/* In a denial's event, `approvers` has always been those who refused. */
+static void put_ending(struct json *j, const struct msg_entry *entry, struct bytes packed)
+{
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    if (packed.len == 0 || message_unpack(MESSAGE_REQUEST_ENDING, packed, &m, NULL) != 0)
+        return;
+
+    const struct msg_request_ending *e = &m->request_ending;
+    const char *name = e->ending == REQUEST_GRANTED ? "granted" : walk_history_ending_name(e->ending);
+    if (name != NULL)
+        json_text(j, "ending", name);
+
+    approval_string reason;
+    unicode_line_text text;
+    WORDS_COPY_BYTES(reason, e->reason);
+    put_text(j, "reason", bytes_str(unicode_line_decode(reason, text)));
+
+    const struct msg_entry approvals = entry_row_approvals_of(entry, e);
+    put_approvers(j, "approved_by", &approvals, e->notes);
 }
 
 /* ---- entries */
@@ -438,7 +460,9 @@ static void print_version(struct follow *f, const struct follow_log *log, const 
     if (entry->type == ENTRY_DENY)
         put_denial(j, e);
     if (is_visit)
-        put_approvers(j, entry, found);
+        put_approvers(j, "approvers", entry,
+                      (found->row.parts & ROW_APPROVALS) != 0 ? found->row.views.approvals : found->false_approvals);
+    put_ending(j, entry, found->row.views.ending);
     line_end(f, &l);
 }
 

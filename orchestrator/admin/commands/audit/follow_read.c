@@ -379,7 +379,7 @@ int follow_read(struct follow *f, struct follow_log *log, const struct client_no
     struct merkle_range *position = log->is_provisional ? &log->copied : &log->named;
     struct page p = {f, log, holder, is_copy, .before = *position, .denial_pages_left = &denial_pages_left};
     row_finder_init(&p.rows, &f->history, log->covered->name,
-                    (struct msg_salts_get){.with_inputs = 1, .with_details = SALTS_LEVEL_6_DETAILS});
+                    (struct msg_salts_get){.with_inputs = SALTS_WITH_ENDINGS, .with_details = SALTS_LEVEL_6_DETAILS});
 
     const int rc = read_page(&p, position, may_skip, err);
     *ret_has_more = (log->is_provisional ? log->copied.size : log->named.size) < p.head.size;

@@ -163,8 +163,7 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
     buf_str(out, "<p>");
     put_quote(out, "Reason given: ", p->reason);
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
-        buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "",
-                   a->has_refused ? "refused" : "approved");
+        buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "", walk_history_answer(a));
         html_text(out, a->name);
         buf_str(out, "</b>");
         if (a->is_invalid)
@@ -276,7 +275,9 @@ static void put_row(const struct listing *l, const struct walk_record *p)
 
     for (const struct walk_build *b = p->builds; b != NULL; b = b->next)
         put_build(b, out);
-    if (p->approvers != NULL)
+    if (walk_history_ending(p) != NULL)
+        buf_printf(out, "<p>Request for approval: <b>%s</b></p>", walk_history_ending(p));
+    if (p->approvers != NULL || p->reason != NULL)
         put_approvers(p, out);
     put_entries(l->walks, p, out);
     buf_str(out, "</td></tr>\n");

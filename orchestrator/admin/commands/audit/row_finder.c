@@ -43,7 +43,8 @@ static struct message *ask(struct row_finder *f, size_t node, uint64_t from)
     struct message question = {MESSAGE_SALTS_GET, .salts_get = f->question}, *answer = NULL;
     question.salts_get.from = from;
     question.salts_get.author = bytes_str(f->author);
-    question.salts_get.with_inputs &= f->history->nodes[node].held != NULL || node_access_is_connected();
+    if (f->history->nodes[node].held == NULL && !node_access_is_connected())
+        question.salts_get.with_inputs = 0;
 
     struct err why = {0};
     int rc = node_access_ask(holder, &question, MESSAGE_SALTS, &answer, &why);

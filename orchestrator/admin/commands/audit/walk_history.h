@@ -18,6 +18,7 @@
 #include "orchestrator/admin/commands/audit/temp_file.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "proto/request_ending.h"
 
 #define WALK_HISTORY_BATCH ((size_t)131072)    /* events */
 #define WALK_TRAIL_MS (DAY_MS + CLOCK_SKEW_MS) /* entries are read for at least this long after the period */
@@ -44,9 +45,13 @@ struct log_event { /* one log entry, of any type except FRONTIER */
     struct walk_record *walk_record; /* while it is in a batch */
 };
 
+enum approval_scope { SCOPE_UNKNOWN /* the signed text is gone */, SCOPE_REQUEST, SCOPE_STANDING };
+
 struct walk_approver {
     const char *name, *comment; /* comment: may be NULL */
     bool has_refused;
+    bool is_in_grant; /* a grant's entry names this approver */
+    enum approval_scope scope;
     /* The key is checked against the policy, and the signature against the text that the node stored. */
     bool is_checked, is_invalid;
     struct walk_approver *next;
@@ -95,7 +100,8 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     bool lacks_entries; /* it counts as granted because the grants that it lacks may be in entries that are missing */
     bool is_denied;     /* a node logs the denial of a shared walk for only one of its secrets, and it counts for all */
     uint64_t denial_code;
-    const struct log_event *denial;                     /* the last one, or NULL */
+    enum request_ending ending;     /* of its request for approval; REQUEST_PENDING if no node has stored one */
+    const struct log_event *denial; /* the last one, or NULL */
     const char *device, *operation, *address, *message; /* NULL if unknown. message describes the denial. */
     const char *reason;                                 /* the reason that the workload gave to the approvers */
     const char *secret, *subject;                       /* the secret's name, and a token's subject; NULL if unknown */
@@ -169,12 +175,13 @@ struct walk_stats {
     struct outcome_counts column[TIME_STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* ring buffers of the newest slots */
     struct denial_stats reason[CODES_MAX];                                       /* of denials, by code */
     uint64_t invalid_approval_count, false_input_count, false_details_count;
-    uint64_t unknown_change_count;  /* documents without details, which may be puts or removals */
-    uint64_t disputed_count;        /* entries whose holders have different details */
-    uint64_t nameless_count;        /* granted walks whose names were looked for and not found */
-    uint64_t unknown_secret_count;  /* granted walks that a filter by name could not decide */
-    uint64_t unknown_caller_count;  /* likewise for a filter by workload or subject */
-    uint64_t unknown_use_count;     /* granted walks that a filter by use or input could not decide */
+    uint64_t left_out_count;       /* denials that were only counted, and may be the endings of requests for approval */
+    uint64_t unknown_change_count; /* documents without details, which may be puts or removals */
+    uint64_t disputed_count;       /* entries whose holders have different details */
+    uint64_t nameless_count;       /* granted walks whose names were looked for and not found */
+    uint64_t unknown_secret_count; /* granted walks that a filter by name could not decide */
+    uint64_t unknown_caller_count; /* likewise for a filter by workload or subject */
+    uint64_t unknown_use_count;    /* granted walks that a filter by use or input could not decide */
     uint64_t unknown_attempt_count; /* refused or unfinished walks that a filter by secret could not decide */
 };
 struct outcome_counts walk_history_counts_at(const struct outcome_counts *ring, size_t len, uint64_t slot);
@@ -311,6 +318,10 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p);
 
 /* walk_history_names.c: resolves the names of walks with wants_names, and the approvers of walks with is_wanted. */
 MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
+
+const char *walk_history_answer(const struct walk_approver *a); /* such as "approved in advance" */
+const char *walk_history_ending_name(uint64_t ending);          /* NULL unless a request has ended without a grant */
+const char *walk_history_ending(const struct walk_record *p);   /* the same, and NULL for a granted walk */
 
 /* walk_history_details.c: adds the EntryDetails of a verified row to the entry's walk. */
 MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e,

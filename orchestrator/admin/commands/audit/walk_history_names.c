@@ -1,6 +1,7 @@
 /* walk_history_names: resolves devices, secrets, approvers and the reasons for denials from the nodes' salts and
  * records. */
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
@@ -27,17 +28,34 @@ struct naming { /* for one log */
 
 /* ---- approvers */
 
-static struct walk_approver *approver_of(struct walk_history *c, const struct log_event *e, struct bytes name)
+const char *walk_history_answer(const struct walk_approver *a)
 {
-    struct walk_approver **at = &e->walk_record->approvers;
-    bool has_refused = e->type == ENTRY_DENY;
-    while (*at != NULL && !(bytes_is(name, (*at)->name) && (*at)->has_refused == has_refused))
-        at = &(*at)->next;
-    if (*at != NULL || name.len == 0)
-        return *at;
+    if (a->has_refused)
+        return "refused";
+    return a->scope == SCOPE_STANDING ? "approved in advance" : "approved";
+}
 
-    *at = alloc_in(&c->batch_memory, 1, sizeof(**at));
-    **at = (struct walk_approver){.name = walk_history_batch_text(c, name), .has_refused = has_refused};
+/* Members may have counted different approvals of one person, so each scope is listed. */
+static bool is_same_answer(const struct walk_approver *a, struct bytes name, bool has_refused,
+                           enum approval_scope scope)
+{
+    const bool has_other_scope = a->scope != scope && a->scope != SCOPE_UNKNOWN && scope != SCOPE_UNKNOWN;
+    return bytes_is(name, a->name) && a->has_refused == has_refused && !has_other_scope;
+}
+
+static struct walk_approver *approver_of(struct walk_history *c, struct walk_record *p, struct bytes name,
+                                         bool has_refused, enum approval_scope scope)
+{
+    struct walk_approver **at = &p->approvers;
+    while (*at != NULL && !is_same_answer(*at, name, has_refused, scope))
+        at = &(*at)->next;
+
+    if (*at == NULL) {
+        *at = alloc_in(&c->batch_memory, 1, sizeof(**at));
+        **at = (struct walk_approver){.name = walk_history_batch_text(c, name), .has_refused = has_refused};
+    }
+    if (scope != SCOPE_UNKNOWN)
+        (*at)->scope = scope;
     return *at;
 }
 
@@ -70,6 +88,18 @@ static void add_build(struct walk_history *c, struct walk_record *p, const struc
         memcpy((*at)->name, b->name.p, b->name.len);
 }
 
+/* The denial of an approved request names no policy. Another entry of the walk may, and so does the signed text. */
+static bool is_known_approver(struct walk_history *c, const struct log_event *e, const struct msg_approver *named,
+                              const struct approval *a)
+{
+    const struct document *policy = e->policy != NULL ? e->policy : e->walk_record->events[0]->policy;
+    if (policy == NULL && !e->has_policy) {
+        history_fetch_policy(&c->history, a->policy, BYTES_NONE);
+        policy = shelf_policy_in_force(c->shelf->shelf, bytes_str(a->policy));
+    }
+    return policy != NULL && is_approver(&policy->policy, named);
+}
+
 /* `notes` holds what the approvers signed, and may be empty. */
 static void name_approvers(struct walk_history *c, const struct log_event *e, const struct msg_entry *entry,
                            struct bytes notes)
@@ -78,26 +108,92 @@ static void name_approvers(struct walk_history *c, const struct log_event *e, co
         add_build(c, e->walk_record, &entry->builds.at[i]);
 
     for (size_t i = 0; i < entry->approvers.count; i++) {
-        struct walk_approver *who = approver_of(c, e, entry->approvers.at[i].name);
-        struct approval a;
-        unicode_line_text text;
-        struct err why = {0};
-        if (who == NULL)
+        const struct msg_approver *named = &entry->approvers.at[i];
+        if (named->name.len == 0)
             continue;
 
+        struct approval a;
+        enum approval_scope scope = SCOPE_UNKNOWN;
+        if (notes.len > 0 && approval_proves(notes, entry, i, &a, &(struct err){0}) == 0)
+            scope = a.kind == APPROVAL_STANDING ? SCOPE_STANDING : SCOPE_REQUEST;
+        struct walk_approver *who = approver_of(c, e->walk_record, named->name, entry->type == ENTRY_DENY, scope);
+        who->is_in_grant |= e->type != ENTRY_DENY;
+
         /* A node could name anybody, so the approver must be in the policy and must have signed. */
-        if ((e->policy != NULL && !is_approver(&e->policy->policy, &entry->approvers.at[i])) ||
-            (notes.len > 0 && approval_proves(notes, entry, i, &a, &why) != 0))
+        if ((e->policy != NULL && !is_approver(&e->policy->policy, named)) || (notes.len > 0 && scope == SCOPE_UNKNOWN))
             who->is_invalid = true;
 
         if (who->is_invalid || notes.len == 0)
             continue;
-        who->is_checked = who->is_checked || e->policy != NULL;
+
+        unicode_line_text text;
+        who->is_checked = who->is_checked || is_known_approver(c, e, named, &a);
         if (who->comment == NULL)
             who->comment = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.comment, text)));
-        if (e->walk_record->reason == NULL)
+        if (a.reason[0] != '\0' && (e->walk_record->reason == NULL || !who->has_refused))
             e->walk_record->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.reason, text)));
     }
+}
+
+/* ---- how a request for approval has ended */
+
+/* Members may see different endings. The later one in this list says more. */
+static const struct {
+    enum request_ending ending;
+    const char *name;
+} endings[] = {{REQUEST_CANCELLED, "cancelled"},
+               {REQUEST_EXPIRED, "expired"},
+               {REQUEST_OBSOLETE, "obsolete"},
+               {REQUEST_FAILED, "failed"},
+               {REQUEST_REFUSED, "refused"}};
+
+/* Counts from 1, and returns 0 for any other ending. */
+static size_t rank_of(uint64_t ending)
+{
+    size_t rank = COUNT_OF(endings);
+    while (rank > 0 && endings[rank - 1].ending != ending)
+        rank--;
+    return rank;
+}
+
+const char *walk_history_ending_name(uint64_t ending)
+{
+    return rank_of(ending) > 0 ? endings[rank_of(ending) - 1].name : NULL;
+}
+
+const char *walk_history_ending(const struct walk_record *p)
+{
+    return p->outcome != OUTCOME_GRANTED ? walk_history_ending_name(p->ending) : NULL;
+}
+
+static int take_ending(struct walk_history *c, const struct log_event *e, const struct msg_entry *entry,
+                       struct bytes packed, struct err *err)
+{
+    struct walk_record *p = e->walk_record;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    TRY(message_unpack(MESSAGE_REQUEST_ENDING, packed, &m, err));
+    const struct msg_request_ending *ending = &m->request_ending;
+
+    const struct msg_entry approvals = entry_row_approvals_of(entry, ending);
+    name_approvers(c, e, &approvals, ending->notes);
+
+    approval_string reason;
+    unicode_line_text text;
+    WORDS_COPY_BYTES(reason, ending->reason);
+    if (p->reason == NULL)
+        p->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(reason, text)));
+
+    if (rank_of(ending->ending) <= rank_of(p->ending))
+        return 0;
+    p->ending = (enum request_ending)ending->ending;
+
+    /* The members that the workload did not return to log later, and do not know the cause. */
+    if (p->denial->code == err_wire(ERR_APPROVALS) && e->code != p->denial->code) {
+        p->denial = e;
+        p->denial_code = e->code;
+        p->message = NULL;
+    }
+    return 0;
 }
 
 /* ---- one log's rows and records */
@@ -165,7 +261,7 @@ static int take_names(const struct naming *n, const struct log_event *e, const s
     struct walk_history *c = n->walks;
     struct walk_record *p = e->walk_record;
     const bool has_corrected_approvals = (found->row.false_parts & found->row.parts & ROW_APPROVALS) != 0;
-    if ((found->row.false_parts & ROW_DETAILS) != 0 || has_corrected_approvals) {
+    if ((found->row.false_parts & (ROW_DETAILS | ROW_ENDING)) != 0 || has_corrected_approvals) {
         p->has_false_details = true;
         c->false_holder = c->false_holder != NULL ? c->false_holder : found->false_holder;
     }
@@ -189,6 +285,8 @@ static int name_entry(const struct naming *n, struct row_finder *rows, const str
     unsigned needed = entry_row_expected(entry);
     if (!c->has_details)
         needed &= ROW_SALT | ROW_APPROVALS;
+    if (e->type == ENTRY_DENY)
+        needed |= ROW_ENDING;
     if (!p->wants_names)
         needed &= ROW_APPROVALS;
 
@@ -196,6 +294,8 @@ static int name_entry(const struct naming *n, struct row_finder *rows, const str
     row_finder_find(rows, entry, needed, &found);
     name_approvers(c, e, entry,
                    (found.row.parts & ROW_APPROVALS) != 0 ? found.row.views.approvals : found.false_approvals);
+    if ((found.row.parts & ROW_ENDING) != 0)
+        TRY(take_ending(c, e, entry, found.row.views.ending, err));
     if (!p->wants_names)
         return 0;
 
@@ -216,6 +316,7 @@ static int name_event(const struct naming *n, struct row_finder *rows, const str
 {
     const struct msg_entry plain = {.type = e->type,
                                     .index = e->index,
+                                    .time_ms = e->time_ms,
                                     .walk_id = BYTES_OF(e->walk_id),
                                     .subject = BYTES_OF(e->subject),
                                     .secret = BYTES_OF(e->secret),
@@ -233,7 +334,8 @@ static int name_event(const struct naming *n, struct row_finder *rows, const str
 static int read_rows(const struct naming *n, size_t node, struct err *err)
 {
     const struct walk_history *c = n->walks;
-    struct msg_salts_get question = {.with_inputs = 1, .with_details = c->has_details ? SALTS_LEVEL_6_DETAILS : 0};
+    struct msg_salts_get question = {.with_inputs = SALTS_WITH_ENDINGS,
+                                     .with_details = c->has_details ? SALTS_LEVEL_6_DETAILS : 0};
     uint8_t own_id[ENVELOPE_ID_LEN];
     const struct document *root = shelf_root(c->shelf->shelf);
     const char *name = c->filter.secret;

@@ -299,7 +299,7 @@ static bool has_last_stage_granted(const struct walk_history *c, const struct wa
     }
 
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next)
-        if (!a->has_refused)
+        if (a->is_in_grant)
             return !knows_stages(c, p);
     return false;
 }
@@ -314,7 +314,7 @@ static enum outcome outcome_of(const struct walk_history *c, const struct walk_r
     if (lacks_grants)
         return p->is_denied ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
 
-    bool ends_with_denial = p->denial == p->events[p->event_count - 1];
+    bool ends_with_denial = p->events[p->event_count - 1]->type == ENTRY_DENY;
     return ends_with_denial && !has_last_stage_granted(c, p) ? OUTCOME_REFUSED : OUTCOME_GRANTED;
 }
 
@@ -333,7 +333,10 @@ uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct 
     const struct log_event *first = p->events[0];
     if (walk_history_is_document(p))
         return walk_history_may_be_late_copy(c, p) ? DAY_MS : 0;
-    if (!first->has_walk || !first->has_policy || (shows_enough(c, p) && outcome_of(c, p) == OUTCOME_GRANTED))
+
+    const bool may_follow_grant = first->code == err_wire(ERR_APPROVALS) || first->code == err_wire(ERR_REFUSED);
+    if (!first->has_walk || (!first->has_policy && !may_follow_grant) ||
+        (shows_enough(c, p) && outcome_of(c, p) == OUTCOME_GRANTED))
         return 0;
 
     const uint64_t longest_ms = walk_history_longest_ms(p);
@@ -428,6 +431,8 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
     /* These are counted regardless of the filter, because this may be the walk that the user is looking for. */
     c->stats.false_input_count += p->has_false_input;
     c->stats.false_details_count += p->has_false_details;
+    if (!p->events[0]->has_walk && p->events[0]->code == err_wire(ERR_APPROVALS))
+        c->stats.left_out_count += min_u64(p->events[0]->count, UINT32_MAX);
 
     if (f->secret != NULL && (p->secret == NULL || !str_equal(p->secret, f->secret))) {
         const bool is_unknown = p->secret == NULL && !p->has_salt;
