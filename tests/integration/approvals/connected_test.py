@@ -77,7 +77,7 @@ class Connected(unittest.TestCase):
         for person in self.keys:
             request = self.pending(person, "request")
             self.assertEqual(request["secret_name"], "shop/db")
-            self.assertRegex(self.enfilade(person, "approve"), r"(?m)^  name +shop/db$")
+            self.assertRegex(self.enfilade(person, "approve"), r"^request \w+\n  what .*\n  name +shop/db\n  who ")
             self.enfilade(person, "approve", "yes", request["id"])
         self.assertEqual(workload.communicate(timeout=world.LONG_S)[0], b"value of shop/db")
 

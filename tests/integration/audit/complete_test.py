@@ -64,7 +64,7 @@ class Complete(unittest.TestCase):
         with subprocess.Popen([world.BIN / "enfilade", "run", *variables, "--reason", REASON, "--", "true"], env=w.env_of("web-1"),
                               stderr=subprocess.PIPE, text=True) as waiting:
             try:
-                request = until(lambda: re.search(r"(?s)request (\w+).*\(2 of the", w.on("bob", "approve").out), 30, "both members show it")[1]
+                request = until(lambda: re.search(r"(?s)request (\w+)\n(?!.*shown by)", w.on("bob", "approve").out), 30, "both members show it")[1]
                 w.jump(WAIT_S)
                 for who in ("bob", "carol"):
                     w.on(who, "approve", "yes", request, "--comment", "agreed")

@@ -82,16 +82,14 @@ static void print_quote(const char *name, const char *words)
     print_untrusted(name, bytes_str(unicode_line_decode(words, text)));
 }
 
-/* The text ends with a digest, which gets a line of its own so that it can be copied. */
-static void print_input(const char *input)
+/* The signed text ends with the digest, or with the sender's key of the message that is to be decrypted. */
+static void print_input(const struct inbox_item *m)
 {
-    const char *space = strrchr(input, ' ');
+    const char *space = strrchr(m->c.asked.input, ' ');
     if (space == NULL)
         return;
 
-    label("its key");
-    (void)printf("%.*s\n", (int)(space - input), input);
-    label("");
+    label(m->key_use == KEY_USE_SIGN ? "digest" : "sender");
     (void)puts(space + 1);
 }
 
@@ -134,10 +132,23 @@ static void print_until(uint64_t until_ms)
     (void)printf("%s, in %" PRIu64 " %s\n", text, (s + units[i].length_s / 2) / units[i].length_s, units[i].name);
 }
 
+/* Fewer nodes can invent a request more easily, so they are named unless all members show it. */
+static void print_reporters(const struct inbox_item *m)
+{
+    if (inbox_item_reporter_count(m) == m->member_count)
+        return;
+
+    label("shown by");
+    for (size_t i = 0; i < m->member_count; i++)
+        if (m->members[i].shows)
+            (void)printf("%s ", m->members[i].node);
+    (void)printf("(%zu of the stage's %zu)\n", inbox_item_reporter_count(m), m->member_count);
+}
+
 static void print_request(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    print_input(a->input);
+    print_input(m);
     label("who");
     (void)printf("%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
     print_reports(m);
@@ -151,11 +162,7 @@ static void print_request(const struct inbox_item *m)
         }
 
     print_quote("it says", a->reason);
-    label("shown by");
-    for (size_t i = 0; i < m->member_count; i++)
-        if (m->members[i].shows)
-            (void)printf("%s ", m->members[i].node);
-    (void)printf("(%zu of the stage's %zu)\n", inbox_item_reporter_count(m), m->member_count);
+    print_reporters(m);
     if (!m->is_awaited) {
         label("gone");
         (void)puts("its workload is no longer waiting, because it was stopped or has finished");
@@ -182,36 +189,48 @@ static void print_standing(const struct inbox_item *m)
     (void)puts("");
 }
 
-void display_print(const struct inbox_item *m)
+/* A policy has one text for its secrets and its keys, so the text alone may not say what a key will do. */
+static void print_purpose(const struct inbox_item *m)
+{
+    unicode_line_text text;
+    const char *shown = unicode_line_show(m->c.asked.text, text);
+    label("what");
+    if (m->key_use == KEY_USE_NONE)
+        (void)puts(shown);
+    else
+        (void)printf("%s (policy: %s)\n", m->key_use == KEY_USE_SIGN ? "Makes a signature" : "Decrypts a message",
+                     shown);
+}
+
+static void print_secrets(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    char secret[2 * ENVELOPE_ID_LEN + 1];
-    unicode_line_text text;
-    hex_encode(BYTES_OF(a->secret), secret);
-    (void)printf("%s %s\n", inbox_item_is_standing(m) ? "standing approval" : "request", m->id);
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(a->secret), id);
 
-    label("what");
-    if (m->key_use != KEY_USE_NONE) { /* a policy has one text for its secrets and its keys */
-        (void)puts(m->key_use == KEY_USE_SIGN ? "Makes a signature with a key in an HSM"
-                                              : "Decrypts a message with a key in an HSM");
-        label("policy");
+    if (inbox_item_is_standing(m) || m->secret_name[0] == '\0') {
+        label("");
+        (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
+        label("");
+        (void)printf("secret %s in %s\n", id, a->network);
     }
-    (void)printf("%s\n", unicode_line_show(a->text, text));
-    label("");
-    (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
-    label("");
-    (void)printf("secret %s in %s\n", secret, a->network);
-
     if (m->secret_name[0] != '\0') {
         label("name");
         (void)puts(m->secret_name);
     }
-    for (size_t i = 0; i < m->other_count; i++) {
-        hex_encode(BYTES_OF(m->others[i].id), secret);
-        label(i == 0 ? "and" : "");
-        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : secret);
-    }
 
+    for (size_t i = 0; i < m->other_count; i++) {
+        hex_encode(BYTES_OF(m->others[i].id), id);
+        label(i == 0 ? "and" : "");
+        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : id);
+    }
+}
+
+void display_print(const struct inbox_item *m)
+{
+    (void)printf("%s %s\n", inbox_item_is_standing(m) ? "standing approval" : "request", m->id);
+    print_purpose(m);
+    print_secrets(m);
     if (inbox_item_is_standing(m))
         print_standing(m);
     else

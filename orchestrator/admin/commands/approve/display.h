@@ -5,7 +5,7 @@
 #include "orchestrator/admin/commands/approve/inbox.h"
 #include "orchestrator/cli/json.h"
 
-/* Prints the item on stdout, with every field that an approval would sign. */
+/* Prints on stdout what an approver needs to decide. `approve show` has every field that an approval signs. */
 void display_print(const struct inbox_item *m);
 void display_json(const struct inbox_item *m, struct json *j);  /* one object */
 const char *display_source_address(const struct inbox_item *m); /* The requester's address as most members report it. */
