@@ -8,28 +8,23 @@
 
 #define DEFAULT_CONFIG "/etc/enfilade/client.yaml"
 
-static void print_error(const char *name, int code, const char *text)
-{
-    (void)fprintf(stderr, "enfilade-pkcs11: %s: %s (%s)\n", name, text, enf_error_name(code));
-}
-
 static struct enf *open_handle(void)
 {
     const char *given = secure_getenv("ENFILADE_CONFIG");
     struct enf *e = NULL;
     int rc = enf_open(given != NULL && given[0] != '\0' ? given : DEFAULT_CONFIG, &e);
     if (rc != 0)
-        print_error("no keys", rc, enf_error(NULL));
+        (void)fprintf(stderr, "enfilade-pkcs11: no keys: %s (%s)\n", enf_error(NULL), enf_error_name(rc));
     return rc == 0 ? e : NULL;
 }
 
-/* Performs r and frees it. `made` is the result of creating r. A failure with expected_code is not printed. */
-static int fetch(const char *name, int made, struct enf_request *r, int expected_code, struct enf_secret **ret)
+/* Performs r and frees it. `made` is the result of creating r. */
+static int fetch(int made, struct enf_request *r, struct enf_secret **ret, struct err *err)
 {
     int rc = made == 0 ? enf_perform(r) : made;
     *ret = rc == 0 ? enf_take_secret(r) : NULL;
-    if (rc != 0 && rc != expected_code)
-        print_error(name, rc, made == 0 ? enf_result_of(r)->text : enf_error(NULL));
+    if (rc != 0)
+        err_set(err, rc, "%s (%s)", made == 0 ? enf_result_of(r)->text : enf_error(NULL), enf_error_name(rc));
     enf_request_free(r);
     return rc;
 }
@@ -60,11 +55,15 @@ static void look_up(struct enf *e, struct listed_key *key, const char *certifica
     struct enf_request *r = NULL;
     struct enf_secret *result = NULL;
     struct bytes public;
+    struct err err = {0};
     int made = enf_request_public_key(e, key->name, ENF_KEY_SIGN, &r);
-    int rc = fetch(key->name, made, r, ENF_ERR_USAGE, &result);
+    int rc = fetch(made, r, &result, &err);
     const struct bytes spki = rc == 0 ? BYTES(enf_secret_data(result), enf_secret_len(result)) : BYTES_NONE;
 
     key->is_asked = rc == 0 || rc == ENF_ERR_USAGE;
+    if (!key->is_asked)
+        key_list_print(key->name, err.text);
+
     key->can_sign = rc == 0 && key_type_from_spki(spki, &key->type, &public) == 0;
     if (key->can_sign)
         memcpy(key->public, public.p, public.len);
@@ -136,7 +135,8 @@ void key_list_close(struct key_list *list)
     memset(list, 0, sizeof(*list));
 }
 
-int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes input, bool uses_pss, uint8_t *ret)
+int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes input, bool uses_pss, uint8_t *ret,
+                  struct err *err)
 {
     struct enf_request *r = NULL;
     struct enf_secret *result = NULL;
@@ -145,11 +145,9 @@ int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes inpu
     if (made == 0 && reason != NULL && reason[0] != '\0')
         (void)enf_set_reason(r, reason); /* if this fails, the request fails too */
 
-    int rc = fetch(key->name, made, r, 0, &result);
-    if (rc == 0 && enf_secret_len(result) != key_type_signature_len(key->type)) {
-        key_list_print(key->name, "this name now has a key of another type; restart the program");
-        rc = ENF_ERR_USAGE;
-    }
+    int rc = fetch(made, r, &result, err);
+    if (rc == 0 && enf_secret_len(result) != key_type_signature_len(key->type))
+        rc = err_set(err, ENF_ERR_USAGE, "this name now has a key of another type; restart the program");
     if (rc == 0)
         memcpy(ret, enf_secret_data(result), enf_secret_len(result));
 

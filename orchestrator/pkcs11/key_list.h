@@ -31,8 +31,9 @@ bool key_list_load(struct key_list *list, const void *name, size_t name_len);
 struct enf *key_list_handle(struct key_list *list); /* opens it on the first call; NULL on failure */
 void key_list_close(struct key_list *list);         /* closes the handle and forgets the keys */
 
-/* Signs with one walk, and writes key_type_signature_len bytes. Returns 0 or ENF_ERR_*. */
-int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes input, bool uses_pss, uint8_t *ret);
+/* Signs with one walk, and writes key_type_signature_len bytes. Returns 0 or ENF_ERR_*, and prints no failure. */
+int key_list_sign(struct enf *e, const struct listed_key *key, struct bytes input, bool uses_pss, uint8_t *ret,
+                  struct err *err);
 void key_list_print(const char *name, const char *text);
 
 #endif

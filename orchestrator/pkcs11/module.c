@@ -1,5 +1,6 @@
 /* module: the entry points of PKCS#11 2.40 for one token that is read-only, needs no login and only signs. */
 #include "orchestrator/pkcs11/object.h"
+#include "orchestrator/pkcs11/recent_refusals.h"
 #include "orchestrator/pkcs11/signing.h"
 #include <pthread.h>
 #include <string.h>
@@ -448,9 +449,20 @@ static CK_RV walk(struct enf *e, const struct listed_key *key, struct signing *s
     if (rv != CKR_OK)
         return rv;
 
-    int rc = key_list_sign(e, key, input, signing_uses_pss(signing), ret);
+    take_lock();
+    if (recent_refusals_find(key->name, input, err))
+        return leave(CKR_FUNCTION_REJECTED);
+    release_lock();
+
+    int rc = key_list_sign(e, key, input, signing_uses_pss(signing), ret, err);
     if (rc == 0)
         return CKR_OK;
+
+    if (rc == ENF_ERR_REFUSED) {
+        take_lock();
+        recent_refusals_add(key->name, input, err);
+        release_lock();
+    }
     return enf_exit_code(rc) == enf_exit_code(ENF_ERR_POLICY) ? CKR_FUNCTION_REJECTED : CKR_DEVICE_ERROR;
 }
 
