@@ -5,6 +5,9 @@ enf_test(approvals.obsolete PYTHON obsolete_test.py TIMEOUT 600)
 enf_test(approvals.endings PYTHON endings_test.py ARGS Endings TIMEOUT 900 ENV ${SHIFT})
 enf_test(approvals.endings.earlier PYTHON endings_test.py ARGS Earlier TIMEOUT 1800 ENV ${SHIFT}) # may have to build release 0.9
 enf_test(approvals.watch PYTHON watch_test.py TIMEOUT 600)
+enf_test(approvals.question PYTHON question_test.py TIMEOUT 600 ENV ${SHIFT})
+enf_test(approvals.seeded PYTHON seeded_test.py TIMEOUT 300 ENV ${SHIFT})
+enf_test(approvals.retry PYTHON retry_test.py TIMEOUT 300 ENV ${SHIFT} ${MODULE} PROPERTIES SKIP_RETURN_CODE 77)
 if(BUILDS)
   enf_test(approvals.watch.mutants PYTHON watch_test.py ARGS -k step_1 UNSANITIZED TIMEOUT 600
            ENV ENFILADE_BUILDS=${BUILDS} ENFILADE_BIN=${BUILDS}/mutants/bin ENFILADE_MUTANT=AUDITOR_ANSWERS)

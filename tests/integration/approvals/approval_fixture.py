@@ -238,3 +238,15 @@ def guarded(key_files_only=False):
                      {"unlock": ("guarded", ["gate:1:n1", "vault:2:n2,n3"]), "pair": ("bare", ["vault:2:n1,n2,n3"]),
                          "single": ("bare", ["vault:1:n1,n2,n3"])})
     return fx
+
+
+def two_policies():
+    """The policy `bare` without the rest of `guarded()`, and a copy with the operation `foreign`, of which Erin is an approver too."""
+    fx = Fixture(7200, "bare", ["pair", "single"])
+    for name in ("alice", "bob", "carol", "dave"):
+        fx.add_approver(name)
+    rules = guarded_rules(fx)
+    fx.add_approver("erin")
+    fx.start_network(rules, {"other": (["foreign"], guarded_rules(fx))},
+                     {"pair": ("bare", ["vault:2:n1,n2,n3"]), "single": ("bare", ["vault:1:n1,n2,n3"]), "foreign": ("other", ["vault:1:n1,n2,n3"])})
+    return fx

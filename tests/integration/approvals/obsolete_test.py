@@ -123,6 +123,16 @@ class Obsolete(unittest.TestCase):
         self.assertEqual(json.loads(world.read_line(watcher, world.LONG_S))["secret_name"], request["secret_name"])
         self.assertEqual(self.grant(workload, request), "old old old")
 
+    def test_a_refusal_is_shown_for_each_of_its_secrets(self):
+        workload = self.run_with_all()
+        self.assertEqual(self.approve("no", self.await_request()["id"], "--comment", "not today").code, 0)
+        workload.wait(world.LONG_S)
+
+        workload = self.start("secret", "get", self.names[2])
+        request, = world.until(lambda: [row for row in json.loads(self.approve("--json").out) if row["waits_for_you"]], 20, "it asks again")
+        self.assertEqual([(row["comment"], row["same_secret"]) for row in request["earlier_refusals"]], [("not today", True)])
+        self.assertEqual(self.grant(workload, request), "old")
+
     def test_one_of_several_secrets_is_removed(self):
         workload = self.run_with_all()
         self.await_request()

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/approve/answer.h"
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/commands/approve/display.h"
+#include "orchestrator/admin/commands/approve/ending.h"
 #include "orchestrator/cli/cli.h"
 #include <string.h>
 
@@ -48,43 +49,107 @@ static size_t members_needed(const struct inbox_item *m, enum approval_kind kind
     return kind == APPROVAL_NO ? m->member_count - m->c.need + 1 : m->member_count;
 }
 
-static void print_result(const struct inbox_item *m, const struct approval *a, struct board_node *const *to,
-                         size_t count, bool is_gone, bool as_json)
+/* A refusal may be repeated, to reach a member that missed it. */
+static bool has_no_effect(const struct inbox_item *m, const struct approval *a, const struct ending *e)
+{
+    const bool is_repeated = a->kind == APPROVAL_NO && e->kind == REQUEST_REFUSED && e->tally.no != NULL &&
+                             str_equal(e->tally.no->signer.name, m->me->key.name);
+    return e->is_final && !is_repeated;
+}
+
+static bool is_gone(const struct inbox_item *m, const struct ending *e)
+{
+    return !inbox_item_is_standing(m) && (e->listed == NULL || !e->listed->is_awaited);
+}
+
+static void print_json(const struct inbox_item *m, const struct approval *a, const struct ending *e,
+                       struct board_node *const *to, size_t count)
 {
     struct buf out;
     struct json j;
     buf_init(&out, APPROVAL_MAX);
+    json_start(&j, &out);
 
-    if (as_json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
-        json_text(&j, "id", m->id);
-        json_text(&j, "answer", past_tense[a->kind]);
-        if (!inbox_item_is_standing(m))
-            json_flag(&j, "awaited", !is_gone);
-        json_open(&j, "nodes", '[');
-    } else
-        buf_printf(&out, "%s %s; stored by", m->id, past_tense[a->kind]);
+    json_open(&j, NULL, '{');
+    json_text(&j, "id", m->id);
+    json_text(&j, "answer", past_tense[a->kind]);
+    if (!inbox_item_is_standing(m))
+        json_flag(&j, "awaited", !is_gone(m, e));
+    if (has_no_effect(m, a, e))
+        json_text(&j, "ending", ended_list_word(e->kind));
 
+    json_open(&j, "nodes", '[');
     for (size_t i = 0; i < count; i++)
-        if (to[i]->why.code == 0 && as_json)
+        if (to[i]->why.code == 0)
             json_text(&j, NULL, to[i]->node);
-        else if (to[i]->why.code == 0)
-            buf_printf(&out, " %s", to[i]->node);
+    json_close(&j, ']');
+    json_close(&j, '}');
 
-    if (as_json) {
-        json_close(&j, ']');
-        json_close(&j, '}');
-    } else if (is_gone) {
-        buf_str(&out, "\nIts workload is no longer waiting, so your answer counts only if it returns. If it has the "
-                      "secret already, a refusal does not undo that.");
-    }
     buf_str(&out, "\n");
     (void)cli_print(&out);
 }
 
-int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_yes, const char *comment, bool as_json,
-                  struct err *err)
+static void print_text(const struct inbox_item *m, const struct approval *a, const struct ending *e,
+                       struct board_node *const *to, size_t count)
+{
+    if (has_no_effect(m, a, e)) {
+        (void)puts("Your answer had no effect, because it came too late.");
+        ending_print(m, e);
+        return;
+    }
+
+    (void)printf("%s %s; stored by", m->id, past_tense[a->kind]);
+    for (size_t i = 0; i < count; i++)
+        if (to[i]->why.code == 0)
+            (void)printf(" %s", to[i]->node);
+    (void)puts("");
+
+    const bool is_complete = e->tally.count >= m->c.terms->count;
+    if (is_gone(m, e))
+        (void)puts("Its workload is no longer waiting, so your answer counts only if it returns. If it has the "
+                   "secret already, a refusal does not undo that.");
+    else if (is_complete && a->kind == APPROVAL_NO)
+        (void)puts("It had all its approvals already, so your refusal may have come too late.");
+    else if (is_complete && !inbox_tally_has(&e->tally, m->me))
+        (void)puts("It had all its approvals already, so yours was not needed.");
+}
+
+static void print_result(const struct inbox_item *m, const struct approval *a, const struct ending *e,
+                         struct board_node *const *to, size_t count, bool as_json)
+{
+    if (as_json)
+        print_json(m, a, e, to, count);
+    else
+        print_text(m, a, e, to, count);
+    (void)fflush(stdout);
+}
+
+/* The connections may have closed, and the request may have ended or changed, while the user was deciding. */
+static int read_news(struct board_client *r, struct inbox *d, const struct inbox_item *m, bool is_yes,
+                     struct ending *ret, struct err *err)
+{
+    TRY(board_client_update(r, false, err));
+    if (inbox_item_is_standing(m))
+        return 0;
+
+    /* A refusal is sent even if the documents here have expired meanwhile. */
+    const int rc = inbox_fill(d, r, err);
+    if (rc != 0) {
+        *ret = (struct ending){.listed = m};
+        return is_yes ? rc : 0;
+    }
+
+    *ret = ending_read(d, r, m);
+    if (is_yes && ret->listed != NULL && inbox_item_has_other_report(m, ret->listed))
+        return err_set(err, ERR_STALE,
+                       "another node has just reported other evidence for %s, so your approval was not sent; read the "
+                       "request again",
+                       m->id);
+    return 0;
+}
+
+int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_item *m, bool is_yes, const char *comment,
+                  bool as_json, struct err *err)
 {
     struct approval a;
     struct board_node *to[SLOT_MAX];
@@ -95,21 +160,20 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
     answer_draft(m, is_yes, comment, &a);
     TRY(sign(r->user_key, m->me, &a, err));
 
-    TRY(board_client_update(r, false, err)); /* the connections may have closed while the user was deciding */
+    struct ending e = {.listed = NULL};
+    TRY(read_news(r, d, m, is_yes, &e, err));
     for (size_t i = 0; i < m->member_count; i++) {
         to[count] = board_client_find(r, m->members[i].node);
         if (to[count] != NULL)
             count++;
     }
 
-    const struct inbox_news news = inbox_item_news(m, r);
-    if (is_yes && news.has_other_report)
-        return err_set(err, ERR_STALE,
-                       "another node has just reported other evidence for %s, so your approval was not sent; read the "
-                       "request again",
-                       m->id);
+    /* An approval would count if the workload filed the same session again. A late refusal is sent for the record. */
+    if (is_yes && e.is_final) {
+        print_result(m, &a, &e, to, 0, as_json);
+        return 0;
+    }
 
-    const bool is_gone = !inbox_item_is_standing(m) && !news.is_awaited;
     size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
         if (to[i]->why.code != 0 && !as_json)
@@ -119,7 +183,7 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
     }
 
     if (taken > 0)
-        print_result(m, &a, to, count, is_gone, as_json);
+        print_result(m, &a, &e, to, count, as_json);
     if (taken >= members_needed(m, a.kind))
         return 0;
 

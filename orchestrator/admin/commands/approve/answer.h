@@ -8,8 +8,9 @@
  * no signs its withdrawal. comment is text that unicode_line_encode has produced, or NULL. */
 void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, struct approval *ret);
 /* Signs and sends the answer, and prints on stdout which nodes stored it. If too few stored it for it to take
- * effect, returns ERR_UNAVAILABLE or a member's error code. Also returns the errors of user_key_sign. */
-MUST_CHECK int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_yes, const char *comment,
-                             bool as_json, struct err *err);
+ * effect, returns ERR_UNAVAILABLE or a member's error code. Also returns the errors of user_key_sign. It refills the
+ * inbox to learn whether the request has ended or changed, so `m` must be a copy. */
+MUST_CHECK int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_item *m, bool is_yes,
+                             const char *comment, bool as_json, struct err *err);
 
 #endif

@@ -6,16 +6,15 @@
 #include "orchestrator/admin/commands/approve/answer.h"
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/admin/commands/approve/standing.h"
+#include "orchestrator/admin/commands/approve/watch.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/loop.h"
-#include "orchestrator/cli/warnings.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define CLOSE_MS 500u
-#define JSON_MAX ((size_t)16 * 1024 * 1024)
 
 static bool is_interactive(const struct approve_run *d)
 {
@@ -24,65 +23,14 @@ static bool is_interactive(const struct approve_run *d)
 
 /* ---- listing */
 
-static int read_boards(struct approve_run *d, bool respects_backoff, struct err *err)
-{
-    TRY(board_client_update(&d->client, respects_backoff, err));
-    hardware_key_follow(shelf_root(depot_shelf(d->client.depot)));
-    return inbox_fill(&d->inbox, &d->client, err);
-}
-
-static uint64_t roster_version(const struct approve_run *d)
-{
-    const struct document *roster = shelf_roster(depot_shelf(d->client.depot));
-    return roster != NULL ? roster->version : 0;
-}
-
-/* The nodes that answer may send a newer roster, with further nodes or other addresses. */
-static int refresh(struct approve_run *d, bool respects_backoff, struct err *err)
-{
-    const uint64_t known = roster_version(d);
-    TRY(read_boards(d, respects_backoff, err));
-    if (roster_version(d) == known)
-        return 0;
-    return read_boards(d, false, err);
-}
-
-/* Describes why the list may be incomplete. */
-static void write_warnings(const struct approve_run *d, struct buf *out)
-{
-    for (size_t i = 0; i < d->client.count; i++)
-        if (d->client.nodes[i]->board == NULL)
-            buf_printf(out, "enfilade: %s: %s\n", d->client.nodes[i]->node, d->client.nodes[i]->why.text);
-    if (d->inbox.skipped.code != 0)
-        buf_printf(out, "enfilade: %s\n", d->inbox.skipped.text);
-}
-
 static void print_warnings(const struct approve_run *d)
 {
     struct buf warnings;
-    buf_init(&warnings, JSON_MAX);
-    write_warnings(d, &warnings);
+    buf_init(&warnings, DISPLAY_JSON_MAX);
+    approve_run_write_warnings(d, &warnings);
     if (warnings.len > 0)
         (void)fwrite(warnings.p, 1, warnings.len, stderr);
     buf_done(&warnings);
-}
-
-static void print_json(struct inbox_item *const *items, size_t count, bool as_list)
-{
-    struct buf out;
-    struct json j;
-    buf_init(&out, JSON_MAX);
-    json_start(&j, &out);
-
-    if (as_list)
-        json_open(&j, NULL, '[');
-    for (size_t i = 0; i < count; i++)
-        display_json(items[i], &j);
-    if (as_list)
-        json_close(&j, ']');
-
-    buf_str(&out, "\n");
-    (void)cli_print(&out);
 }
 
 static bool has_silent_node(const struct board_client *r)
@@ -99,7 +47,7 @@ static int do_list(struct approve_run *d, struct err *err)
     (void)err;
     print_warnings(d);
     if (d->as_json) {
-        print_json(d->inbox.items, d->inbox.count, true);
+        display_print_json(d->inbox.items, d->inbox.count, true);
         return 0;
     }
 
@@ -132,7 +80,7 @@ static int do_show(struct approve_run *d, struct err *err)
     char hash[2 * HASH_LEN + 1];
     TRY(inbox_find(&d->inbox, d->id, &m, err));
     if (d->as_json) {
-        print_json(&m, 1, false);
+        display_print_json(&m, 1, false);
         return 0;
     }
 
@@ -181,7 +129,11 @@ static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m,
     } else if (m->report_count > 1) {
         (void)fprintf(stderr, "enfilade: warning: the nodes report different evidence for %s\n", m->id);
     }
-    return answer_submit(&d->client, m, is_yes, d->options.comment, d->as_json, err);
+
+    struct inbox_item *displayed = inbox_item_copy(m);
+    const int rc = answer_submit(&d->client, &d->inbox, displayed, is_yes, d->options.comment, d->as_json, err);
+    inbox_item_free(displayed);
+    return rc;
 }
 
 static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err *err)
@@ -199,21 +151,14 @@ static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err 
     return 0;
 }
 
-static bool has_signed(const struct inbox_item *m)
-{
-    for (size_t i = 0; i < m->tally.count; i++)
-        if (str_equal(m->tally.yes[i]->signer.name, m->me->key.name))
-            return true;
-    return false;
-}
-
 /* An approval may be repeated, to reach a member that missed it. */
 static int do_yes(struct approve_run *d, struct err *err)
 {
     struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
-    if (m->obstacle != NULL && (m->tally.no != NULL || !has_signed(m)))
-        return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s", m->id, m->obstacle);
+    if (m->obstacle != NULL && (m->tally.no != NULL || !inbox_tally_has(&m->tally, m->me)))
+        return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s; your answer had no effect",
+                       m->id, m->obstacle);
     return confirm_and_submit(d, m, true, err);
 }
 
@@ -242,147 +187,6 @@ static int do_standing(struct approve_run *d, struct err *err)
         (void)printf("It becomes valid when %u more of %s have run `enfilade approve yes %s`.\n", m.c.terms->count - 1,
                      m.c.terms->of, m.id);
     return 0;
-}
-
-/* ---- watching */
-
-struct seen { /* the ids that were displayed, in a ring buffer */
-    char id[2 * INBOX_MAX][APPROVAL_SHORT_ID_LEN + 1];
-    size_t report_counts[2 * INBOX_MAX]; /* a request is displayed again if a node reports other evidence */
-    size_t count;
-    uint8_t warnings[HASH_LEN]; /* hash of the last warnings that were printed */
-};
-
-/* Nodes show a request to somebody who is not among its approvers only if that is an auditor. */
-static bool waits_for_others(const struct inbox_item *m)
-{
-    const bool is_open = m->tally.no == NULL && m->tally.count < m->c.terms->count;
-    return m->me == NULL && !inbox_item_is_standing(m) && m->is_awaited && is_open;
-}
-
-static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *seen)
-{
-    const size_t max = COUNT_OF(seen->id);
-    for (size_t i = 0; i < inbox->count; i++) {
-        struct inbox_item *m = inbox->items[i];
-        bool is_new = inbox_item_waits_for_user(m) || waits_for_others(m);
-        for (size_t k = 0; is_new && k < seen->count && k < max; k++)
-            is_new = !str_equal(seen->id[k], m->id) || seen->report_counts[k] < m->report_count;
-        if (is_new) {
-            seen->report_counts[seen->count % max] = m->report_count;
-            memcpy(seen->id[seen->count++ % max], m->id, sizeof(m->id));
-            return m;
-        }
-    }
-    return NULL;
-}
-
-/* Returns false at the end of the input. */
-static bool ask_for_comment(approval_string ret)
-{
-    unicode_line_text typed;
-    while (terminal_ask("Why not? One line, which the requester will read: ", typed, sizeof(typed))) {
-        struct err err = {0};
-        if (unicode_line_encode(bytes_str(typed), ret, &err) != 0)
-            (void)cli_fail(&err, false);
-        else if (ret[0] != '\0')
-            return true;
-    }
-    return false;
-}
-
-/* Returns false at the end of the input. */
-static bool ask_about(struct approve_run *d, const struct inbox_item *m)
-{
-    struct err err = {0};
-    approval_string words = "";
-    const enum terminal_answer answer = ask("Approve it? [y]es, [n]o, Enter to leave it to others: ");
-    if (answer != TERMINAL_YES && answer != TERMINAL_NO)
-        return answer == TERMINAL_EMPTY;
-
-    const bool is_yes = answer == TERMINAL_YES;
-    if (!is_yes && !ask_for_comment(words))
-        return false;
-
-    if (m->until_ms <= now_ms())
-        err_set(&err, ERR_EXPIRED, "the request expired before you answered");
-    else if (answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) == 0)
-        return true;
-    (void)cli_fail(&err, false);
-    return true;
-}
-
-static void print_new_warnings(const struct approve_run *d, const struct err *failure, struct seen *seen)
-{
-    struct buf warnings;
-    uint8_t hash[HASH_LEN];
-    buf_init(&warnings, JSON_MAX);
-    if (failure->code == ERR_APPROVALS) {
-        buf_str(&warnings, "enfilade: you are not an approver, so you will see only changes\n");
-    } else {
-        write_warnings(d, &warnings);
-        if (failure->code != 0)
-            buf_printf(&warnings, "enfilade: %s; still trying\n", failure->text);
-    }
-    if (d->changes.failure.code != 0)
-        buf_printf(&warnings, "enfilade: cannot read the changes: %s; still trying\n", d->changes.failure.text);
-
-    sha256(buf_view(&warnings), hash);
-    if (warnings.len > 0 && !hash_equal(hash, seen->warnings))
-        (void)fwrite(warnings.p, 1, warnings.len, stderr);
-    memcpy(seen->warnings, hash, HASH_LEN);
-    buf_done(&warnings);
-}
-
-/* Returns false if stdout or the terminal has been closed. */
-static bool present(struct approve_run *d, struct inbox_item *m)
-{
-    if (d->as_json) {
-        print_json(&m, 1, false);
-    } else {
-        (void)printf("%s\n", is_interactive(d) ? "\a" : "");
-        display_print(m);
-    }
-
-    if (fflush(stdout) != 0 || ferror(stdout) != 0)
-        return false;
-    return !is_interactive(d) || m->me == NULL || ask_about(d, m);
-}
-
-static bool may_watch(const struct approve_run *d, int inbox_code)
-{
-    const bool is_login_refused = d->changes.failure.code == ERR_REFUSED || d->changes.failure.code == ERR_REVOKED;
-    if (inbox_code == ERR_APPROVALS || inbox_code == ERR_REVOKED)
-        return d->reports_changes && !is_login_refused;
-    return err_exit(inbox_code) != EXIT_USAGE;
-}
-
-/* Reconnects to unreachable nodes. It stops only if every node refuses the user's key. */
-static int do_watch(struct approve_run *d, struct err *err)
-{
-    static struct seen seen;
-    struct err failure = {0};
-    warnings_flush();
-    (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
-    hardware_key_warn_unattended(&d->user_key.signer, d->reports_changes ? "twice every hour" : "every 12 hours");
-
-    while (may_watch(d, failure.code)) {
-        change_watch_poll(&d->changes, d->as_json);
-        TRY(hardware_key_check(&d->user_key.signer, err));
-        if (ferror(stdout) != 0)
-            return 0;
-
-        struct inbox_item *m = failure.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
-        print_new_warnings(d, &failure, &seen);
-        if (m == NULL)
-            board_client_wait(&d->client);
-        else if (!present(d, m))
-            return 0;
-
-        failure = (struct err){0};
-        (void)!refresh(d, m == NULL, &failure);
-    }
-    return err_set(err, failure.code, "%s", failure.text);
 }
 
 /* ---- the commands */
@@ -440,10 +244,10 @@ static int open_inbox(struct approve_run *d, bool needs_update, bool *ret_is_upd
 
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
-    if (d->reports_changes) /* do_watch fills the inbox, if the user is an approver */
+    if (d->reports_changes) /* the watch fills the inbox, if the user is an approver */
         return open_remote(d, &d->changes.remote, err);
 
-    const int rc = refresh(d, false, err);
+    const int rc = approve_run_refresh(d, false, err);
     if (rc != 0 && r->count == 0 && failure.code != 0)
         return err_set(err, failure.code, "%s", failure.text);
     return rc;
@@ -502,7 +306,9 @@ int approve_list(void *arguments, struct operands operands, struct err *err)
     struct approve_run *d = arguments;
     if (d->reports_changes && !d->watches)
         return err_set(err, ERR_USAGE, "--changes needs --watch; to list the changes once, run `enfilade change list`");
-    return with_inbox(d, operands, d->watches ? do_watch : do_list, err);
+    if (d->reports_endings && !d->watches)
+        return err_set(err, ERR_USAGE, "--endings needs --watch");
+    return with_inbox(d, operands, d->watches ? watch_run : do_list, err);
 }
 
 int approve_yes(void *arguments, struct operands operands, struct err *err)

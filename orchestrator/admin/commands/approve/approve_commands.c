@@ -23,11 +23,15 @@ static const struct command_option options[] = {APPROVER_ROWS};
 
 static const struct command_option list_options[] = {
     OPTION_FLAG(struct approve_run, watches, "watch",
-                "Keep running and show each new request. On a terminal, also ask for your answer. With --json, print "
+                "Keep running and show each new request. On a terminal, also ask for your answer, and say how each "
+                "request has ended. With --json, print "
                 "one object per line."),
     OPTION_FLAG(struct approve_run, reports_changes, "changes",
                 "With --watch, also report each change that waits for your signature. You need not be an approver. An "
                 "auditor sees all changes that lack signatures."),
+    OPTION_FLAG(struct approve_run, reports_endings, "endings",
+                "With --watch, say how each request has ended even without a terminal. With --json, that adds objects "
+                "of the kind `ending`, and the key `earlier_refusals` of a request."),
     APPROVER_ROWS,
 };
 

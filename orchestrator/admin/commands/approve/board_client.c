@@ -6,6 +6,7 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/base/loop.h"
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #define SLOW_MS 1000u     /* then we print which nodes we wait for */
 #define SILENCE_MS 60000u /* a node sends a message every 20 s */
 #define SETTLE_MS 250u    /* time for the other members to report the same change */
+#define INPUT_MS 100u
 #define PAUSE_MIN_MS 500u
 #define PAUSE_MAX_MS 15000u
 
@@ -62,6 +64,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     struct err err = {0};
     (void)peer;
     r->has_reached_node = true;
+    s->is_older = tls_level(conn_tls(conn)) < LEVEL_ENDINGS;
     if (tls_level(conn_tls(conn)) >= LEVEL_APPROVALS) {
         ask(s, &m, MESSAGE_BOARD);
         return;
@@ -270,14 +273,20 @@ int board_client_update(struct board_client *r, bool respects_backoff, struct er
     return 0;
 }
 
-void board_client_wait(struct board_client *r)
+/* The input is polled, because libuv would make it non-blocking for every process that shares the terminal. */
+void board_client_wait(struct board_client *r, int input_fd)
 {
     uint64_t now = loop_now_ms(r->loop), until_ms = now + PAUSE_MAX_MS;
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->dial == NULL && r->nodes[i]->due_ms > now && r->nodes[i]->due_ms < until_ms)
             until_ms = r->nodes[i]->due_ms;
-    if (loop_run_while(r->loop, &r->is_quiet, until_ms))
-        loop_pause(r->loop, SETTLE_MS);
+
+    struct pollfd input = {.fd = input_fd, .events = POLLIN};
+    for (; now < until_ms && poll(&input, 1, 0) != 1; now = loop_now_ms(r->loop))
+        if (loop_run_while(r->loop, &r->is_quiet, input_fd >= 0 ? now + INPUT_MS : until_ms)) {
+            loop_pause(r->loop, SETTLE_MS);
+            return;
+        }
 }
 
 void board_client_close(struct board_client *r)

@@ -16,6 +16,7 @@ struct board_node { /* one node */
     name_text node;
     struct message *board; /* NULL if not connected; changes only in board_client_update */
     struct err why;        /* why it is not connected, or why the last Post failed; code 0 if it was stored */
+    bool is_older;         /* its Boards have no ended requests */
 
     /* private to board_client.c */
     struct board_client *client;
@@ -45,7 +46,8 @@ struct board_client {
  * respects_backoff it skips nodes that failed a moment ago. Returns the errors of user_key_sign or, if no node
  * answers, the most informative failure. */
 MUST_CHECK int board_client_update(struct board_client *r, bool respects_backoff, struct err *err);
-void board_client_wait(struct board_client *r); /* Blocks until a Board arrives or it is time to reconnect to a node. */
+/* Blocks until a Board arrives, it is time to reconnect to a node, or input_fd is readable. That may be -1. */
+void board_client_wait(struct board_client *r, int input_fd);
 void board_client_close(struct board_client *r);
 struct board_node *board_client_find(const struct board_client *r, const char *node); /* NULL if unknown */
 

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/approve/display.h"
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
+#include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <locale.h>
 #include <stdio.h>
@@ -76,7 +77,7 @@ static void print_untrusted(const char *name, struct bytes text)
     }
 }
 
-static void print_quote(const char *name, const char *words)
+void display_quote(const char *name, const char *words)
 {
     unicode_line_text text;
     print_untrusted(name, bytes_str(unicode_line_decode(words, text)));
@@ -161,7 +162,7 @@ static void print_request(const struct inbox_item *m)
             (void)printf("but %s sees it at %s\n", m->members[i].node, m->members[i].from);
         }
 
-    print_quote("it says", a->reason);
+    display_quote("it says", a->reason);
     print_reporters(m);
     if (!m->is_awaited) {
         label("gone");
@@ -176,7 +177,7 @@ static void print_standing(const struct inbox_item *m)
     for (size_t i = 0; i < a->device_count; i++)
         (void)printf("%s%s", i == 0 ? "workload " : ", ", a->devices[i]);
     (void)puts(a->device_count == 0 ? "any workload that meets the policy" : "");
-    print_quote("for", a->comment);
+    display_quote("for", a->comment);
 
     label("uses");
     (void)printf("at most %" PRIu64, a->uses);
@@ -226,6 +227,48 @@ static void print_secrets(const struct inbox_item *m)
     }
 }
 
+static const char *what_was_refused(const struct inbox_item *m, const struct inbox_refusal *refusal)
+{
+    if (m->key_use == KEY_USE_SIGN && refusal->note->input[0] != '\0')
+        return refusal->is_same_input ? "the same digest" : "another digest";
+    if (refusal->is_same_input)
+        return "the same message";
+    return refusal->is_same_secret ? "the same secret" : "this workload";
+}
+
+static void print_refusals(const struct inbox_item *m)
+{
+    for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
+        char time[CLOCK_TEXT_LEN + 1];
+        clock_text(r->note->issued_ms, time);
+        label("WARNING");
+        (void)printf("%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r), time);
+        display_quote("", r->note->comment);
+    }
+    if (m->omitted_refusal_count > 0) {
+        label("WARNING");
+        (void)printf("%zu further refusals are not shown\n", m->omitted_refusal_count);
+    }
+
+    bool has_older_member = false;
+    for (size_t i = 0; i < m->member_count; i++)
+        has_older_member |= m->members[i].is_older;
+    if (has_older_member) {
+        label("unknown");
+        (void)puts("earlier refusals may be missing, because a node is older");
+    }
+}
+
+void display_announce(const struct inbox_item *m)
+{
+    const struct approval *a = &m->c.asked;
+    (void)printf("\a%s %s also waits, for %s", inbox_item_is_standing(m) ? "Standing approval" : "Request", m->id,
+                 m->secret_name[0] != '\0' ? m->secret_name : a->operation);
+    if (m->other_count > 0)
+        (void)printf(" and %zu more", m->other_count);
+    (void)printf("%s%s.\n", a->device[0] != '\0' ? " on workload " : "", a->device);
+}
+
 void display_print(const struct inbox_item *m)
 {
     (void)printf("%s %s\n", inbox_item_is_standing(m) ? "standing approval" : "request", m->id);
@@ -246,11 +289,12 @@ void display_print(const struct inbox_item *m)
     if (m->tally.no != NULL) {
         label(inbox_item_is_standing(m) ? "withdrawn" : "refused");
         (void)printf("by %s\n", m->tally.no->signer.name);
-        print_quote("", m->tally.no->comment);
+        display_quote("", m->tally.no->comment);
     } else if (m->obstacle != NULL) {
         label("");
         (void)puts(m->obstacle);
     }
+    print_refusals(m);
 }
 
 static void append_name(const char *name, const uint8_t id[ENVELOPE_ID_LEN], char names[DISPLAY_NAMES_MAX])
@@ -273,7 +317,7 @@ void display_secret_names(const struct inbox_item *m, char ret[DISPLAY_NAMES_MAX
         append_name(m->others[i].name, m->others[i].id, ret);
 }
 
-static void json_decoded(struct json *j, const char *key, const char *words)
+void display_json_words(struct json *j, const char *key, const char *words)
 {
     unicode_line_text text;
     json_text(j, key, unicode_line_decode(words, text));
@@ -340,13 +384,13 @@ static void json_kind(const struct inbox_item *m, struct json *j)
         json_text(j, "input", a->input);
         json_text(j, "device", a->device);
         json_text(j, "from", display_source_address(m));
-        json_decoded(j, "reason", a->reason);
+        display_json_words(j, "reason", a->reason);
         json_flag(j, "awaited", m->is_awaited);
         json_reports(m, j);
         return;
     }
 
-    json_decoded(j, "comment", a->comment);
+    display_json_words(j, "comment", a->comment);
     json_number(j, "uses", a->uses);
     json_open(j, "devices", '[');
     for (size_t i = 0; i < a->device_count; i++)
@@ -354,7 +398,36 @@ static void json_kind(const struct inbox_item *m, struct json *j)
     json_close(j, ']');
 }
 
-void display_json(const struct inbox_item *m, struct json *j)
+void display_json_tally(const struct approval_tally *tally, struct json *j)
+{
+    json_open(j, "approved_by", '[');
+    for (size_t i = 0; i < tally->count; i++)
+        json_text(j, NULL, tally->yes[i]->signer.name);
+    json_close(j, ']');
+    if (tally->no != NULL)
+        json_text(j, "ended_by", tally->no->signer.name);
+}
+
+static void json_refusals(const struct inbox_item *m, struct json *j)
+{
+    json_open(j, "earlier_refusals", '[');
+    for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
+        char time[CLOCK_TEXT_LEN + 1];
+        clock_text(r->note->issued_ms, time);
+
+        json_open(j, NULL, '{');
+        json_text(j, "by", r->note->signer.name);
+        json_text(j, "time", time);
+        display_json_words(j, "comment", r->note->comment);
+        json_flag(j, "same_device", r->is_same_workload);
+        json_flag(j, "same_secret", r->is_same_secret);
+        json_flag(j, "same_input", r->is_same_input);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+static void json_item(const struct inbox_item *m, struct json *j)
 {
     const struct approval *a = &m->c.asked;
     char until[CLOCK_TEXT_LEN + 1];
@@ -363,7 +436,7 @@ void display_json(const struct inbox_item *m, struct json *j)
     json_open(j, NULL, '{');
     json_text(j, "id", m->id);
     json_kind(m, j);
-    json_decoded(j, "text", a->text);
+    display_json_words(j, "text", a->text);
     json_text(j, "operation", a->operation);
     json_hex(j, "secret", BYTES_OF(a->secret));
 
@@ -379,14 +452,29 @@ void display_json(const struct inbox_item *m, struct json *j)
     json_text(j, "until", until);
     json_number(j, "need", m->c.terms->count);
 
-    json_open(j, "approved_by", '[');
-    for (size_t i = 0; i < m->tally.count; i++)
-        json_text(j, NULL, m->tally.yes[i]->signer.name);
-    json_close(j, ']');
-    if (m->tally.no != NULL)
-        json_text(j, "ended_by", m->tally.no->signer.name);
+    display_json_tally(&m->tally, j);
+    if (m->refusal_count > 0)
+        json_refusals(m, j);
 
     json_flag(j, "waits_for_you", inbox_item_waits_for_user(m));
     json_members(m, j);
     json_close(j, '}');
+}
+
+void display_print_json(struct inbox_item *const *items, size_t count, bool as_list)
+{
+    struct buf out;
+    struct json j;
+    buf_init(&out, DISPLAY_JSON_MAX);
+    json_start(&j, &out);
+
+    if (as_list)
+        json_open(&j, NULL, '[');
+    for (size_t i = 0; i < count; i++)
+        json_item(items[i], &j);
+    if (as_list)
+        json_close(&j, ']');
+
+    buf_str(&out, "\n");
+    (void)cli_print(&out);
 }

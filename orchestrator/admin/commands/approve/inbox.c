@@ -1,7 +1,5 @@
-/* inbox: fetches documents, verifies notes and requests, and merges what the members report. */
+/* inbox: verifies notes and requests, and merges what the members report. */
 #include "orchestrator/admin/commands/approve/inbox.h"
-#include "common/base/cleanup.h"
-#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/crypto/note_keys.h"
@@ -9,110 +7,17 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/commands/approve/board_documents.h"
 #include "orchestrator/base/loop.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define SOURCES 3u /* ask this many nodes for the network's documents, because one may withhold a revocation */
 #define REFETCH_MS 60000u
-#define FETCHES_MAX 4u /* at one node for one Board */
 
 static struct shelf *shelf_of(const struct board_client *r)
 {
     return depot_shelf(r->depot);
-}
-
-/* ---- documents */
-
-struct missing {
-    struct msg_document_want at[FETCH_WANTS_MAX];
-    uint8_t hash[FETCH_WANTS_MAX][HASH_LEN];
-    size_t count;
-};
-
-static void want(struct missing *w, const struct shelf *shelf, enum document_type type, const uint8_t hash[HASH_LEN])
-{
-    for (size_t i = 0; i < w->count; i++)
-        if (hash_equal(w->hash[i], hash))
-            return;
-    if (w->count == FETCH_WANTS_MAX || shelf_find_hash(shelf, type, hash) != NULL)
-        return;
-
-    memcpy(w->hash[w->count], hash, HASH_LEN);
-    w->at[w->count] =
-        (struct msg_document_want){.type = bytes_str(document_type_name(type)), .hash = BYTES_OF(w->hash[w->count])};
-    w->count++;
-}
-
-/* Lists the missing documents among the active policies and those that this node's requests name. */
-static void find_missing(const struct board_node *s, struct missing *ret)
-{
-    const struct shelf *shelf = shelf_of(s->client);
-    const struct document *status = shelf_last_status(shelf);
-    ret->count = 0;
-    if (status != NULL)
-        for (size_t i = 0; i < status->status.document_count; i++)
-            want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
-
-    for (size_t i = 0; i < s->board->board.requests.count; i++) {
-        struct document *chain = NULL;
-        if (document_parse(s->board->board.requests.at[i].chain, "chain", &chain, NULL) == 0 &&
-            chain->type == DOCUMENT_CHAIN) {
-            want(ret, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-            for (size_t k = 0; k < chain_envelope_count(&chain->chain); k++)
-                want(ret, shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, k));
-        }
-        document_unref(chain);
-    }
-}
-
-static void add_envelopes(const struct shelf *shelf, const struct document *chain, struct depot_parts *needs)
-{
-    for (size_t i = 0; i < chain_envelope_count(&chain->chain); i++) {
-        const struct document *envelope =
-            shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, i));
-        if (envelope != NULL)
-            depot_parts_add_envelope(needs, envelope->envelope.id);
-    }
-}
-
-/* Fetches the parts of the inventory and status that would list or revoke the request's device, or withdraw its
- * envelopes. */
-static void fetch_parts(struct board_node *s, const struct msg_request *request)
-{
-    struct depot_parts needs = {.needs_device = true};
-    struct document *chain = NULL;
-    if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
-        return;
-
-    if (chain->type == DOCUMENT_CHAIN)
-        add_envelopes(shelf_of(s->client), chain, &needs);
-    document_unref(chain);
-
-    memcpy(needs.device_key, request->device_key.p, HASH_LEN);
-    board_client_fetch_parts(s, &needs);
-}
-
-static void fetch(struct board_node *s, bool with_network)
-{
-    struct msg_document_want network[] = {
-        {.type = bytes_str("root")},      {.type = bytes_str("roster")},
-        {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_BASELINE)},
-        {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_BASELINE)}};
-    struct missing w;
-
-    find_missing(s, &w);
-    if (with_network || w.count > 0)
-        board_client_fetch(s, network, COUNT_OF(network));
-    for (size_t i = 0; i < FETCHES_MAX; i++) {
-        find_missing(s, &w);
-        if (w.count == 0)
-            break;
-        board_client_fetch(s, w.at, w.count);
-    }
-
-    for (size_t i = 0; i < s->board->board.requests.count; i++)
-        fetch_parts(s, &s->board->board.requests.at[i]);
 }
 
 /* ---- notes */
@@ -235,24 +140,39 @@ bool inbox_item_waits_for_user(const struct inbox_item *m)
     return m->obstacle == NULL && m->is_awaited;
 }
 
-static bool is_same_request(const struct shelf *shelf, const struct msg_request *request, const struct inbox_item *m)
+struct inbox_item *inbox_item_copy(const struct inbox_item *m)
 {
-    struct document *chain = NULL;
-    struct approval_context c;
-    const bool is_same = approval_context_from_request(shelf, request, &chain, &c) == 0 &&
-                         hash_equal(c.asked.subject, m->c.asked.subject) &&
-                         str_equal(c.asked.stage, m->c.asked.stage) && str_equal(c.asked.device, m->c.asked.device) &&
-                         str_equal(c.asked.reason, m->c.asked.reason);
-    document_unref(chain);
-    return is_same;
+    struct inbox_item *copy = alloc_zeroed(1, sizeof(*copy));
+    *copy = *m;
+    document_ref(copy->policy);
+
+    copy->tally = (struct approval_tally){.count = 0};
+    memset(copy->refusals, 0, sizeof(copy->refusals));
+    for (size_t i = 0; i < copy->report_count; i++)
+        copy->reports[i].details = NULL;
+    return copy;
+}
+
+void inbox_item_free(struct inbox_item *m)
+{
+    if (m == NULL)
+        return;
+
+    for (size_t i = 0; i < m->report_count; i++)
+        message_free(m->reports[i].details);
+    document_unref(m->policy);
+    free(m);
+}
+
+bool inbox_item_is_same(const struct inbox_item *a, const struct inbox_item *b)
+{
+    return str_equal(a->id, b->id) && hash_equal(a->c.asked.subject, b->c.asked.subject) &&
+           str_equal(a->c.asked.reason, b->c.asked.reason);
 }
 
 /* Returns report_count if the item lacks this report. */
-static size_t find_report(const struct inbox_item *m, struct bytes caller)
+static size_t find_report(const struct inbox_item *m, const uint8_t hash[HASH_LEN])
 {
-    uint8_t hash[HASH_LEN];
-    sha256(caller, hash);
-
     size_t i = 0;
     while (i < m->report_count && !hash_equal(m->reports[i].hash, hash))
         i++;
@@ -261,38 +181,24 @@ static size_t find_report(const struct inbox_item *m, struct bytes caller)
 
 static void add_report(struct inbox_item *m, size_t member, struct bytes caller)
 {
-    const size_t i = find_report(m, caller);
+    uint8_t hash[HASH_LEN];
+    sha256(caller, hash);
+
+    const size_t i = find_report(m, hash);
     if (i == m->report_count) {
         if (message_unpack(MESSAGE_ENTRY_DETAILS, caller, &m->reports[i].details, NULL) != 0)
             return;
-        sha256(caller, m->reports[m->report_count++].hash);
+        memcpy(m->reports[m->report_count++].hash, hash, HASH_LEN);
     }
     m->reports[i].is_by[member] = true;
 }
 
-static bool is_other_report(const struct inbox_item *m, struct bytes caller)
+bool inbox_item_has_other_report(const struct inbox_item *earlier, const struct inbox_item *m)
 {
-    CLEANUP_POINTER(message_free) struct message *details = NULL;
-    return caller.len > 0 && find_report(m, caller) == m->report_count &&
-           message_unpack(MESSAGE_ENTRY_DETAILS, caller, &details, NULL) == 0;
-}
-
-struct inbox_news inbox_item_news(const struct inbox_item *m, const struct board_client *r)
-{
-    struct inbox_news news = {.is_awaited = false};
-    for (size_t i = 0; i < m->member_count; i++) {
-        const struct board_node *s = board_client_find(r, m->members[i].node);
-        const size_t count = s != NULL && s->board != NULL ? s->board->board.requests.count : 0;
-        for (size_t k = 0; k < count; k++) {
-            const struct msg_request *request = &s->board->board.requests.at[k];
-            if (!is_same_request(shelf_of(r), request, m))
-                continue;
-
-            news.is_awaited |= request->is_awaited != 0;
-            news.has_other_report |= !m->members[i].shows && is_other_report(m, request->caller);
-        }
-    }
-    return news;
+    for (size_t i = 0; i < m->report_count; i++)
+        if (find_report(earlier, m->reports[i].hash) == earlier->report_count)
+            return true;
+    return false;
 }
 
 size_t inbox_item_reporter_count(const struct inbox_item *m)
@@ -319,18 +225,13 @@ static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, c
         return NULL;
 
     approval_short_id(&new->c.asked, new->id);
-    for (size_t i = 0; i < d->count; i++) {
-        const struct approval *a = &d->items[i]->c.asked, *b = &new->c.asked;
-        if (str_equal(d->items[i]->id, new->id) && hash_equal(a->subject, b->subject) &&
-            str_equal(a->reason, b->reason))
+    for (size_t i = 0; i < d->count; i++)
+        if (inbox_item_is_same(d->items[i], new))
             return member_of(d->items[i], node) != NULL ? d->items[i] : NULL;
-    }
 
     if (d->count == INBOX_MAX)
         return NULL;
-    d->items[d->count] = alloc_zeroed(1, sizeof(*new));
-    *d->items[d->count] = *new;
-    document_ref(new->policy);
+    d->items[d->count] = inbox_item_copy(new);
     return d->items[d->count++];
 }
 
@@ -395,6 +296,7 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
     if (!member->shows && request->caller.len > 0) /* so there is at most one report for each member */
         add_report(m, (size_t)(member - m->members), request->caller);
     member->shows = true;
+    member->is_older = s->is_older;
     WORDS_COPY_BYTES(member->from, request->from);
 
     /* Take the latest, so that one member cannot make it expire. */
@@ -445,6 +347,14 @@ static void add_to_standing(struct inbox_item *m, const struct document *status,
         m->tally.yes[m->tally.count++] = a;
 }
 
+bool inbox_tally_has(const struct approval_tally *tally, const struct approver *who)
+{
+    for (size_t i = 0; i < tally->count; i++)
+        if (str_equal(tally->yes[i]->signer.name, who->key.name))
+            return true;
+    return false;
+}
+
 static const char *find_obstacle(const struct inbox_item *m, const struct document *status)
 {
     if (m->me == NULL)
@@ -454,10 +364,8 @@ static const char *find_obstacle(const struct inbox_item *m, const struct docume
     if (inbox_item_is_standing(m) && status_revokes(status, REVOKED_STANDING, BYTES_OF(m->c.asked.hash)))
         return "the status document revokes it";
 
-    for (size_t i = 0; i < m->tally.count; i++)
-        if (str_equal(m->tally.yes[i]->signer.name, m->me->key.name))
-            return "you have approved it";
-
+    if (inbox_tally_has(&m->tally, m->me))
+        return "you have approved it";
     if (m->tally.count >= m->c.terms->count)
         return "it has all its approvals";
     if (!inbox_item_is_standing(m) && approver_is_requester(m->c.terms->set, m->me, m->c.asked.device))
@@ -465,14 +373,23 @@ static const char *find_obstacle(const struct inbox_item *m, const struct docume
     return NULL;
 }
 
+struct approval_tally inbox_tally(const struct inbox *d, const struct board_client *r, const struct inbox_item *m)
+{
+    struct approval_tally tally = {.count = 0};
+    for (size_t i = 0; i < d->note_count; i++)
+        if (d->notes[i]->kind != APPROVAL_STANDING)
+            approval_tally_add(&m->c, shelf_last_status(shelf_of(r)), now_ms(), d->notes[i], &tally);
+    return tally;
+}
+
 static void count_approvals(const struct inbox *d, const struct board_client *r, struct inbox_item *m)
 {
     const struct document *status = shelf_last_status(shelf_of(r));
-    for (size_t i = 0; i < d->note_count; i++)
-        if (inbox_item_is_standing(m))
+    if (inbox_item_is_standing(m))
+        for (size_t i = 0; i < d->note_count; i++)
             add_to_standing(m, status, d->notes[i]);
-        else if (d->notes[i]->kind != APPROVAL_STANDING)
-            approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
+    else
+        m->tally = inbox_tally(d, r, m);
 
     m->me = approver_by_key(m->c.terms->set, r->user_key->signer.public);
     m->obstacle = find_obstacle(m, status);
@@ -488,6 +405,7 @@ static void add_board(struct inbox *d, const struct board_node *s)
         if (a != NULL && a->kind == APPROVAL_STANDING)
             add_standing(d, s, a);
     }
+    ended_list_add(&d->ended, s);
 }
 
 int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
@@ -502,7 +420,8 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     for (size_t i = 0; i < r->count; i++) {
         if (r->nodes[i]->board == NULL)
             continue;
-        fetch(r->nodes[i], (is_due && asked < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
+        board_documents_fetch(r->nodes[i],
+                              (is_due && asked < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
         asked++;
     }
     if (!d->is_for_draft)
@@ -520,16 +439,21 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
 
 void inbox_done(struct inbox *d)
 {
-    for (size_t i = 0; i < d->count; i++) {
-        for (size_t k = 0; k < d->items[i]->report_count; k++)
-            message_free(d->items[i]->reports[k].details);
-        document_unref(d->items[i]->policy);
-        free(d->items[i]);
-    }
+    ended_list_done(&d->ended);
+    for (size_t i = 0; i < d->count; i++)
+        inbox_item_free(d->items[i]);
     for (size_t i = 0; i < d->note_count; i++)
         free(d->notes[i]);
     d->count = d->note_count = 0;
     d->skipped = (struct err){0};
+}
+
+const struct inbox_item *inbox_find_same(const struct inbox *d, const struct inbox_item *m)
+{
+    for (size_t i = 0; i < d->count; i++)
+        if (inbox_item_is_same(d->items[i], m))
+            return d->items[i];
+    return NULL;
 }
 
 /* Returns how many items have an id that begins with `id`, and sets `ret` to the first. */
@@ -549,7 +473,11 @@ static size_t find_by_prefix(const struct inbox *d, const char *id, struct inbox
 int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err)
 {
     const size_t found = id[0] != '\0' ? find_by_prefix(d, id, ret) : 0;
+    const struct ended_report *ended = ended_list_find(&d->ended, id);
 
+    if (found == 0 && ended != NULL)
+        return err_set(err, ERR_NOT_FOUND, "request %s has ended (%s according to %s), so an answer has no effect",
+                       ended->id, ended_list_word(ended->ending), ended->node);
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "no request with the id %.32s is waiting for you: it may have expired; `enfilade approve` lists "
