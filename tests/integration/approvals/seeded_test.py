@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 # seeded_test: three approvers approve, refuse, sleep and answer late, while builds retry and are cancelled and a node restarts.
-"""Each watch must agree with the test's own record of each request. ENFILADE_SEED selects another history.
+"""Each watch and the audit must agree with the test's own record of each request. ENFILADE_SEED selects another history.
 
-A restart loses that node's memory of endings and earlier refusals. The watches still learn them from the other members."""
+A restart loses that node's memory of endings and earlier refusals. The watches and the audit still have them from the other members."""
 import dataclasses
+import json
 import os
 import random
 import re
@@ -11,6 +12,7 @@ import unittest
 
 from approval_fixture import two_policies
 from terminal import Terminal
+from world import until
 
 SEED = int(os.environ.get("ENFILADE_SEED", "1"))
 PEOPLE = ("bob", "carol", "dave")
@@ -24,6 +26,9 @@ class Record:
     ending: str = ""
     approvers: list = dataclasses.field(default_factory=list)
     refuser: str = ""
+
+    def answers(self):
+        return sorted((who, who != self.refuser) for who in (*self.approvers, self.refuser) if who)
 
 
 class Seeded(unittest.TestCase):
@@ -75,6 +80,17 @@ class Seeded(unittest.TestCase):
         self.assertCountEqual(re.findall("|".join(PEOPLE), told[2].partition("approved by")[2]), record.approvers)
         self.assertEqual("".join(re.findall(r"^ by (\w+)", told[2])), record.refuser)
 
+    def audited(self):
+        rows = json.loads(self.fx.w.run("audit", "report", "--json", config="client").out)
+        return sorted((row.get("reason", ""), row.get("ending", row["outcome"]), sorted((who["name"], who["approved"]) for who in row["approvers"]))
+                      for row in rows if row["walk"])
+
+    def check_audit(self):
+        expected = [(record.reason, record.ending, record.answers()) for record in self.records]
+        self.fx.w.jump(70)  # the members that a walk did not need now end its request too
+        until(lambda: not self.fx.listed() and len(self.audited()) >= len(expected), 10, "every request is in the logs")
+        self.assertEqual(self.audited(), expected)
+
     def run_request(self, restarts):
         workload, record = self.ask()
         if restarts:
@@ -103,6 +119,7 @@ class Seeded(unittest.TestCase):
         restart_at = self.random.randrange(1, REQUEST_COUNT - 1)
         for number in range(REQUEST_COUNT):
             self.run_request(number == restart_at)
+        self.check_audit()
 
 
 if __name__ == "__main__":
