@@ -1,10 +1,14 @@
 /* describe_approvers: says who can approve the requests under each policy whose approvers or workloads change. */
+#include "common/base/duration.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_compared.h"
+#include <inttypes.h>
+
+#define USUAL_WAIT_MS (15 * MINUTE_MS)
 
 struct workloads {
     const struct policy *policy;
@@ -43,6 +47,46 @@ static void describe_terms(const struct document *policy, const struct approvals
     }
     change_words_add(w, WORDS_ACCESS, "Policy %s asks for %u approval%s from these people: %s.", policy->name, t->count,
                      description_plural(t->count), people.text);
+}
+
+static struct description describe_span(uint64_t ms)
+{
+    uint64_t count = ms / 1000;
+    const char *unit = "second";
+    if (ms % HOUR_MS == 0) {
+        count = ms / HOUR_MS;
+        unit = "hour";
+    } else if (ms % MINUTE_MS == 0) {
+        count = ms / MINUTE_MS;
+        unit = "minute";
+    }
+
+    struct description text = {""};
+    description_add(&text, "", "%" PRIu64 " %s%s", count, unit, description_plural((size_t)count));
+    return text;
+}
+
+static const struct approvals_terms *terms_of(const struct document *policy, size_t stage)
+{
+    const bool has_stage = policy != NULL && stage < policy->policy.stage_count;
+    return has_stage ? approvals_in(&policy->policy.stages[stage].factors) : NULL;
+}
+
+/* `was` may be NULL. */
+static void describe_wait(const struct document *policy, const struct approvals_terms *was,
+                          const struct approvals_terms *now, struct change_words *w)
+{
+    if (now->within_ms == (was != NULL ? was->within_ms : USUAL_WAIT_MS))
+        return;
+
+    struct description span = describe_span(now->within_ms);
+    if (was != NULL)
+        description_add(&span, " ", "instead of %s", describe_span(was->within_ms).text);
+
+    const bool is_longer = was != NULL && now->within_ms > was->within_ms;
+    change_words_add(w, is_longer ? WORDS_WEAKER : WORDS_ACCESS,
+                     "Requests under policy %s wait up to %s, and an approval counts for as long.", policy->name,
+                     span.text);
 }
 
 /* Writes a line for each approver of `policy` whom `other` lacks, and returns whether there is one. */
@@ -127,9 +171,13 @@ void describe_approvers(const struct compared *both, const struct compared_polic
 
     struct workloads k = {.policy = &after->policy};
     (void)access_workloads_each(&both->network[AFTER], k.policy, NULL, add_workload, &k);
-    for (size_t i = 0; i < k.policy->stage_count; i++)
-        if (approvals_in(&k.policy->stages[i].factors) != NULL)
-            describe_terms(after, approvals_in(&k.policy->stages[i].factors), w);
+    for (size_t i = 0; i < k.policy->stage_count; i++) {
+        if (terms_of(after, i) == NULL)
+            continue;
+        describe_terms(after, terms_of(after, i), w);
+        describe_wait(after, terms_of(before, i), terms_of(after, i), w);
+    }
+
     if (k.unlinked.count > 0)
         change_words_add(w, WORDS_WARNINGS,
                          "Policy %s links no approver to %s, so an approver can ask from there and approve that "

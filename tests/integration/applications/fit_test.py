@@ -156,6 +156,14 @@ class Conditions(Fitting):
         self.assertEqual(self.approve("shop/new", "alice", "bob"), "value of shop/new")
         self.assertEqual(self.approve(NAME, "alice", "bob"), VALUE)
 
+    def step_2b_both_policies_get_the_wait_and_then_a_new_workload(self):
+        net = self.net
+        net.agree("add --wait-for-approval shop/=90m")
+        net.new_workload("web-2")
+        net.agree("add --workloads web-2 --for shop/")
+        for name in ("shop", "carol"):
+            self.assertRegex(self.rules(name), r"(?s)(?=.*- web-2).*within_s: \W?5400")
+
     def step_3_an_approver_leaves_both_policies(self):
         self.net.agree("remove approver/alice --for shop/")
         self.assertEqual([name for name in ("shop", "carol") if "example.net/alice" in self.rules(name)], [])

@@ -47,6 +47,17 @@ class ByName(unittest.TestCase):
         adding.agree(self.w, ("alice", "bob", "frank"), "add --team mail/=frank --workloads web-2 --for mail/", "web-2")
         self.assertIn("could approve a request of web-2", self.try_adding("shop/=alice:web-2,bob:web-2", code=2).err)
 
+    def step_3b_the_wait_is_set_on_an_existing_prefix(self):
+        for waits, cause in (("shop/", "PREFIX=SPAN"), ("shop=4h", "PREFIX=SPAN"), ("shop/=4", "PREFIX=SPAN"), ("shop/=0", "between"),
+                             ("shop/=25h", "between"), ("none/=4h", "no policy"), ("mail/=4h", "has no approvers"),
+                             ("shop/=4h --wait-for-approval policy/frank=2h", "two different times")):
+            with self.subTest(waits):
+                self.assertIn(cause, adding.run(self.w, "alice", f"add --wait-for-approval {waits}", code=2).err)
+
+        seen = adding.agree(self.w, ("alice", "bob", "frank"), "add --wait-for-approval shop/=4h")
+        self.assertRegex(seen[-1], r"becomes weaker\n.* wait up to 4 hours instead of 15 minutes")
+        self.assertRegex((self.export("longer") / "policies/frank.yaml").read_text(), r"within_s: \W?14400")
+
     def step_4_policies_that_were_written_by_hand(self):
         w, directory = self.w, self.export("before")
         model = yaml.safe_load((directory / "policies/frank.yaml").read_text())
@@ -63,6 +74,7 @@ class ByName(unittest.TestCase):
         w.settle()
 
         self.assertIn("several sets", self.try_adding("policy/teams=carol", code=2).err)
+        self.assertIn("chain_lifetime_s, which is 300", adding.run(w, "alice", "add --wait-for-approval policy/teams=6m", code=2).err)
         self.assertIn("a workload that is not enrolled", self.try_adding("policy/guests=alice:web-1,bob,carol", code=2).err)
         adding.agree(w, ("alice", "bob", "frank"), "add --approvers policy/ways=alice,bob --replace approver/bob=carol --for policy/teams")
 

@@ -18,6 +18,7 @@ struct plan_access {         /* what `add` and `remove` ask of the policies; eac
 
     struct json_t *approvers;  /* [{"target": PREFIX or policy/NAME, "name": PERSON, "devices": [WORKLOAD]}], sorted */
     struct json_t *successors; /* {APPROVER: PERSON or null}, in the policies of `targets`, or in all without any */
+    struct json_t *waits;      /* [{"target": PREFIX or policy/NAME, "within_s": how long its requests wait}] */
 };
 
 /* Returns NAME if the target is policy/NAME, and otherwise NULL. */

@@ -1,4 +1,4 @@
-/* plan_approvers: adds, replaces and removes the approvers of policies for `enfilade add` and `enfilade remove`.
+/* plan_approvers: edits the approvals that policies ask for, for `enfilade add` and `enfilade remove`.
  *
  * Only the planned root gives a name its key. No edit changes how many approvals an existing factor needs. */
 #include "common/base/cleanup.h"
@@ -23,6 +23,7 @@ struct edit { /* of one policy */
     const struct planning *plan;
     const struct document *policy;
     json_t *joining;  /* the rows of access->approvers that are for this policy, or NULL */
+    json_t *waits;    /* likewise, of access->waits */
     json_t *replaced; /* access->successors, or NULL if that does not concern this policy */
     json_t *found;    /* {NAME: true} for each of those names that some policy lists */
 };
@@ -221,6 +222,45 @@ static void require_approvals(const struct document *d, json_t *rules)
         require_at_last_stage(templates != NULL ? json_array_get(templates, i) : rules, approvals);
 }
 
+/* ---- how long requests wait */
+
+static void set_wait(const json_t *factor, uint64_t within_s)
+{
+    json_t *approvals = json_object_get(factor, "approvals");
+    if (approvals != NULL)
+        (void)json_object_set_new(approvals, "within_s", json_sprintf("%" PRIu64, within_s));
+
+    const json_t *children = json_object_get(factor, json_object_get(factor, "all") != NULL ? "all" : "any");
+    for (size_t i = 0; i < json_array_size(children); i++)
+        set_wait(json_array_get(children, i), within_s);
+}
+
+static uint64_t wait_of(const json_t *row)
+{
+    return (uint64_t)json_integer_value(json_object_get(row, "within_s"));
+}
+
+static int edit_wait(const struct edit *e, json_t *rules, struct err *err)
+{
+    const uint64_t within_s = wait_of(json_array_get(e->waits, 0));
+    for (size_t i = 1; i < json_array_size(e->waits); i++)
+        if (wait_of(json_array_get(e->waits, i)) != within_s)
+            return err_set(err, ERR_USAGE, "--wait-for-approval gives it two different times");
+
+    const uint64_t lifetime_s = e->policy->policy.chain_lifetime_ms / 1000;
+    if (within_s > lifetime_s)
+        return err_set(err, ERR_CONFIG,
+                       "a request cannot wait longer than its chain_lifetime_s, which is %" PRIu64 ". " PLAN_BY_HAND,
+                       lifetime_s);
+
+    json_auto_t *stages = pcr_factors_stages(rules);
+    if (stages == NULL)
+        return err_nomem(err);
+    for (size_t i = 0; i < json_array_size(stages); i++)
+        set_wait(json_object_get(json_array_get(stages, i), "factors"), within_s);
+    return 0;
+}
+
 /* ---- all policies */
 
 static int edit_policy(const struct edit *e, struct planned_policy *draft, struct err *err)
@@ -240,28 +280,30 @@ static int edit_policy(const struct edit *e, struct planned_policy *draft, struc
     const json_t *sets = json_object_get(rules, "approvers");
     for (size_t i = 0; i < json_array_size(sets); i++)
         TRY(edit_set(e, json_array_get(sets, i), err));
+    if (e->waits != NULL)
+        TRY(edit_wait(e, rules, err));
     return json_equal(before, rules) ? 0 : policy_draft_replace(&draft->document, rules, e->plan->now_ms, err);
 }
 
-/* Sets joining[POLICY] to its rows, in their order. */
-static int find_joining(const struct planning *p, const struct prefix_policies *s, json_t *joining, struct err *err)
+/* Sets ret[POLICY] to those rows of the option whose target covers it, in their order. */
+static int sort_rows(const struct planning *p, const struct prefix_policies *s, const char *option, const json_t *rows,
+                     json_t *ret, struct err *err)
 {
-    const json_t *rows = p->options->access->approvers;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *target = json_string_value(json_object_get(json_array_get(rows, i), "target"));
         if (plan_targets_resolve(p, s, target) == NULL)
             return err_set(err, ERR_CONFIG,
-                           "--approvers: %s stands for no policy that is in force. A prefix gets its own policy with "
+                           "--%s: %s stands for no policy that is in force. A prefix gets its own policy with "
                            "--team PREFIX=OWNER",
-                           target);
+                           option, target);
 
         for (const struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
              draft++) {
             if (!plan_targets_covers(p, s, target, draft))
                 continue;
-            if (json_object_get(joining, draft->document->name) == NULL)
-                (void)json_object_set_new(joining, draft->document->name, json_array());
-            (void)json_array_append(json_object_get(joining, draft->document->name), json_array_get(rows, i));
+            if (json_object_get(ret, draft->document->name) == NULL)
+                (void)json_object_set_new(ret, draft->document->name, json_array());
+            (void)json_array_append(json_object_get(ret, draft->document->name), json_array_get(rows, i));
         }
     }
     return 0;
@@ -282,13 +324,31 @@ static void find_replaced(const struct planning *p, const struct prefix_policies
                 (void)json_object_set(replaced, draft->document->name, access->successors);
 }
 
-static int find_policies(const struct planning *p, json_t *joining, json_t *replaced, struct err *err)
+/* An old policy may lack the approvers that the prefix has now, so only its own policy must have some. */
+static int check_waits(const struct planning *p, const struct prefix_policies *s, const json_t *joining,
+                       struct err *err)
+{
+    const json_t *rows = p->options->access->waits;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const char *target = json_string_value(json_object_get(json_array_get(rows, i), "target"));
+        const struct document *own = plan_targets_resolve(p, s, target)->document;
+        if (own->policy.approver_set_count == 0 && json_object_get(joining, own->name) == NULL)
+            return err_set(err, ERR_CONFIG, "--wait-for-approval: %s has no approvers. Name them with --approvers",
+                           target);
+    }
+    return 0;
+}
+
+static int find_policies(const struct planning *p, json_t *joining, json_t *waits, json_t *replaced, struct err *err)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     plan_targets_open_policies(p, &s);
     if (json_object_size(p->options->access->successors) > 0)
         find_replaced(p, &s, replaced);
-    return find_joining(p, &s, joining, err);
+
+    TRY(sort_rows(p, &s, "approvers", p->options->access->approvers, joining, err));
+    TRY(sort_rows(p, &s, "wait-for-approval", p->options->access->waits, waits, err));
+    return check_waits(p, &s, joining, err);
 }
 
 static int refuse_unknown(const char *name, bool has_targets, struct err *err)
@@ -304,19 +364,26 @@ static int refuse_unknown(const char *name, bool has_targets, struct err *err)
 int plan_approvers(struct planning *p, struct err *err)
 {
     const struct plan_access *access = p->options->access;
-    if (access == NULL || json_array_size(access->approvers) + json_object_size(access->successors) == 0)
+    if (access == NULL ||
+        json_array_size(access->approvers) + json_array_size(access->waits) + json_object_size(access->successors) == 0)
         return 0;
 
     struct plan_targets checked;
-    json_auto_t *joining = json_object(), *replaced = json_object(), *found = json_object();
+    json_auto_t *joining = json_object(), *waits = json_object(), *replaced = json_object(), *found = json_object();
     TRY(plan_targets_find(p, false, &checked, err));
-    TRY(find_policies(p, joining, replaced, err));
+    TRY(find_policies(p, joining, waits, replaced, err));
 
     for (size_t i = 0; i < p->policy_count; i++) {
         struct planned_policy *draft = &p->policies[i];
         const struct document *d = draft->document;
-        const struct edit e = {p, d, json_object_get(joining, d->name), json_object_get(replaced, d->name), found};
-        const bool is_concerned = e.joining != NULL || (e.replaced != NULL && d->policy.approver_set_count > 0);
+        const struct edit e = {p,
+                               d,
+                               json_object_get(joining, d->name),
+                               json_object_get(waits, d->name),
+                               json_object_get(replaced, d->name),
+                               found};
+        const bool is_edited = e.replaced != NULL || e.waits != NULL;
+        const bool is_concerned = e.joining != NULL || (is_edited && d->policy.approver_set_count > 0);
         const int rc = is_concerned ? edit_policy(&e, draft, err) : 0;
         if (rc != 0)
             return err_wrap(err, rc, "the approvers of policy %s stay as they are", draft->document->name);

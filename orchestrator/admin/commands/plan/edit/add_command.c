@@ -1,11 +1,13 @@
 /* add_command: `enfilade add` adds and replaces people, nodes, workloads and approvers.
  *
  * Only the arguments give somebody a place. A line supplies the key or the fingerprint for a name in the arguments. */
+#include "common/base/duration.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
+#include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_waiting.h"
@@ -29,7 +31,7 @@ struct item { /* "name", "name=value", or one name of "value=name,name" */
 
 struct adding {
     struct edit_session edit;
-    struct cli_list given[SUBJECTS], targets, approvers, fitted;
+    struct cli_list given[SUBJECTS], targets, approvers, waits, fitted;
     bool is_for_keys;
     struct item *items;
     size_t item_count, counts[SUBJECTS];
@@ -74,6 +76,10 @@ static const struct command_option options[] = {
                 "Add approvers to the policy of PREFIX, or to policy/NAME. A policy that had none then needs two "
                 "approvals for each request. Each person needs a role in the network, and cannot approve the requests "
                 "of the WORKLOAD after their name."),
+    OPTION_LIST(
+        struct adding, waits, "wait-for-approval", "PREFIX=SPAN",
+        "How long the requests of PREFIX, or of policy/NAME, wait for approvers, such as 4h. An approval counts "
+        "for as long. The limit is one day, and a policy's first approvers otherwise get 15 minutes."),
     OPTION_FLAG(struct adding, is_for_keys, "signing-keys",
                 "Make the new prefixes of --team hold signing keys in place of values. Their policy has the stages "
                 "that a key in one node's HSM needs."),
@@ -203,9 +209,25 @@ static int parse_approvers(struct adding *a, const char *text, struct err *err)
     return 0;
 }
 
+static int parse_wait(struct adding *a, const char *text, struct err *err)
+{
+    char *span = alloc_text(&a->memory, text);
+    const char *target = strsep(&span, "=");
+    const bool is_target = secret_name_is_prefix(target) || plan_target_policy(target) != NULL;
+
+    uint64_t ms = 0;
+    if (!is_target || span == NULL || duration_parse(span, &ms) != 0)
+        return err_set(err, ERR_USAGE, "--wait-for-approval %.80s: give PREFIX=SPAN, as in release/=4h", text);
+    if (ms == 0 || ms / 1000 > APPROVALS_WITHIN_MAX_S)
+        return err_set(err, ERR_USAGE, "--wait-for-approval %.80s: the time must be between 1s and 1d", text);
+
+    json_t *row = json_pack("{ss sI}", "target", target, "within_s", (json_int_t)(ms / 1000));
+    return json_array_append_new(a->edit.access.waits, row) == 0 ? 0 : err_nomem(err);
+}
+
 static bool edits_approvers(const struct adding *a)
 {
-    return a->approvers.count > 0 || json_object_size(a->edit.access.successors) > 0;
+    return a->approvers.count > 0 || a->waits.count > 0 || json_object_size(a->edit.access.successors) > 0;
 }
 
 static int compare_items(const void *a, const void *b)
@@ -246,6 +268,8 @@ static int parse_arguments(struct adding *a, struct err *err)
 
     for (size_t i = 0; i < a->approvers.count; i++)
         TRY(parse_approvers(a, a->approvers.at[i], err));
+    for (size_t i = 0; i < a->waits.count; i++)
+        TRY(parse_wait(a, a->waits.at[i], err));
 
     TRY(refuse_pairs(err));
     TRY(edit_session_parse_prefixes("for", &a->targets, true, a->edit.access.targets, err));
@@ -619,9 +643,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     (void)operands;
     edit_session_init(&a->edit);
     a->edit.operators = json_object();
+    a->edit.access.waits = json_array();
     a->lines = json_object();
 
     const int rc = add(a, err);
+    json_decref(a->edit.access.waits);
     json_decref(a->lines);
     free(a->items);
     arena_done(&a->memory);
@@ -641,7 +667,7 @@ const struct command command_add = {
     .notes = USER_KEY_HELP,
     .example = "enfilade add --workloads web-2 --for shop/\n"
                "enfilade add --team pay/=ivan,judy --writers pay/=ci --workloads web-2 --for pay/\n"
-               "enfilade add --approvers pay/=ivan:laptop-ivan,judy,carol\n"
+               "enfilade add --approvers pay/=ivan:laptop-ivan,judy,carol --wait-for-approval pay/=4h\n"
                "enfilade add --team release/=ivan,judy --signing-keys --workloads build-1 --for release/\n"
                "enfilade add --fit shop/\n"
                "enfilade add --replace bob=dave,n2=n5 --nodes n5=dave --signers n5\n"
