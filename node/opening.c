@@ -6,6 +6,7 @@
 #include "common/net/address.h"
 #include "node/approvals/approval_state.h"
 #include "node/base/leaf.h"
+#include "node/base/signing_keys.h"
 #include "node/documents/papers.h"
 #include "node/server_inside.h"
 #include <stdio.h>
@@ -359,6 +360,7 @@ static void on_keys(void *arg, const struct message *reply, const struct err *er
         stopping_fail(s, &mine);
         return;
     }
+    signing_keys_tick(&s->node);
     s->log_started = true;
     start_log(s);
 }

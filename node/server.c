@@ -9,6 +9,7 @@
 #include "node/approvals/subscriber.h"
 #include "node/base/leaf.h"
 #include "node/base/refusals.h"
+#include "node/base/signing_keys.h"
 #include "node/base/state_file.h"
 #include "node/collateral/collateral_store.h"
 #include "node/coordination/coordination.h"
@@ -194,6 +195,7 @@ static void on_tick(uv_timer_t *timer)
     }
     session_set_disk_hung(&s->host, sweep_is_hung(&s->sweep));
     token_monitor_tick(&s->token_monitor);
+    signing_keys_tick(&s->node);
     state_report_to_peers(s);
     state_report_refusal(s);
     if (s->opened) {

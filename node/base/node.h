@@ -34,6 +34,16 @@ struct node_keys {
     uint64_t profile;
 };
 
+#define SIGNING_KEYS_MAX 256u /* as many as tokend accepts */
+
+struct signing_keys { /* see signing_keys.h */
+    uint8_t ids[SIGNING_KEYS_MAX * HASH_LEN];
+    size_t len;
+    bool is_known, is_asking;
+    uint64_t socket_ns; /* the socket's date when tokend was last asked */
+    uint64_t next_ms;   /* monotonic: when to ask again although that date is the same */
+};
+
 struct node {
     const struct node_config *config;
     struct clock clock;
@@ -72,6 +82,7 @@ struct node {
     bool has_found_damage; /* in a stored document; node/sync clears it, and fetches that again */
     unsigned counts_fault; /* of tokend's record: an enum counts_state */
     struct node_keys keys;
+    struct signing_keys signing_keys;
     struct past_peers past_peers;
     uint64_t started_ms;
     struct node_counters counters;

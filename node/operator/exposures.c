@@ -1,5 +1,6 @@
 /* exposures: scans the stored envelopes, and then asks the token for its keys. */
 #include "node/operator/exposures.h"
+#include "common/admission/key_ids.h"
 #include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include <stdio.h>
@@ -110,10 +111,7 @@ static void add(struct search *s, struct list *l, const struct envelope_record *
 
     if (e->key.use == KEY_USE_NONE)
         return;
-    struct share_fields f = {.network = bytes_str(d->network), .policy_name = m->policy};
-    memcpy(f.owner, e->owner, sizeof(f.owner));
-    memcpy(f.envelope_id, e->id, sizeof(f.envelope_id));
-    context_key(&f, e->key.use, w->key_id);
+    key_ids_compute(d, w->key_id);
     m->use = bytes_str(context_use_name(e->key.use));
     m->key_id = BYTES_OF(w->key_id);
     m->has_templates = p != NULL;

@@ -2,6 +2,7 @@
 #include "node/operator/health.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/shelf_team.h"
+#include "node/base/signing_keys.h"
 #include "node/documents/closures.h"
 #include "node/operator/margins.h"
 #include "node/sync/sync.h"
@@ -144,6 +145,8 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
 
     /* The control socket has no levels, so an older command could not read them there. */
     m->copies.at = ret->copies;
-    if (who != NULL && (who->rights & CALLER_LOCAL) == 0)
-        m->copies.count = mesh_copies(mesh, ret->copies, LOG_COPIES_MAX);
+    if (who == NULL || (who->rights & CALLER_LOCAL) != 0)
+        return;
+    m->copies.count = mesh_copies(mesh, ret->copies, LOG_COPIES_MAX);
+    m->lists_signing_keys = signing_keys_list(p->node, &m->signing_keys);
 }

@@ -2,6 +2,7 @@
  *
  * The workload has the same roster as the node when it makes its evidence, so both take `kem` from there. */
 #include "common/documents/roster_keys.h"
+#include "node/base/signing_keys.h"
 #include "node/release/visit_inside.h"
 #include "proto/level.h"
 #include <string.h>
@@ -31,12 +32,22 @@ static int check_seal(struct visit *v, const struct envelope_member *member)
     return 0;
 }
 
+/* Nobody should approve in vain. Without approvers, tokend itself answers as soon. */
+static int check_token_key(struct visit *v)
+{
+    const struct chain *c = &v->chain->chain;
+    if (c->input.use == KEY_USE_NONE || v->begin->begin.stage != c->stage_count ||
+        v->policy->policy.approver_set_count == 0)
+        return 0;
+    return signing_keys_check(v->node, v->envelopes[0], &v->err);
+}
+
 int visit_keys_choose(struct visit *v)
 {
     for (size_t i = 0; i < v->secret_count; i++)
         TRY(visit_secret_blame(v, i, check_seal(v, v->secrets[i].member)));
     ec_point_spki_hash(own_kem(v), v->kem_hash);
-    return 0;
+    return check_token_key(v);
 }
 
 const uint8_t *visit_keys_peer(const struct visit *v, const struct roster_node *node, const struct link_seen *link)

@@ -303,11 +303,10 @@ int owner_key_run(const struct tokend_config *c, const struct owner_key_options 
     int lock = -1;
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = change_in_copy(c, &job, err);
-    if (has_changed_token(&job)) {
+    if (rc == 0 || has_changed_token(&job)) /* an HSM that replicates keys may have a new one in either case */
         vault_change_stamp(c);
-        if (rc == 0 && !job.removes)
-            rc = verify_stored(c, &job, err);
-    }
+    if (rc == 0 && has_changed_token(&job) && !job.removes)
+        rc = verify_stored(c, &job, err);
     (void)close(lock);
     TRY(rc);
 

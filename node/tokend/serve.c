@@ -217,24 +217,24 @@ static int on_cosign(struct server *s, const struct message *m, struct message *
     return 0;
 }
 
-static void put_unprotected(const struct owner_key *keys, size_t count, struct buf *out)
+static void put_ids(const struct owner_key *keys, size_t count, bool wants_all, struct buf *out)
 {
     for (const struct owner_key *k = keys; k < keys + count; k++)
-        if (k->rule_count == 0)
+        if (wants_all || k->rule_count == 0)
             buf_put(out, BYTES_OF(k->id));
 }
 
 /* Into s->scratch, as the token is now. */
-static int list_unprotected(struct server *s, struct err *err)
+static int list_ids(struct server *s, bool wants_all, struct err *err)
 {
     TRY(follow_changes(s, err));
     if (has_private_copy(s)) {
-        put_unprotected(s->vault.owner_keys, s->vault.owner_key_count, &s->scratch);
+        put_ids(s->vault.owner_keys, s->vault.owner_key_count, wants_all, &s->scratch);
     } else {
         struct owner_key keys[KEYS_OWNER_MAX];
         size_t count = 0;
         TRY(keys_owner_list(&s->vault.p, keys, &count, err));
-        put_unprotected(keys, count, &s->scratch);
+        put_ids(keys, count, wants_all, &s->scratch);
     }
     return buf_ok(&s->scratch) ? 0 : err_nomem(err);
 }
@@ -252,8 +252,15 @@ static int on_public(struct server *s, const struct message *m, struct message *
     if (clock_system_monotonic_ms() - s->proven_ms >=
         PROVEN_MS) /* an idle node asks this to learn whether its token is there */
         TRY(prove(s, err));
+
+    const bool wants_all = m->token_public_get.with_unprotected == IDS_OF_ALL_KEYS;
     if (m->token_public_get.with_unprotected != 0)
-        TRY(list_unprotected(s, err));
+        TRY(list_ids(s, wants_all, err));
+    if (wants_all) {
+        reply->token_public = (struct msg_token_public){.signing_keys = buf_view(&s->scratch)};
+        return 0;
+    }
+
     const struct dialect *d = &s->config->dialect;
     const struct keys *k = &s->vault.keys;
     reply->token_public = (struct msg_token_public){

@@ -445,6 +445,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
                 "`enfilade enroll`");
     if (denied && copy.code == ERR_DEVICE)
         walk_errors_explain_device(w, &copy);
+    if (denied && copy.code == ERR_KEYS && w->in.chain->chain.input.use != KEY_USE_NONE)
+        err_set(&copy, ERR_KEYS, "refused: its HSM lacks the key, or cannot use it; see `enfilade network status`");
     if (denied && copy.code == ERR_POLICY)
         walk_errors_explain_policy(w, &copy);
     if (denied)
