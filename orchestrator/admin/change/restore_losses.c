@@ -32,6 +32,7 @@ struct listing {
     struct impact_state before, after;
     struct buf rows;
     struct arena memory;
+    bool has_token_key;
 };
 
 /* ---- reading */
@@ -72,6 +73,7 @@ static void add_row(struct listing *l, struct document *d)
     } else {
         row.version = secret_version_of(d);
         row.loss = find_loss(l, d);
+        l->has_token_key |= d->envelope.key.use != KEY_USE_NONE;
     }
     buf_put(&l->rows, BYTES_OF_VALUE(row));
 }
@@ -229,6 +231,11 @@ int restore_losses_describe(const struct change *c, const char *file, const stru
         rc = err_nomem(err);
     if (rc == 0)
         describe_secrets(&l, w);
+    if (l.has_token_key)
+        change_words_add(
+            w, WORDS_WARNINGS,
+            "A signing key that is newer than its node's key backup is lost, which this description cannot "
+            "show. Keep all key backups until `enfilade network status` names no missing key.");
 
     buf_done(&l.rows);
     arena_done(&l.memory);

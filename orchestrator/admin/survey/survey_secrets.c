@@ -1,6 +1,7 @@
 /* survey_secrets: fetches the envelopes, and evaluates their stages against the nodes that serve. */
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "common/admission/holders.h"
+#include "common/admission/key_ids.h"
 #include "common/admission/rules.h"
 #include "common/base/cleanup.h"
 #include "common/documents/lifetime.h"
@@ -28,6 +29,15 @@ const struct policy_stage *survey_secrets_rules(const struct survey_secret *secr
     const struct policy_template *t =
         secret->policy != NULL ? policy_template(&secret->policy->policy, secret->sharing->template) : NULL;
     return t != NULL && index < t->stage_count ? &t->stages[index] : NULL;
+}
+
+enum survey_key survey_secrets_key(const struct survey_node *n, const struct document *envelope)
+{
+    if (n->health == NULL || !key_ids_is_due(envelope, n->entry->name))
+        return SURVEY_KEY_NO_FAULT;
+    if (n->health->health.lists_signing_keys == 0)
+        return SURVEY_KEY_UNKNOWN;
+    return key_ids_include(n->health->health.signing_keys, envelope) ? SURVEY_KEY_NO_FAULT : SURVEY_KEY_MISSING;
 }
 
 static const char *fault_of(const struct survey *s, const struct policy_stage *rules, const struct envelope_member *m)
@@ -61,6 +71,8 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
     const struct envelope_stage *stage = &secret->sharing->stages[index];
     const struct policy_stage *rules = survey_secrets_rules(secret, index);
     struct survey_stage result = {.serving_count = 0};
+    const bool is_last = index + 1 == secret->sharing->stage_count;
+    const char *keyless = NULL;
     unsigned usable = 0;
     for (size_t i = 0; i < stage->count; i++) {
         result.fault[i] = fault_of(s, rules, &stage->members[i]);
@@ -71,6 +83,11 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
         }
 
         const struct survey_node *n = survey_nodes_find(s, stage->members[i].node);
+        if (is_last && result.fault[i] == NULL && survey_secrets_key(n, secret->envelope) == SURVEY_KEY_MISSING) {
+            result.fault[i] = "lacks the key";
+            keyless = n->entry->name;
+        }
+
         result.down_count += n == NULL || n->state == SURVEY_UNREACHABLE;
         result.serving_count += result.fault[i] == NULL;
         usable |= (unsigned)(result.fault[i] == NULL) << i;
@@ -80,7 +97,10 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
     const struct spare_nodes spare = spare_nodes_of_stage(&now, secret->policy, secret->sharing, index, usable);
     result.margin = spare.tolerance.margin;
     result.is_limited_by_mirrors = spare.is_limited_by_mirrors;
-    WORDS_COPY(result.why, spare.tolerance.why);
+    if (keyless != NULL && result.margin < 0)
+        (void)snprintf(result.why, sizeof(result.why), "the HSM of %s lacks the key", keyless);
+    else
+        WORDS_COPY(result.why, spare.tolerance.why);
     return result;
 }
 

@@ -21,6 +21,13 @@ bool survey_secrets_awaits_workload(const struct survey *s, const struct envelop
 struct description survey_secrets_advise_workload(const struct survey *s,
                                                   const struct envelope *e); /* how to add one */
 
+enum survey_key {
+    SURVEY_KEY_NO_FAULT, /* the node has the token key, is not meant to have it, or did not answer */
+    SURVEY_KEY_UNKNOWN,  /* it has not listed its keys */
+    SURVEY_KEY_MISSING,
+};
+enum survey_key survey_secrets_key(const struct survey_node *n, const struct document *envelope);
+
 struct survey_stage {            /* one stage of survey_secret.sharing */
     const char *fault[SLOT_MAX]; /* for each member: NULL if it serves this stage, else a few words */
     int serving_count;

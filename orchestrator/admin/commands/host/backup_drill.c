@@ -15,6 +15,9 @@
 #include "orchestrator/cli/json.h"
 #include <string.h>
 
+/* The node may have lost a signing key that only this backup has. */
+#define MAKE_NEW "make a new one, and keep this one until the new one passes this check\n"
+
 /* ---- the keys */
 
 static bool is_key_backup(const char *directory)
@@ -66,9 +69,9 @@ static void compare_pin(const struct host *here, const char *directory, bool nee
         return;
 
     if (needs_hsm)
-        buf_str(&d->faults, "the backup has an earlier PIN, which the HSM no longer accepts: make a new one\n");
+        buf_str(&d->faults, "the backup has an earlier PIN, which the HSM no longer accepts: " MAKE_NEW);
     else
-        buf_str(&d->notices, "the backup has an earlier PIN, which a restore would bring back: make a new one\n");
+        buf_str(&d->notices, "the backup has an earlier PIN, which a restore would bring back: " MAKE_NEW);
 }
 
 static void compare_status_key(const struct host *here, const char *directory, struct backup_damage *d)
@@ -76,7 +79,7 @@ static void compare_status_key(const struct host *here, const char *directory, s
     const struct path saved = path_in(directory, "status.pem"), present = path_in(here->etc.text, HOST_STATUS_KEY);
     const struct user_command cmp = {.words = {"cmp", "--silent", "-", present.text}, .in = saved.text};
     if (host_has(here, HOST_STATUS_KEY) && user_run(USER_SELF, &cmp, NULL) != 0)
-        buf_printf(&d->faults, "the backup lacks the status key that %s has now: make a new one\n", here->name);
+        buf_printf(&d->faults, "the backup lacks the status key that %s has now: " MAKE_NEW, here->name);
 }
 
 /* The roster does not list the keys of `node key`. An older backup has no list of its labels, and only root gets the
@@ -108,7 +111,7 @@ static void compare_keys(const struct host *saved, const char *directory, struct
 
     const bool lacks_node_key = present != NULL && !backup_keys_cover(keys, present);
     if (lacks_node_key || (is_on_host && lacks_token_key(&here, directory, places)))
-        buf_printf(&d->faults, "the backup lacks keys that %s has now: make a new one\n", saved->name);
+        buf_printf(&d->faults, "the backup lacks keys that %s has now: " MAKE_NEW, saved->name);
     loader_close(&cache);
     host_close(&here);
 }
@@ -123,8 +126,7 @@ static void name_absent_keys(struct bytes places, struct backup_damage *d)
     }
 
     if (backup_places_has(places, KEY_PLACE_SOFTHSM))
-        buf_str(&d->faults, "the backup lacks the node's keys that are in SoftHSM, so a restore would fail: make a new "
-                            "one\n");
+        buf_str(&d->faults, "the backup lacks the node's keys that are in SoftHSM, so a restore would fail: " MAKE_NEW);
 }
 
 static void check_keys(struct host *saved, const char *directory, struct backup_damage *d)

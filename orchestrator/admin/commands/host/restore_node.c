@@ -383,6 +383,13 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
 
     if (!h->is_hsm)
         return put_server_key(h, from, err);
+
+    if (!with_store) /* a move has the present keys */
+        (void)fprintf(
+            stderr,
+            "enfilade: warning: signing keys that %s got after this backup are lost, unless an HSM or another "
+            "backup has them. Keep all its backups until `enfilade network status` names no missing key\n",
+            h->name);
     TRY(put_counts(h, from, with_store, err));
     return put_token(h, from, err);
 }

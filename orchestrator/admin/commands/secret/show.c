@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -60,6 +61,18 @@ static bool is_of_team(const struct showing *s)
 
 /* ---- text */
 
+static void write_key_faults(const struct showing *s, struct buf *out)
+{
+    for (const struct survey_node *n = s->survey->nodes; n < s->survey->nodes + s->survey->node_count; n++) {
+        const enum survey_key key = survey_secrets_key(n, s->envelope);
+        if (key == SURVEY_KEY_MISSING)
+            buf_printf(out, "  The HSM of %s lacks the key.\n", n->entry->name);
+        else if (key == SURVEY_KEY_UNKNOWN)
+            buf_printf(out, "  It is unknown whether %s has the key, because it has not listed its keys.\n",
+                       n->entry->name);
+    }
+}
+
 static void write_members(const struct showing *s, struct buf *out)
 {
     const struct envelope *e = &s->envelope->envelope;
@@ -78,6 +91,8 @@ static void write_members(const struct showing *s, struct buf *out)
         }
         buf_str(out, "\n");
     }
+
+    write_key_faults(s, out);
 
     const struct access_former_share *former = (const void *)s->access.former.p;
     for (size_t i = 0; i < s->access.former.len / sizeof(*former); i++) {

@@ -17,6 +17,7 @@ target_sources(enfilade-admin PRIVATE
   survey_findings.c
   survey_fitting.c
   survey_json.c
+  survey_keys.c
   survey_losses.c
   survey_members.c
   survey_page.c

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/admin/commands/status/survey_keys.h"
 #include "proto/level.h"
 
 #define NAMES_SHOWN 12u
@@ -26,37 +27,37 @@ uint64_t survey_backups_newest(const struct survey *s, const char **ret_node)
 }
 
 /* After a day without a run, the backup counts as old instead. */
-static bool has_recent_fault(const struct survey *s, const struct msg_status *status)
+static bool has_recent_fault(const struct survey *s, const struct survey_node *n)
 {
-    const uint64_t fault_ms = health_report_counter(status, "backup_fault_ms");
+    const uint64_t fault_ms = health_report_counter(&n->status->status, "backup_fault_ms");
     return fault_ms > 0 && fault_ms + DAY_MS > s->now_ms;
 }
 
-static bool has_unsaved_keys(const struct survey *s, const struct msg_status *status)
+/* A new backup could replace one that still has a missing key. */
+static bool has_unsaved_keys(const struct survey *s, const struct survey_node *n)
 {
-    (void)s;
-    return health_report_counter(status, "keys_unsaved") != 0;
+    return health_report_counter(&n->status->status, "keys_unsaved") != 0 && !survey_keys_are_missing(s, n);
 }
 
-static bool is_dated_ahead(const struct survey *s, const struct msg_status *status)
+static bool is_dated_ahead(const struct survey *s, const struct survey_node *n)
 {
-    return health_report_backup_ms(status) > s->now_ms + CLOCK_SKEW_MS;
+    return health_report_backup_ms(&n->status->status) > s->now_ms + CLOCK_SKEW_MS;
 }
 
-static bool is_local(const struct survey *s, const struct msg_status *status)
+static bool is_local(const struct survey *s, const struct survey_node *n)
 {
-    return health_report_counter(status, "backup_is_local") != 0 &&
-           health_report_backup_ms(status) + DAY_MS > s->now_ms;
+    return health_report_counter(&n->status->status, "backup_is_local") != 0 &&
+           health_report_backup_ms(&n->status->status) + DAY_MS > s->now_ms;
 }
 
-static bool lacks_token(const struct survey *s, const struct msg_status *status)
+static bool lacks_token(const struct survey *s, const struct survey_node *n)
 {
-    return health_report_counter(status, "keys_left_to_vendor") != 0 && !has_unsaved_keys(s, status);
+    return health_report_counter(&n->status->status, "keys_left_to_vendor") != 0 && !has_unsaved_keys(s, n);
 }
 
 static const struct {
     enum survey_state state;
-    bool (*applies)(const struct survey *s, const struct msg_status *status);
+    bool (*applies)(const struct survey *s, const struct survey_node *n);
     const char *before, *after; /* the names of the nodes */
 } node_warnings[] = {
     {SURVEY_WARNING, has_recent_fault, "the data backup of ",
@@ -77,7 +78,7 @@ static size_t write_names(const struct survey *s, size_t warning, struct buf *ou
 {
     size_t count = 0;
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
-        if (n->status == NULL || n->state == SURVEY_REVOKED || !node_warnings[warning].applies(s, &n->status->status))
+        if (n->status == NULL || n->state == SURVEY_REVOKED || !node_warnings[warning].applies(s, n))
             continue;
         if (count < NAMES_SHOWN)
             buf_printf(out, "%s%s", count > 0 ? ", " : "", n->entry->name);

@@ -26,6 +26,7 @@
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "orchestrator/admin/commands/status/survey_copies.h"
 #include "orchestrator/admin/commands/status/survey_dates.h"
+#include "orchestrator/admin/commands/status/survey_keys.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
 #include "orchestrator/admin/commands/status/survey_prefixes.h"
@@ -716,6 +717,7 @@ void survey_findings_take(struct survey *s)
     survey_workloads_find(s);
     survey_unadmitted_find(s);
     survey_prefixes_find(s);
+    survey_keys_find(s);
     find_secret_faults(s);
     find_payload_faults(s);
     find_document_faults(s);

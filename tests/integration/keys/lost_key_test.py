@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+# lost_key_test: restores a node of setup.md's network from a backup that is older than its signing key, and follows the advice that it gets.
+import json
+import re
+import unittest
+
+import machines
+import renewing
+import setup_page
+from story import story
+from world import BIN, until
+
+SIGN = "enfilade sign release/app --in message --reason 'release 1.4' >message.sig"
+
+
+@story
+class LostKey(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        with setup_page.programs_of("0.9"):
+            cls.net = setup_page.Network(setup_page.page_of("0.9"))
+        cls.addClassCleanup(cls.net.close)
+        cls.backups = {}
+
+    def status(self):
+        return json.loads(self.net.do("alice", "network status --json", code=None, seconds=90).out)
+
+    def findings(self, pattern):
+        return [(row["state"], row["node"]) for row in self.status()["findings"] if re.search(pattern, row["text"])]
+
+    def shown(self):
+        return self.net.do("carol", "secret show release/app", code=None, seconds=90).out
+
+    def back_up(self, name):
+        done = self.net["n3"].run(f"enfilade node backup {name} >&2; tar -c {name} | base64", seconds=90)
+        self.backups[name] = done.out.encode()
+        return done.err
+
+    def restore(self, name, number):
+        """The new host gets all backups. Returns what the restore has said."""
+        net = self.net
+        net["n3"].power_off()
+        host = renewing.new_host(net, "n3", number)
+        for packed in self.backups.values():
+            host.run("base64 -d | tar -x", stdin=packed)
+
+        said = net.notice(host.run(f"enfilade node restore {name} --address {host.address}:7600", seconds=90)).err
+        net.follow_block("# on alice, carol\nenfilade add --nodes n3=carol\n")
+        until(lambda: [row["state"] for row in self.status()["nodes"]] == ["serving"] * 5, 120, "all nodes serve")
+        net.await_agreement("alice")
+        return said
+
+    def sign(self):
+        job = self.net["web-1"].start(SIGN)
+        request = until(lambda: re.search(r"request (\w+) waits", job.output()), 20, "the request waits")[1]
+        for name in ("alice", "bob"):
+            until(lambda name=name: request in self.net.do(name, "approve").out, 20, f"{name} sees the request")
+            self.net.do(name, f"approve yes {request}")
+        job.wait()
+        self.net["web-1"].run("openssl dgst -sha256 -verify release.pem -signature message.sig message")
+
+    def step_1_the_key_is_newer_than_the_first_backup(self):
+        net = self.net
+        net.follow_block("# on bob, carol\nenfilade add --team release/=carol,bob --signing-keys --approvers release/=alice,bob,carol "
+                         "--workloads web-1 --for release/\n")
+        net.await_agreement("alice")
+        self.back_up("older")
+        net.do("carol", "secret put release/app --token-key " + net.do("n3", "node key release/app --policy release").out.strip())
+        self.back_up("newer")
+        net["web-1"].run("enfilade enroll; enfilade sign release/app --public >release.pem; echo 'release 1.4' >message")
+
+    def step_2_with_a_node_of_release_0_9_the_key_is_unknown(self):
+        setup_page.replace_programs(self.net.programs, BIN)
+        self.assertEqual(self.findings("unknown whether its HSM has the key of release/app"), [("ok", "n3")])
+        self.assertIn("unknown whether n3 has the key", self.shown())
+        self.sign()
+
+    def step_3_after_the_older_backup_everything_names_the_loss(self):
+        said = self.restore("older", 23)
+        with self.subTest("the restore"):
+            self.assertIn("signing keys that n3 got after this backup are lost", said)
+        with self.subTest("status"):
+            self.assertEqual(self.findings("lacks the key of release/app"), [("degraded", "n3")])
+            self.assertEqual(self.status()["state"], "outage")
+        with self.subTest("no advice to back up"):
+            self.assertEqual(self.findings("n3.* never backed up"), [])
+        with self.subTest("secret show"):
+            self.assertIn("No workload can open it now, because the HSM of n3 lacks the key", self.shown())
+        with self.subTest("nobody is asked"):
+            refused = self.net["web-1"].run(SIGN + " --wait-for-approval 3s", code=None)
+            self.assertNotIn("waits", refused.err)
+            self.assertIn("its HSM lacks the key", refused.err)
+            self.assertEqual(refused.code, 2)
+        with self.subTest("the backup that has the key"):
+            self.assertNotRegex(self.net.do("n3", "node backup --check newer", code=None).err, r"(?m)make a new one$")
+
+    def step_3b_removing_the_name_ends_the_findings(self):
+        self.net.do("carol", "secret rm release/app --yes", seconds=90)
+        self.assertEqual(self.findings("lacks the key"), [])
+        self.net.do("carol", "secret restore release/app", seconds=90)
+
+    def step_4_the_newer_backup_brings_the_key_back(self):
+        self.restore("newer", 33)
+        self.assertEqual(self.findings("HSM (lacks|has) the key"), [])
+        self.assertEqual(self.findings("n3.* never backed up"), [("warning", "")])
+        self.sign()
+
+    def step_5_a_key_that_is_made_while_the_node_runs_is_never_missing(self):
+        net = self.net
+        line = net.do("n3", "node key release/next --policy release").out.strip()
+        self.assertNotIn("lacks", net.do("carol", f"secret put release/next --token-key {line}").err)
+        until(lambda: not self.findings("unknown whether"), 20, "n3 lists its keys again")
+        self.assertEqual(self.findings("lacks the key"), [])
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
