@@ -62,8 +62,11 @@ int key_operation_check(const struct key_operation *u, const struct document *en
     uint8_t spki[KEY_TYPE_SPKI_MAX];
 
     if (e->key.use == KEY_USE_NONE)
-        return err_set(err, ERR_USAGE, "envelope %s of '%s' holds a secret to open, not a key to %s with",
-                       envelope->name, e->operation, context_use_name(u->use));
+        return err_set(
+            err, ERR_USAGE,
+            "'%s' holds a secret to open, not a key in an HSM to %s with. If its value is a key file, give that to "
+            "the program with `enfilade run --file` (manual: guides/signing.md)",
+            e->secret_name[0] != '\0' ? e->secret_name : e->operation, context_use_name(u->use));
     if (e->key.use != u->use)
         return err_set(err, ERR_USAGE, "the key of '%s' may only %s", e->operation, context_use_name(e->key.use));
 
