@@ -9,15 +9,14 @@ import unittest
 import installed
 import machines
 import setup_page
-from signing_examples import at_terminal, printed
+from signing_examples import APPROVE, BUILD, PREPARE, VERIFY, at_terminal, hours_left, printed
 from story import story
 from world import until
 
 COSIGN = installed.require("cosign")
-PASSWORD = "correct horse"
-PUT_SECRETS, SIGN_WITH_SECRETS, APPROVE = printed("As an ordinary secret")
+PUT_SECRETS, SIGN_WITH_SECRETS = printed("As an ordinary secret")
 CREATE_KEY, SIGN_IN_HSM = printed("In an HSM")
-VERIFY = printed("cosign")[1].splitlines()[1]
+CREATE_SECOND, SIGN_WITH_SECOND, VERIFY_SECOND = printed("Two keys at two operators")
 
 
 def steps(block):
@@ -32,8 +31,7 @@ class BuildServer(unittest.TestCase):
         cls.addClassCleanup(net.close)
         shutil.copy(COSIGN, net.programs / "bin")
         net.do("carol", "invite")
-        net["carol"].run(f"COSIGN_PASSWORD='{PASSWORD}' cosign generate-key-pair")
-        net.add("build-1", 200).run("echo 'release 1.4' >app.tar.gz")
+        cls.commit = net.add("build-1", 200).run(BUILD + "; git rev-parse HEAD").out.strip()
         net.add("user", 201)
 
     def follow(self, block):
@@ -43,7 +41,7 @@ class BuildServer(unittest.TestCase):
                 net.follow(net[name], command)
                 continue
             command = re.sub(r"\bLINE\w*", lambda word: lines[word[0]], command)
-            done = net.notice(net[name].run(command, stdin=PASSWORD.encode() if " put " in command else net.typed_for(command), seconds=90))
+            done = net.notice(net[name].run(command, stdin=net.typed_for(command), seconds=90))
             lines["LINE"] = lines[f"LINE_{name.upper()}"] = done.out.strip()
             if re.search(setup_page.APPLIED, done.out):
                 net.await_agreement("alice")
@@ -51,28 +49,30 @@ class BuildServer(unittest.TestCase):
 
     def start(self, block):
         """Returns the job, and its request."""
-        job = self.net["build-1"].start("rm -f app.sigstore.json\n" + block)
+        job = self.net["build-1"].start("rm -f *.sigstore.json\n" + PREPARE + block)
 
         def waiting():
             self.assertFalse(job.has_ended(), job.output())
             return [row for row in json.loads(self.net.do("alice", "approve --json").out) if row["waits_for_you"]]
         [request] = until(waiting, 30, "the approvers see the request")
-        self.assertEqual(request["reason"], "release 1.4")
+        self.assertEqual(request["reason"], f"release 1.4, commit {self.commit}")
         return job, request
 
-    def release(self, block, key_from):
-        """Returns the request that the approvers have seen."""
+    def release(self, block, key_from, verify=VERIFY):
+        """Signs twelve files. Returns the one request that the approvers have seen."""
         net = self.net
         job, request = self.start(block)
         for name, command in steps(APPROVE):
             self.assertFalse(job.has_ended(), job.output())
             net[name].run(command.replace("ID", request["id"]))
-        job.wait(seconds=60)
+        self.assertNotIn("deprecated", job.wait(seconds=60).err)
+        net["build-1"].run("test ! -e .sigstore")  # where cosign would keep what it fetches from Sigstore
 
-        for source, file in (("build-1", "app.tar.gz"), ("build-1", "app.sigstore.json"), (key_from, "cosign.pub")):
-            net.carry(source, file, "user")
-        net["user"].run(VERIFY)
-        net["user"].run(f"echo >>app.tar.gz; {VERIFY}", code=1)
+        net["user"].run("base64 -d | tar -x", stdin=net["build-1"].run("tar -c app-7.tar.gz SHA256SUMS *.sigstore.json | base64").out.encode())
+        net.carry(key_from, re.search(r"\w+\.pub", verify)[0], "user")
+        net["user"].run(verify)
+        net["user"].run(f"echo >>app-7.tar.gz\n{VERIFY}", code=1)
+        net["user"].run(f"sha256sum app-7.tar.gz >SHA256SUMS\n{verify}", code=1)
         return request
 
     def status(self):
@@ -80,7 +80,10 @@ class BuildServer(unittest.TestCase):
 
     def step_1_an_ordinary_secret_signs_after_two_approvals(self):
         self.follow(PUT_SECRETS)
-        self.assertEqual(self.release(SIGN_WITH_SECRETS, key_from="carol")["input"], "", "approvers see no digest")
+        self.net.carry("carol", "cosign.password", "build-1")
+        request = self.release(SIGN_WITH_SECRETS, key_from="carol")
+        self.assertEqual(request["input"], "", "approvers see no digest")
+        self.assertEqual(hours_left(request), 4)
         self.assertEqual(self.status()["access"]["alone"], [], "no operator can use it alone")
 
     def step_2_it_stays_shut_after_a_refusal_and_for_other_workloads(self):
@@ -88,7 +91,10 @@ class BuildServer(unittest.TestCase):
         self.net.do("alice", f"approve yes {request['id']}")
         self.net.do("bob", f"approve no {request['id']} --comment 'none is due'")
         job.wait(code=3)
-        self.net["build-1"].run("test ! -e app.sigstore.json")
+        self.net["build-1"].run("test ! -e SHA256SUMS.sigstore.json")
+
+        mistaken = self.net["build-1"].run("cosign public-key --key enfilade://build/cosign.key", code=1)
+        self.assertRegex(mistaken.err, "'build/cosign.key' holds a secret to open.*enfilade run --file")
 
         self.net.do("web-1", "enroll")
         self.assertEqual(self.net.opens(name="build/cosign.key").code, 3)
@@ -96,14 +102,15 @@ class BuildServer(unittest.TestCase):
     def step_3_a_key_in_an_hsm_signs_the_digest_that_the_approvers_see(self):
         self.follow(CREATE_KEY.replace("enfilade enroll INVITATION\n", "") + "# on build-1\nenfilade enroll\n")  # it is enrolled already
         request = self.release(SIGN_IN_HSM, key_from="build-1")
-        self.assertIn(self.net["build-1"].run("sha256sum app.tar.gz").out.split()[0], request["input"])
+        self.assertIn(self.net["build-1"].run("sha256sum SHA256SUMS").out.split()[0], request["input"])
+        self.assertEqual(hours_left(request), 4)
 
     def step_4_an_imported_key_signs_for_its_old_users_and_is_no_warning(self):
         net = self.net
-        net["carol"].run(at_terminal(*printed("A key of cosign"), PASSWORD))
+        net["carol"].run(at_terminal(*printed("A key of cosign"), net["carol"].run("cat cosign.password").out.strip()))
         for node in ("n3", "n4"):
             net.carry("carol", "project.pem", node)
-        self.follow("".join(printed("Import an existing key")).replace("shop/release", "release/imported"))
+        self.follow("".join(printed("Import an existing key")).replace("release/app", "release/imported"))
         self.release(SIGN_IN_HSM.replace("release/app", "release/imported"), key_from="carol")
 
         status = self.status()
@@ -128,6 +135,12 @@ class BuildServer(unittest.TestCase):
         net.do("n3", "node backup after", seconds=90)
         net.do("n3", "node backup --check after")
         self.assertFalse(is_unsaved())
+
+    def step_6_a_second_operators_key_signs_the_same_checksums(self):
+        self.follow(CREATE_SECOND)
+        self.release(SIGN_WITH_SECOND, key_from="build-1", verify=VERIFY_SECOND)
+        users = [json.loads(self.net.do("carol", f"secret show {name} --json").out)["groups"]["read"] for name in ("release/app", "release/second")]
+        self.assertEqual([[group["people"] for group in groups] for groups in users], [[["carol"]], [["bob"]]])
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ import installed
 import machines
 from platform_page import commands
 import setup_page
-from signing_examples import at_terminal, printed
+from signing_examples import BUILD, PREPARE, VERIFY, at_terminal, hours_left, printed
 from story import story
 from terminal import Terminal
 import token_services
@@ -29,7 +29,10 @@ COMMIT = "0123456789abcdef" + "f" * 24
 WORKFLOW = "example/shop/.github/workflows/deploy.yml@refs/heads/main"
 PASSPHRASE = "correct horse"
 GPG = f"gpg --batch --pinentry-mode loopback --passphrase '{PASSPHRASE}'"
-SIGN_WITH_COSIGN, VERIFY_WITH_COSIGN = printed("cosign")
+PUBLISH_POLICY, SET_WAIT, SIGN_CHECKSUMS = printed("A release from CI")
+CREATE_KEY = printed("In an HSM")[0].partition("--for release/\n")[2].replace("release/app", "shop/ci")
+_, SIGN_IMAGE, _, VERIFY_IMAGE = printed("cosign")[0].replace("release/app", "shop/release").splitlines()
+SIGN_WITH_COSIGN = PREPARE + SIGN_CHECKSUMS.replace("shop/ci", "shop/release")  # with the imported key
 CONFIGURE_GNUPG, TAKE_OLD_KEY, _, SIGN_WITH_GNUPG = printed("An OpenPGP signature")
 IMPORT, SHRED = printed("Import an existing key")
 CLONE_NEWNET = 0x40000000
@@ -114,7 +117,7 @@ class Release(unittest.TestCase):
 
     def approve(self, job, reason, nodes=2):
         asked = request(nodes)
-        self.assertEqual(asked["reason"], reason)
+        self.assertRegex(asked["reason"], reason)
         for name in APPROVERS:
             self.assertFalse(job.has_ended(), job.output())
             on(name, f"enfilade approve yes {asked['id']}")
@@ -123,7 +126,7 @@ class Release(unittest.TestCase):
         for node in ("n3", "n4"):
             net.carry("carol", "project.pem", node)
         for machine, command in steps(IMPORT):
-            done = on(machine, command.replace("shop/release", name))
+            done = on(machine, command.replace("release/app", name))
             self.assertNotIn("warning", done.err if machine != "carol" else "")
             words[f"LINE_{machine.upper()}"] = done.out.strip()
 
@@ -133,9 +136,10 @@ class Release(unittest.TestCase):
         on("carol", f"""{GPG} --quick-add-key PRIMARY rsa3072 sign; export COSIGN_PASSWORD='{PASSPHRASE}'; cosign generate-key-pair
             mkdir 1.3; cp cosign.pub 1.3; cd 1.3; gpg --armor --export >releases.asc; echo 'release 1.3' >app.tar.gz
             {GPG} --armor --detach-sign app.tar.gz
-            cosign sign-blob --key ../cosign.key --use-signing-config=false --tlog-upload=false --bundle app.sigstore.json app.tar.gz""")
+            {BUILD}
+            {PREPARE}cosign sign-blob --key ../cosign.key $OFFLINE --bundle SHA256SUMS.sigstore.json SHA256SUMS""")
         net.carry("carol", "1.3", "user")
-        said = on("user", f"mv 1.3/* .; {VERIFY_WITH_COSIGN.splitlines()[1]}; gpg --import releases.asc; gpg --verify app.tar.gz.asc").err
+        said = on("user", f"mv 1.3/* .\n{VERIFY}gpg --import releases.asc; gpg --verify app.tar.gz.asc").err
         words["FINGERPRINT"] = re.search(r"using RSA key (\w{40})", said)[1]
 
     def step_02_mistakes_in_the_policy_show_before_a_key_is_bound_to_it(self):
@@ -154,9 +158,12 @@ class Release(unittest.TestCase):
     def step_03_the_policy_is_published(self):
         for name, command in commands("guides/platforms.md", "Publish issuer keys"):
             words[name.upper().replace("-", "_")] = re.search(r"key: (\S+)}", on(name, command).out)[1]
-        for name, command in (next(commands("platforms/github-actions.md")), *commands("guides/signing.md", "A release from CI")):
+        for name, command in (next(commands("platforms/github-actions.md")), *steps(PUBLISH_POLICY.replace("\\\n", ""))):
             on(name, command)
         net.await_agreement("alice")
+        for name, command in steps(SET_WAIT + CREATE_KEY):
+            words["LINE"] = on(name, command).out.strip()
+            net.await_agreement("alice")
         self.assertNotIn("--needs 1,1", on("carol", "enfilade policy lint release").out)
 
         for name in ("publisher-1", "publisher-2"):
@@ -170,11 +177,18 @@ class Release(unittest.TestCase):
         attester = f"{{kind: command, command: [enfilade-jwt, github, --ca, /usr/local/{server.ca.name}]}}"
         on("job", f"""enfilade enroll INVITATION --guest --dir /etc/enfilade
             sed -i 's|^attester:.*|attester: {attester}|' /etc/enfilade/client.yaml
-            echo 'release 1.4' | tee message >app.tar.gz; cat >registry.yaml""", stdin=REGISTRY.encode())
+            {BUILD}; echo 'release 1.4' | tee message >app.tar.gz; cat >registry.yaml""", stdin=REGISTRY.encode())
 
         on("job", "docker-registry serve registry.yaml >registry.log 2>&1 &")
         until(lambda: on("job", "ss -Hlt sport 5000").out, 20, "the registry listens")
         words["IMAGE"] = on("job", shlex.join(["python3", "-c", PUSH_IMAGE])).out.strip()
+
+    def step_04b_the_job_signs_with_a_generated_key(self):
+        job = self.start(PREPARE + SIGN_CHECKSUMS)
+        self.assertEqual(hours_left(request(1)), 4)
+        self.approve(job, r"^release 1\.4, commit \w{40}$", nodes=1)
+        self.assertNotIn("deprecated", job.wait().err)
+        on("job", VERIFY)
 
     def step_05_the_key_of_cosign_is_imported(self):
         on("carol", at_terminal(*printed("A key of cosign"), PASSPHRASE))
@@ -202,7 +216,7 @@ class Release(unittest.TestCase):
 
     def step_07_cosign_signs_a_file_and_an_image_while_one_node_is_down(self):
         net.do("n3", "node stop")
-        job = self.start(SIGN_WITH_COSIGN)
+        job = self.start(SIGN_WITH_COSIGN + SIGN_IMAGE)
         asked = request(1)
         net.do("n4", "node stop")
         net.do("n4", "node start", seconds=90)
@@ -222,15 +236,15 @@ class Release(unittest.TestCase):
         self.assertEqual([walk["evidence"] for walk in walks if walk["outcome"] == "granted"], [asked["reports"][0]["evidence"]] * 2)
 
     def step_08_users_verify_with_the_old_key_of_cosign(self):
-        _, verify_file, verify_image = VERIFY_WITH_COSIGN.splitlines()
-        net.carry("job", "app.tar.gz", "user")
-        on("user", verify_file, code=1)  # with the signature of release 1.3
-        net.carry("job", "app.sigstore.json", "user")
-        on("user", verify_file)
+        for file in ("app.tar.gz", "SHA256SUMS"):
+            net.carry("job", file, "user")
+        on("user", VERIFY, code=1)  # with the signature of release 1.3
+        net.carry("job", "SHA256SUMS.sigstore.json", "user")
+        on("user", VERIFY)
 
         net.carry("user", "cosign.pub", "job")  # the registry is on that machine's loopback
-        on("job", verify_image)
-        on("job", f"mkdir other; cd other; COSIGN_PASSWORD= cosign generate-key-pair; ! {verify_image}")
+        on("job", VERIFY_IMAGE)
+        on("job", f"mkdir other; cd other; COSIGN_PASSWORD= cosign generate-key-pair; ! {VERIFY_IMAGE}")
         for name in ("carol", "job", "user"):
             on(name, "test ! -e .sigstore")  # where cosign would keep what it fetches from Sigstore
         for name, command in steps(SHRED):
@@ -256,11 +270,11 @@ class Release(unittest.TestCase):
         on("user", "echo >>message; gpg --verify message.asc", code=1)
 
     def step_10_a_request_ends_when_cosign_stops_waiting(self):
-        job = self.start(SIGN_WITH_COSIGN.replace("15m", "10s"))
+        job = self.start(SIGN_WITH_COSIGN.replace("4h", "10s"))
         job.wait(code=1)
         until(lambda: on("job", "pgrep -x enfilade", code=None).code == 1, 10, "the job no longer waits for approvers")
 
-        script = SIGN_WITH_COSIGN.replace("release 1.4", "cancelled").split("cosign sign $options")[0].rstrip()
+        script = SIGN_WITH_COSIGN.replace("release 1.4", "cancelled").rstrip()
         job = self.start(script + " & until [ -e cancel ]; do sleep 0.1; done; kill $!")
         until(lambda: "cancelled" in on("alice", "enfilade approve").out, 20, "the approvers see the request")
         on("job", "touch cancel")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# release_key_test: runs the release key of deploy/manual/guides/signing.md, with a directory and HOME for the build machine and for each approver.
+# release_key_test: signs under a policy whose first stage has the approvers, with a directory and HOME for the build machine and for each approver.
 import hashlib
 import json
 import os
@@ -11,14 +11,38 @@ import unittest
 import installed
 import testnet
 import wording
-from signing_examples import example, examples
 from world import LONG_S, execute, until
 
 installed.require("jq")
 installed.require("ssh-keygen")
 MODULE = os.environ["ENFILADE_MODULE"]
-SECTION = "A release key behind two approvers"
-ASK, APPROVE = examples(SECTION)
+RULES = """\
+approvers:
+  - name: maintainers
+    people: [{key: "ALICE"}, {key: "BOB"}, {key: "CAROL"}]
+stages:
+  - name: review
+    need: 1
+    audit: confirmed
+    factors:
+      all:
+        - device: enrolled
+        - approvals: {count: 2, of: maintainers, text: Signs a public release, within_s: 3600}
+  - name: sign
+    need: 1
+    audit: confirmed
+    factors: {device: enrolled}
+"""
+ASK = """
+sha256sum app-1.4.tar.gz >SHA256SUMS
+enfilade sign release --in SHA256SUMS --reason 'release 1.4' --report walk.json >SHA256SUMS.sig
+"""
+APPROVE = """
+digest=$(sha256sum app-1.4.tar.gz | sha256sum | cut -c 1-64)
+id=$(enfilade approve --key "$MY_KEY" --json |
+    jq -er --arg input "signs the digest $digest" '.[] | select(.input == $input) | .id')
+enfilade approve yes "$id" --key "$MY_KEY"
+"""
 GENERATE = r"""
 enfilade-tokend key --config net/nodes/n3/tokend.yaml --use sign --type p384 \
     --owner "$OWNER" --policy release --id "$RELEASE_ID" >release.pem
@@ -55,7 +79,7 @@ def setUpModule():
     global w
     w = testnet.Network("release-key", policy="release", operations=["release"], sealed_to=(), init=False)
     unittest.addModuleCleanup(w.close)
-    rules = example(SECTION, "yaml")
+    rules = RULES
     for place in ("alice", "bob", "carol", "builder"):
         (w.dir / place).mkdir()
         (w.dir / place / "app-1.4.tar.gz").write_text("a reproducible build")

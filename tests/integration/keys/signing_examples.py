@@ -1,4 +1,5 @@
 # signing_examples: the examples of the manual's signing.md and of the PKCS#11 module's README.
+import datetime
 import re
 import shlex
 
@@ -20,6 +21,17 @@ def printed(heading, language="sh"):
     """The blocks in the section with this heading."""
     section = re.split(r"\n##+ ", PAGES.partition(f"# {heading}\n")[2])[0]
     return re.findall(rf"(?s)```{language}(?: host)?\n(.*?)```", section)
+
+
+PREPARE, = printed("Prepare a release")
+APPROVE, VERIFY = printed("Approve and verify")
+BUILD = ("git init -q; git -c user.name=build -c user.email=build@example.net commit -q --allow-empty -m 'release 1.4'\n"
+         "for number in $(seq 12); do echo $number >app-$number.tar.gz; done")
+
+
+def hours_left(request):
+    """Rounds the time that a row of `approve --json` still waits."""
+    return round((datetime.datetime.fromisoformat(request["until"]) - datetime.datetime.now(datetime.timezone.utc)) / datetime.timedelta(hours=1))
 
 
 def examples(heading, language="sh"):

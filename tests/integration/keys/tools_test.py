@@ -17,7 +17,7 @@ import unittest
 import archives
 import installed
 import machines
-from signing_examples import at_terminal, printed
+from signing_examples import PREPARE, at_terminal, printed
 import world
 
 COSIGN = installed.require("cosign")
@@ -27,7 +27,7 @@ BUSYBOX = installed.require("busybox")
 PLUGIN = world.BIN / "sigstore-kms-enfilade"
 PASSPHRASE = "correct horse"
 GPG = f"gpg --batch --pinentry-mode loopback --passphrase '{PASSPHRASE}'"
-OFFLINE = "--use-signing-config=false --tlog-upload=false"
+OFFLINE = "--signing-config no-services.json --trusted-root no-roots.json"
 OPENPGP_SCRIPT, OPENSSH_SCRIPT = printed("Ed25519 for OpenPGP and OpenSSH")
 
 
@@ -45,6 +45,7 @@ def setUpModule():
            "TMPDIR": str(home / "tmp"), "ENFILADE_CONFIG": f"{home}/demo/client.yaml"}
     unittest.addModuleCleanup(sh, "enfilade dev stop demo; gpgconf --kill all")
     sh(f"mkdir bin tmp; cp {PLUGIN} bin; ln -s {world.BIN}/enfilade bin; enfilade dev start demo; echo hello >message")
+    sh("\n".join(line for line in PREPARE.splitlines() if line.startswith("cosign ")))
 
 
 def node_key(name, options):
@@ -138,12 +139,14 @@ class Plugin(unittest.TestCase):
         return json.loads(subprocess.run(words, env=env, cwd=home, input=data, capture_output=True, check=False).stdout)
 
     def test_cosign_signs_and_verifies_a_file_in_both_formats(self):
-        formats = (("--bundle signed", "--bundle signed"), ("--new-bundle-format=false --output-signature signed", "--signature signed"))
-        for kind in ("p256", "p384", "rsa2048"):
+        older = "--use-signing-config=false --tlog-upload=false"  # neither P-384 nor the old format works with a signing configuration
+        for kind, options in (("p256", OFFLINE), ("p384", older), ("rsa2048", OFFLINE)):
+            formats = ((f"{options} --bundle signed", "--bundle signed"),
+                       (f"{older} --new-bundle-format=false --output-signature signed", "--signature signed"))
             sh(f"cosign public-key --key enfilade://{kind} >key.pub")
             for signing, verifying in formats:
                 with self.subTest(kind=kind, format=verifying):
-                    sh(f"cosign sign-blob --key enfilade://{kind} {OFFLINE} {signing} message")
+                    sh(f"cosign sign-blob --key enfilade://{kind} {signing} message")
                     verify = f"cosign verify-blob --insecure-ignore-tlog {verifying} --key"
                     sh(f"{verify} key.pub message; {verify} enfilade://{kind} message")
                     sh(f"{verify} enfilade://{kind} key.pub", code=1)

@@ -26,7 +26,7 @@ ADD_APPLICATION, GIVE_PREFIX, TAKE_PREFIX = blocks_of("Add an application", "cha
 REMOVE_WORKLOAD, = blocks_of("Remove something", "changes")
 UPDATE_KERNEL, = blocks_of("Update a kernel", "changes")
 UPDATE_MANY_KERNELS, = re.findall(r"(?ms)^```sh host\n(.*?)^```$", (cases.MANUAL / "platforms/updates.md").read_text())
-IMPORT_KEY, DELETE_KEY_FILE = blocks_of("Import an existing key", "guides/signing")[:2]
+IMPORT_KEY, DELETE_KEY_FILE = (block.replace("release/app", KEY) for block in blocks_of("Import an existing key", "guides/signing")[:2])
 
 
 def adapted(block, words):

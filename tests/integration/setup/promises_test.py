@@ -69,8 +69,6 @@ class Promises(unittest.TestCase):
                                                     + quote("guides/approvals.md", r"enfilade policy new .*?backups.yaml"))}
 
         keys = dict(zip(("ALICE", "BOB", "CAROL"), carol.run("cat approvers").out.split()))
-        rules = quote("guides/signing.md", r"\napprovers:\n[^`]*")
-        found["signing.md"] = self.lint_text(head + re.sub("|".join(keys), lambda name: keys[name[0]], rules))
         of_ci = carol.run(quote("guides/images.md", r"enfilade document key .*?ci.pem")).out.strip()
         found["images.md"] = self.lint_commands(quote("guides/images.md", r"cat >factor.yaml.*?web.yaml").replace("CI_KEY", of_ci))
         pods = quote("platforms/kubernetes.md", r"enfilade policy new .*?\nEND")
