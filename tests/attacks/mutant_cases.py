@@ -15,6 +15,7 @@ EXIT_0 = r": exit 0: "
 OPENED = r"\(0, 'open sesame'\) != \(3, ''\)"
 NOT_REVOKED = r"\[\] != \['web-1'\]"
 ACCEPTED = r"^'ok' != "
+APPROVED = r"\['dave'\] != \[\]"
 STORED = r"\('ok', 'LoggedIn'\) != "
 
 # The group NAME is the test attack.NAME.mutants. Its file is below tests/.
@@ -138,6 +139,13 @@ GROUPS = {
         Row("Tokens.test_where_the_binding_counts", "JWT_ONE_AUDIENCE", "self.assertRegex(said(", r"'\^nonce' not found in 'ok")]),
     "liars": ("integration/walk/lying_nodes_test.py", [
         Row("Liars.test_wrong_tags_from", "OTHER_ROUTE", 'n4="LIE_TAGS"', r"\(5, ''\) != ")]),
+    "question": ("integration/approvals/question_test.py", [
+        Row("Answers.test_a_yes_just_after", "ANSWER_NEEDS_ID", '"y\\n", second.id', APPROVED),
+        Row("Answers.test_a_request_is_announced", "ANSWER_NEEDS_ID", '"y\\n", first.id', APPROVED),
+        Row("Answers.test_input_that", "ANSWER_TYPED_AHEAD", '"maybe', APPROVED),
+        Row("Answers.test_an_id_that", "ANSWER_ID_DISTINCT", "first.id[:4] +", APPROVED),
+        Row("Refusals.test_an_approver_of", "REFUSAL_OF_POLICY", "self.ask())", r"\['erin'\] != \[\]"),
+        Row("Refusals.test_revoked_approver", "REFUSAL_REVOKED", "refusers(workload), []", APPROVED)]),
     "links": ("integration/approvals/links_test.py", [
         Row("Approvals.test_link_ends_with_its_approval", "LINK_EXPIRY", "short.stage(2)", r"\['Release', 'Release'\] !="),
         Row("Approvals.test_revoked_approver_after_the_challenge", "LINK_APPROVERS", "--revoke-approver", "'Release' != 'approvals'")]),

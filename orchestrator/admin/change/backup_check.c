@@ -27,6 +27,7 @@ struct version {
 
 struct checking {
     struct backup_check *result;
+    const struct backup_token_keys *keys;
     struct document *root;
     struct restore_merged merged;
     struct buf versions; /* struct version */
@@ -120,6 +121,8 @@ static int add_if_it_opens(void *arg, const struct indexed_envelope *found, stru
     const struct envelope *e = &found->document->envelope;
     if (payload_is_on_nodes(e) && !backup_damage_has_intact(&c->result->damage, e->payload_hash))
         return 0;
+    if (c->keys != NULL && c->keys->is_lost(c->keys->arg, found->document))
+        return 0;
 
     const struct shelf *shelf = c->merged.state.shelf;
     const struct impact_state state = {.roster = shelf_roster(shelf), .status = shelf_last_status(shelf)};
@@ -204,7 +207,7 @@ static int check(struct checking *c, const char *directory, const char *scratch,
     return 0;
 }
 
-int backup_check(const char *directory, struct backup_check *ret, struct err *err)
+int backup_check(const char *directory, const struct backup_token_keys *keys, struct backup_check *ret, struct err *err)
 {
     *ret = (struct backup_check){.secret_count = 0};
     buf_init(&ret->lost, BACKUP_LIST_MAX);
@@ -215,7 +218,7 @@ int backup_check(const char *directory, struct backup_check *ret, struct err *er
         return file_fault(scratch.text, errno, "created", err);
     alloc_remove_on_exit(scratch.text);
 
-    struct checking c = {.result = ret};
+    struct checking c = {.result = ret, .keys = keys};
     buf_init(&c.versions, 2 * BACKUP_LIST_MAX);
     int rc = check(&c, directory, scratch.text, err);
 
@@ -262,7 +265,7 @@ static int print_damage(const char *directory, const struct backup_damage *damag
     }
 
     struct backup_check c;
-    int rc = backup_check(directory, &c, err);
+    int rc = backup_check(directory, NULL, &c, err);
     if (rc == 0)
         backup_check_print(&c);
 

@@ -1,6 +1,6 @@
 /* backup_check: says which secrets would come back from a directory of backups.
  *
- * It contacts no node, writes only to a temporary directory, and assumes that all nodes get their keys back. */
+ * It contacts no node, writes only to a temporary directory, and assumes that all nodes get their own keys back. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
 
@@ -16,8 +16,14 @@ struct backup_check {
     struct buf lost;     /* a line with the name of each of those */
 };
 
-/* Call backup_check_done also after a failure. Damage is a result, and not an error. */
-MUST_CHECK int backup_check(const char *directory, struct backup_check *ret, struct err *err);
+struct backup_token_keys { /* decides whether an envelope's token key, if it has one, would come back */
+    bool (*is_lost)(void *arg, const struct document *envelope);
+    void *arg;
+};
+
+/* Call backup_check_done also after a failure. Damage is a result, and not an error. `keys` may be NULL. */
+MUST_CHECK int backup_check(const char *directory, const struct backup_token_keys *keys, struct backup_check *ret,
+                            struct err *err);
 void backup_check_print(const struct backup_check *c); /* on stderr */
 void backup_check_done(struct backup_check *c);
 

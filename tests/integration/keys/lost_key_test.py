@@ -91,6 +91,10 @@ class LostKey(unittest.TestCase):
             self.assertNotIn("waits", refused.err)
             self.assertIn("its HSM lacks the key", refused.err)
             self.assertEqual(refused.code, 2)
+        with self.subTest("a new backup"):
+            self.assertIn("lacks the key of release/app", self.back_up("latest"))
+        with self.subTest("its check"):
+            self.assertIn("incomplete: 1 of 2 secrets would come back", self.net.do("n3", "node backup --check latest", code=5).out)
         with self.subTest("the backup that has the key"):
             self.assertNotRegex(self.net.do("n3", "node backup --check newer", code=None).err, r"(?m)make a new one$")
 
@@ -104,6 +108,8 @@ class LostKey(unittest.TestCase):
         self.assertEqual(self.findings("HSM (lacks|has) the key"), [])
         self.assertEqual(self.findings("n3.* never backed up"), [("warning", "")])
         self.sign()
+        self.assertNotIn("lacks", self.back_up("last"))
+        self.assertIn("ok: 2 of 2 secrets would come back", self.net.do("n3", "node backup --check last").out)
 
     def step_5_a_key_that_is_made_while_the_node_runs_is_never_missing(self):
         net = self.net

@@ -360,6 +360,8 @@ static int backup_run(struct host *h, struct err *err)
     TRY(finish(to, err));
 
     warn_of_vendor_keys(h, buf_view(&places));
+    if (h->is_hsm)
+        backup_drill_warn(h->command, to);
     tell_node_keys(h, buf_view(&places), to);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
                                err, "encrypt the directory and keep it off this host: it holds the node's secrets%s",
@@ -439,7 +441,8 @@ static const struct command_option backup_options[] = {
         struct node_command, checks, "check",
         "Save nothing, and check DIR, which is a backup of either form or a directory of backups. This works on "
         "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
-        "back if all nodes had their keys, and names the others. Saved keys are compared with the node's "
+        "back if all nodes had their keys, and names the others. A signing key that a node's key backup lacks does not "
+        "count. Saved keys are compared with the node's "
         "present ones, as far as this machine knows them, and on the node's host so is the PIN. A data backup that is "
         "older than a day gets a notice. It names each key that only the HSM vendor's backup can have. The exit code "
         "is 5 if the keys are outdated, if one in SoftHSM was not saved, if no backup "

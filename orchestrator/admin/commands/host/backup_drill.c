@@ -1,5 +1,6 @@
 /* backup_drill: checks the files and keys of a key backup here, and leaves all data to change/backup_check. */
 #include "orchestrator/admin/commands/host/backup_drill.h"
+#include "common/admission/key_ids.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -164,6 +165,55 @@ static int notice_key_backup(void *notices, const char *path, const char *name, 
     return 0;
 }
 
+/* ---- the owners' keys */
+
+struct saved_keys {
+    struct host node;
+    struct buf places;
+    struct buf missing; /* a line for each key that the node should have */
+};
+
+/* A key that another node holds too may come back from that node's backup. */
+static bool is_key_lost(void *saved_keys, const struct document *d)
+{
+    struct saved_keys *k = saved_keys;
+    if (!key_ids_is_due(d, k->node.name) || backup_places_has_token_key(buf_view(&k->places), d))
+        return false;
+
+    const struct envelope *e = &d->envelope;
+    buf_printf(&k->missing, "the backup lacks the key of %s, which %s should have: keep any backup that has it\n",
+               e->secret_name[0] != '\0' ? e->secret_name : d->name, k->node.name);
+    return e->stages[e->stage_count - 1].count == 1;
+}
+
+/* A backup of an earlier release has no list of its keys, and a hardware HSM's are in the vendor's backup. */
+static int check_data_with_keys(const struct node_command *o, const char *directory, struct backup_check *ret,
+                                struct err *err)
+{
+    struct saved_keys k = {.node.command = o};
+    const bool has_list = host_config_identify(&k.node, path_in(directory, "node.yaml").text, &(struct err){0}) == 0 &&
+                          file_read(path_in(directory, BACKUP_PLACES).text, KEY_PLACES_MAX, &k.places, NULL) == 0;
+    const bool holds_keys = has_list && !backup_places_has(buf_view(&k.places), KEY_PLACE_HSM);
+    const struct backup_token_keys keys = {is_key_lost, &k};
+
+    buf_init(&k.missing, BACKUP_LIST_MAX);
+    const int rc = backup_check(path_in(directory, BACKUP_DATA).text, holds_keys ? &keys : NULL, ret, err);
+    if (rc == 0)
+        buf_put(&ret->damage.faults, buf_view(&k.missing));
+
+    buf_done(&k.missing);
+    buf_done(&k.places);
+    return rc;
+}
+
+void backup_drill_warn(const struct node_command *o, const char *directory)
+{
+    struct backup_check c = {.secret_count = 0};
+    if (check_data_with_keys(o, directory, &c, &(struct err){0}) == 0 && c.damage.faults.len > 0)
+        backup_check_print(&c);
+    backup_check_done(&c);
+}
+
 /* ---- the date */
 
 /* Nothing updates the data in a key backup, so that may be old. */
@@ -250,8 +300,10 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
             buf_str(&c.damage.faults, "the backup has no data: its directory " BACKUP_DATA " is missing\n");
         else /* release 0.3 saved none */
             buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
+    } else if (has_keys) {
+        rc = check_data_with_keys(o, directory, &c, err);
     } else {
-        rc = backup_check(has_keys ? data.text : directory, &c, err);
+        rc = backup_check(directory, NULL, &c, err);
     }
 
     if (rc == 0 && has_keys)

@@ -6,5 +6,7 @@
 
 /* Prints the result, and returns the exit code. It needs no host, and locks and changes nothing. */
 MUST_CHECK int backup_drill(const struct node_command *o, const char *directory, struct err *err);
+/* Warns on stderr if a new key backup lacks something, so that it does not replace a complete one unnoticed. */
+void backup_drill_warn(const struct node_command *o, const char *directory);
 
 #endif

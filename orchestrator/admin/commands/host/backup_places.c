@@ -1,11 +1,14 @@
 /* backup_places: gets the places from tokend, and falls back on the names of the modules. */
 #include "orchestrator/admin/commands/host/backup_places.h"
+#include "common/admission/key_ids.h"
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_tokens.h"
 #include <string.h>
+
+#define LABEL_ID_LEN 8 /* bytes of a token key's id that tokend repeats in its label */
 
 bool backup_places_next(struct cursor *places, const char *place, struct bytes *ret_label)
 {
@@ -39,6 +42,15 @@ bool backup_places_has_new(struct bytes places, const char *place, struct bytes 
         if (!has_label(earlier, place, label))
             return true;
     return false;
+}
+
+bool backup_places_has_token_key(struct bytes places, const struct document *envelope)
+{
+    uint8_t id[HASH_LEN];
+    char hex[2 * LABEL_ID_LEN + 1];
+    key_ids_compute(envelope, id);
+    hex_encode(BYTES(id, LABEL_ID_LEN), hex);
+    return places.len > 0 && memmem(places.p, places.len, hex, strlen(hex)) != NULL;
 }
 
 static const char *place_of(const struct host_token *t, const struct path *module)

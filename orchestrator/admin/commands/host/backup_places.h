@@ -17,6 +17,8 @@ MUST_CHECK int backup_places_read(const struct host *saved, const char *backup, 
 /* Finds the next key in this place. Returns false if there is none. */
 bool backup_places_next(struct cursor *places, const char *place, struct bytes *ret_label);
 bool backup_places_has(struct bytes places, const char *place);
+/* Does `places` have the envelope's token key, in any place? */
+bool backup_places_has_token_key(struct bytes places, const struct document *envelope);
 /* Does `places` have a key in this place that `earlier` does not have there? */
 bool backup_places_has_new(struct bytes places, const char *place, struct bytes earlier);
 
