@@ -17,7 +17,7 @@ LISTS = {
     "last_signature": ["propose add_workload web-2 shop/", "wait 3", "without n3 sign add_workload web-2 shop/", "take_away web-2 shop/"],
     "later_node": ["add_workload web-2 shop/", "take_away web-2 shop/", "add_node n5 dave", "add_auditor erin"],
     "opposite_change": ["add_workload web-2 shop/", "propose take_away web-2 shop/", "without n4 sign take_away web-2 shop/", "grant web-2 shop/"],
-    "waiting_replacement": ["replace_node n3 n5", "repair", "replace_node n4 n6", "add_auditor erin", "give_up"],
+    "waiting_replacement": ["give_share n3", "replace_node n3 n5", "repair", "give_share n2", "replace_node n2 n6", "add_auditor erin", "give_up"],
     "dropped_workload": ["add_workload web-2 shop/", "remove_workload web-2", "drop_revoked web-2", "reuse_name web-2 shop/"],
     "lifted_halt": ["halt network", "lift_halt", "halt network", "lift_halt", "halt policy/carol", "lift_halt"],
     "cancelled": ["propose add_auditor erin", "without n3 cancel add_auditor erin", "without n1 add_owner shop/ alice", "wait 1", "put shop/db"],
@@ -32,7 +32,7 @@ LISTS = {
 
     # A network that shrinks
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
-    "fit_during_replacement": ["replace_node n2 n5", "repair", "add_node n6 dave", "replace_node n3 n7", "put shop/new", "repair", "fit shop/"],
+    "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],
 }
 
 if __name__ == "__main__":

@@ -56,6 +56,17 @@ def move_signer(people, node):
 
 # ---- replacements
 
+def give_share(people, node):
+    """`put` chooses the members, and a replacement waits only for a node that has a share. So an owner puts names until this node has one."""
+    record = people.record
+    for _ in range(40):
+        people.store(secret := f"shop/spread{next(people.numbers)}", record.own("shop/"))
+        if any(node in stage["members"] for stage in people.net.stages(record.owners["shop/"][0], secret)):
+            return
+        people.discard(secret)
+    raise AssertionError(f"{node} gets no share")
+
+
 def has_ended(people):
     return "applying" not in people.listed().values()
 
