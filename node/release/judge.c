@@ -676,7 +676,8 @@ int judge_documents(struct visit *v, struct wants *w)
     TRY(check_key_exchange(v));
     TRY(find_place(v));
     TRY(check_session_key(v));
-    return make_sid(v);
+    TRY(make_sid(v));
+    return visit_keys_check_token_key(v);
 }
 
 bool judge_asks_mirrors(const struct visit *v)

@@ -229,6 +229,8 @@ bool visit_secret_details(const struct visit *v, size_t position, struct msg_ent
 /* Sets kem_hash. Returns ERR_STAGE if a share is sealed to a key that this node does not have, or to another key than
  * the first share. */
 MUST_CHECK int visit_keys_choose(struct visit *v);
+/* Fails if the HSM lacks the key. Call it once the session is known, so that the denial belongs to its walk. */
+MUST_CHECK int visit_keys_check_token_key(struct visit *v);
 /* The peer key of `node` for the chain tag that belongs to this link; borrowed. */
 const uint8_t *visit_keys_peer(const struct visit *v, const struct roster_node *node, const struct link_seen *link);
 /* Names this node's keys in the question to tokend. ERR_STALE: its kem has changed since the Begin. */

@@ -33,7 +33,7 @@ static int check_seal(struct visit *v, const struct envelope_member *member)
 }
 
 /* Nobody should approve in vain. Without approvers, tokend itself answers as soon. */
-static int check_token_key(struct visit *v)
+int visit_keys_check_token_key(struct visit *v)
 {
     const struct chain *c = &v->chain->chain;
     if (c->input.use == KEY_USE_NONE || v->begin->begin.stage != c->stage_count ||
@@ -47,7 +47,7 @@ int visit_keys_choose(struct visit *v)
     for (size_t i = 0; i < v->secret_count; i++)
         TRY(visit_secret_blame(v, i, check_seal(v, v->secrets[i].member)));
     ec_point_spki_hash(own_kem(v), v->kem_hash);
-    return check_token_key(v);
+    return 0;
 }
 
 const uint8_t *visit_keys_peer(const struct visit *v, const struct roster_node *node, const struct link_seen *link)

@@ -223,6 +223,9 @@ class Endings(Network):
         self.assertEqual(post(self.w, "carol", granter, text), "ok")
         self.assert_reported(name, ("granted", None, "objected", {"alice": True, "bob": True, "carol": False}))
         self.assertRegex(self.audit("--secret", name).out, r"refused by \S*carol after the release")
+        page = self.page(name)
+        self.assertIn("carol</b> after the release", page)
+        self.assertNotIn("Other members were used", page)
 
     def test_members_that_a_walk_did_not_need_log_nothing(self):
         name, = self.secrets()

@@ -71,7 +71,7 @@ class LostKey(unittest.TestCase):
 
     def step_2_with_a_node_of_release_0_9_the_key_is_unknown(self):
         setup_page.replace_programs(self.net.programs, BIN)
-        self.assertEqual(self.findings("unknown whether its HSM has the key of release/app"), [("ok", "n3")])
+        self.assertEqual(self.findings("unknown whether the HSM of n3 has the key of release/app"), [("ok", "n3")])
         self.assertIn("unknown whether n3 has the key", self.shown())
         self.sign()
 
@@ -80,7 +80,7 @@ class LostKey(unittest.TestCase):
         with self.subTest("the restore"):
             self.assertIn("signing keys that n3 got after this backup are lost", said)
         with self.subTest("status"):
-            self.assertEqual(self.findings("lacks the key of release/app"), [("degraded", "n3")])
+            self.assertEqual(self.findings("HSM of n3 lacks the key of release/app"), [("degraded", "n3")])
             self.assertEqual(self.status()["state"], "outage")
         with self.subTest("no advice to back up"):
             self.assertEqual(self.findings("n3.* never backed up"), [])
@@ -91,6 +91,12 @@ class LostKey(unittest.TestCase):
             self.assertNotIn("waits", refused.err)
             self.assertIn("its HSM lacks the key", refused.err)
             self.assertEqual(refused.code, 2)
+        with self.subTest("the audit has one row for that attempt"):
+            def rows():
+                report = json.loads(self.net.do("carol", "audit report --secret release/app --json", code=None, seconds=90).out)
+                return [row["outcome"] for row in report["walks"] if row["outcome"] != "changed"]
+            until(lambda: "refused" in rows(), 30, "the refusal is logged")
+            self.assertEqual(sorted(rows()), ["granted", "refused"])
         with self.subTest("a new backup"):
             self.assertIn("lacks the key of release/app", self.back_up("latest"))
         with self.subTest("its check"):
@@ -105,7 +111,7 @@ class LostKey(unittest.TestCase):
 
     def step_4_the_newer_backup_brings_the_key_back(self):
         self.restore("newer", 33)
-        self.assertEqual(self.findings("HSM (lacks|has) the key"), [])
+        self.assertEqual(self.findings("HSM of n3 (lacks|has) the key"), [])
         self.assertEqual(self.findings("n3.* never backed up"), [("warning", "")])
         self.sign()
         self.assertNotIn("lacks", self.back_up("last"))

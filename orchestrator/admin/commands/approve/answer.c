@@ -105,9 +105,10 @@ static void print_text(const struct inbox_item *m, const struct approval *a, con
     (void)puts("");
 
     const bool is_complete = e->tally.count >= m->c.terms->count;
-    if (is_gone(m, e))
-        (void)puts("Its workload is no longer waiting, so your answer counts only if it returns. If it has the "
-                   "secret already, a refusal does not undo that.");
+    if (is_gone(m, e) && a->kind == APPROVAL_NO)
+        (void)puts("Its workload is no longer waiting. If it has the secret already, your refusal does not undo that.");
+    else if (is_gone(m, e))
+        (void)puts("Its workload is no longer waiting, so your answer counts only if it returns.");
     else if (is_complete && a->kind == APPROVAL_NO)
         (void)puts("It had all its approvals already, so your refusal may have come too late.");
     else if (is_complete && !inbox_tally_has(&e->tally, m->me))

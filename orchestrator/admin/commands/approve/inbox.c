@@ -480,8 +480,8 @@ int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, s
                        ended->id, ended_list_word(ended->ending), ended->node);
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,
-                       "no request with the id %.32s is waiting for you: it may have expired; `enfilade approve` lists "
-                       "the current ones",
+                       "no request with the id %.32s is waiting for you: it may have expired, or its nodes may be "
+                       "unreachable; `enfilade approve` lists the current ones",
                        id);
     if (found > 1)
         return err_set(err, ERR_USAGE, "%zu ids begin with %s: give a longer prefix", found, id);

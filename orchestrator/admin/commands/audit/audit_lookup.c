@@ -125,12 +125,14 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
         return exit_code != EXIT_DONE ? exit_code : EXIT_UNAVAILABLE;
     }
 
+    const uint64_t *counts = c->stats.total.count;
+    const char *hint = counts[OUTCOME_REFUSED] + counts[OUTCOME_UNFINISHED] > 0
+                           ? ""
+                           : ". Only a key in an HSM logs what it signs. A key that is an ordinary secret leaves no "
+                             "digest in the log; `enfilade audit report --secret NAME` lists who opened it";
     if (exit_code == EXIT_DONE)
-        (void)fprintf(stderr,
-                      "enfilade: this matches the logged input of no granted walk%s. Only a key in an HSM logs what it "
-                      "signs. A key that is an ordinary secret leaves no digest in the log; `enfilade audit report "
-                      "--secret NAME` lists who opened it\n",
-                      c->pruned_ms != 0 ? "; older entries were pruned and could not be searched" : "");
+        (void)fprintf(stderr, "enfilade: this matches the logged input of no granted walk%s%s\n",
+                      c->pruned_ms != 0 ? "; older entries were pruned and could not be searched" : "", hint);
     return exit_code != EXIT_DONE ? exit_code : EXIT_DENIED;
 }
 

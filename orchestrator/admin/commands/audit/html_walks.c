@@ -149,8 +149,9 @@ static void put_quote(struct buf *out, const char *before, const char *message)
 static void put_denial(const struct walk_history *c, const struct walk_record *p, struct buf *out)
 {
     const struct log_event *e = p->denial;
-    buf_printf(out, "<p>%s%s: <bdi>", p->outcome == OUTCOME_GRANTED ? "Other members were used instead of " : "",
-               walk_history_node(c, e));
+    const char *before =
+        e->time_ms > p->ended_ms ? "Logged after the release by " : "Other members were used instead of ";
+    buf_printf(out, "<p>%s%s: <bdi>", p->outcome == OUTCOME_GRANTED ? before : "", walk_history_node(c, e));
     html_text(out, p->message != NULL ? p->message : err_advice_text(err_from_wire((unsigned)e->code)));
     buf_str(out, "</bdi>");
     if (e->count > 1)
@@ -165,7 +166,7 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "", walk_history_answer(a));
         html_text(out, a->name);
-        buf_str(out, "</b>");
+        buf_printf(out, "</b>%s", walk_history_lateness(p, a));
         if (a->is_invalid)
             buf_str(out, " <b class=\"bad\">INVALID SIGNATURE</b>");
         else if (!a->is_checked)

@@ -320,8 +320,10 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p);
 MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
 
 const char *walk_history_answer(const struct walk_approver *a); /* such as "approved in advance" */
-const char *walk_history_ending_name(uint64_t ending);          /* NULL unless a request has ended without a grant */
-const char *walk_history_ending(const struct walk_record *p);   /* the same, and NULL for a granted walk */
+/* Returns " after the release" for an objection to a walk that was granted already, and otherwise "". */
+const char *walk_history_lateness(const struct walk_record *p, const struct walk_approver *a);
+const char *walk_history_ending_name(uint64_t ending);        /* NULL unless a request has ended without a grant */
+const char *walk_history_ending(const struct walk_record *p); /* the same, and NULL for a granted walk */
 
 /* walk_history_details.c: adds the EntryDetails of a verified row to the entry's walk. */
 MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e,

@@ -35,6 +35,11 @@ const char *walk_history_answer(const struct walk_approver *a)
     return a->scope == SCOPE_STANDING ? "approved in advance" : "approved";
 }
 
+const char *walk_history_lateness(const struct walk_record *p, const struct walk_approver *a)
+{
+    return a->has_refused && p->outcome == OUTCOME_GRANTED && p->last_ms > p->ended_ms ? " after the release" : "";
+}
+
 /* Members may have counted different approvals of one person, so each scope is listed. */
 static bool is_same_answer(const struct walk_approver *a, struct bytes name, bool has_refused,
                            enum approval_scope scope)
