@@ -94,7 +94,7 @@ class LostKey(unittest.TestCase):
         with self.subTest("the audit has one row for that attempt"):
             def rows():
                 report = json.loads(self.net.do("carol", "audit report --secret release/app --json", code=None, seconds=90).out)
-                return [row["outcome"] for row in report["walks"] if row["outcome"] != "changed"]
+                return [row["outcome"] for row in report if row["outcome"] != "changed"]
             until(lambda: "refused" in rows(), 30, "the refusal is logged")
             self.assertEqual(sorted(rows()), ["granted", "refused"])
         with self.subTest("a new backup"):
