@@ -5,7 +5,10 @@ from world import TOP
 
 SENTENCES = {
     "rival": ("reference/network.md", "They sign a rival only if their own plan has the same documents and revocations."),
-    "conflict": ("changes.md", "Of two pending changes, usually only one can be applied."),
+    "conflict": ("reference/network.md", "you cannot sign the other until the first has ended"),
+    "replacement given up": ("reference/network.md", "A replacement that was given up ends as `cancelled` or as `outdated`."),
+    "change while a node has failed": ("reference/network.md", "a change may stay unfinished until you have followed the advice of status"),
+    "unlisted versions": ("reference/network.md", "who cannot list all stored versions says so, and may name fewer prefixes"),
     "owner who is leaving": ("guides/teams.md", "a key cannot put while its removal is pending"),
     "choice of a policy": ("reference/network.md", "`put` needs `--policy` for a new name that such a policy could serve"),
     "choice of values": ("reference/network.md", "The other policies have different values for an enrolled workload."),

@@ -126,6 +126,7 @@ def give_up(people):
     new = people.record.replacement[1]
 
     def effect(_):
+        allow("replacement given up", people.record.replacement, "no replacement was running")
         end_replacement(people, {"cancelled", "outdated"})
         forget_node(people, new)
     return Request(f"remove {new}", effect)

@@ -214,7 +214,7 @@ class People(Follower):
                 break
 
         if record.failed:  # The record learns the result when the nodes work again.
-            assert done.code in (0, 2, 3, 4, 5), done.err
+            allow("change while a node has failed", done.code in (0, 2, 3, 4, 5), done.err)
             record.outdate()
             if name and not (done.code == 0 and record.changes[name].missing):
                 record.changes[name].states = {"applied"} if f"{name} is applied" in done.out else set(ANY_STATE)
