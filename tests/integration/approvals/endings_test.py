@@ -227,6 +227,10 @@ class Endings(Network):
         self.assertIn("carol</b> after the release", page)
         self.assertNotIn("Other members were used", page)
 
+        walk, = self.rows(name)
+        last_grant_ms = max(entry["time_ms"] for entry in walk["entries"] if entry["type"] == "grant")
+        self.assertEqual((walk["entries"][-1]["type"], walk["ended_ms"]), ("deny", last_grant_ms))
+
     def test_members_that_a_walk_did_not_need_log_nothing(self):
         name, = self.secrets()
         self.granted(name, "plain")

@@ -209,9 +209,11 @@ class Complete(unittest.TestCase):
         self.w.jump(DAY_S)
         until(has_pruned, 60, "the logs are pruned")
 
-    def step_08_a_late_denial_does_not_undo_a_grant(self):
-        self.w.jump(2 * 3600)  # the request has stayed at the other member of the last stage, and its approvals expire there
-        walk, = until(lambda: [row for row in self.walks(GUARDED[0]) if row["entries"][-1]["type"] == "deny"], 10, "the denial is logged")
+    def step_08_a_walk_stays_granted_after_its_approvals_expire(self):
+        self.w.jump(2 * 3600)  # The other member of the last stage has seen the grant, so it logs no denial.
+        copies.settle(self.w, HSM_NODES, seconds=60)
+        walk, = self.walks(GUARDED[0])
+        self.assertEqual(walk["entries"], grants_of(walk))
         self.assertEqual([row["outcome"] for row in self.rows(who="c1")], ["granted"] * 2, "without names")
         self.w.on("frank", "secret", "put", GUARDED[0], stdin=b"new")
         self.assertEqual([(row["outcome"], row["ended_ms"]) for row in self.walks(GUARDED[0])], [("granted", self.release_ms(walk))])
