@@ -109,7 +109,7 @@ class Years:
 
     def step_5_the_first_signature_is_found(self):
         found = self.net["alice"].run("enfilade audit lookup -", stdin=self.messages[0], seconds=120)
-        self.assertRegex(found.out, r"\A\S+  sign  granted  workload web-1, .*\n\Z")
+        self.assertRegex(found.out, r"\A\S+  sign  granted  workload web-1, .*\n    secret shop/release, version 1\n(    .*\n)+\Z")
         self.net["alice"].run("enfilade audit lookup -", stdin=b"never signed", code=3, seconds=120)
 
     def step_6_a_proof_of_the_first_days_passes(self):
