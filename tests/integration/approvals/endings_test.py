@@ -230,6 +230,8 @@ class Endings(Network):
         walk, = self.rows(name)
         last_grant_ms = max(entry["time_ms"] for entry in walk["entries"] if entry["type"] == "grant")
         self.assertEqual((walk["entries"][-1]["type"], walk["ended_ms"]), ("deny", last_grant_ms))
+        without_names = json.loads(self.w.on("c1", "audit", "report", "--json").out)
+        self.assertEqual([row["outcome"] for row in without_names if row["walk"] == walk["walk"]], ["granted"])
 
     def test_members_that_a_walk_did_not_need_log_nothing(self):
         name, = self.secrets()
