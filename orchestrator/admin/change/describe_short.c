@@ -1,28 +1,27 @@
 /* describe_short: writes one line for each group of names. */
 #include "orchestrator/admin/change/describe_short.h"
+#include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/documents/secret_name.h"
-#include "common/net/address.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_names.h"
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 struct groups {
-    json_t *names; /* {GROUP: {VERB: {NAME: true}}} */
+    json_t *names; /* {GROUP: {VERB: {NAME: whether it has addresses}}} */
     bool has_failed;
 };
 
-/* Nothing has checked a host name yet, so the signers see it. */
 static void add_traits(const struct roster_node *n, struct description *label)
 {
-    struct sockaddr_storage numeric;
+    for (size_t i = 0; i < n->address_count; i++)
+        description_add(label, i == 0 ? " at " : " or ", "%s", n->addresses[i]);
+
     description_add(label, " ", "(region %s", n->region);
     if ((n->roles & NODE_HSM) != 0)
         description_add(label, ", ", "vendor %s", n->vendor);
-    if (address_parse(n->addresses[0], &numeric) != 0)
-        description_add(label, ", ", "at %s", n->addresses[0]);
     description_add(label, "", ")");
 }
 
@@ -34,31 +33,36 @@ static void collect(void *groups, struct change_name n)
     if (n.node != NULL)
         add_traits(n.node, &label);
 
-    json_auto_t *part = json_pack("{s{s{sb}}}", n.group, n.verb, label.text, true);
+    json_auto_t *part = json_pack("{s{s{sb}}}", n.group, n.verb, label.text, n.node != NULL);
     g->has_failed |= json_object_update_recursive(g->names, part) != 0;
 }
 
-static struct description list_names(json_t *names)
+/* The signers have typed the names, but not the addresses, so no node is left out. */
+static void write_names(json_t *names, struct buf *out)
 {
-    struct description text = {""};
     const size_t count = json_object_size(names);
     size_t shown_count = 0;
-    for (EACH_MEMBER(i, names))
-        if (shown_count < ACCESS_NAMES_SHOWN)
-            description_add(&text, ++shown_count == count ? " and " : ", ", "%s", json_object_iter_key(i));
+    for (EACH_MEMBER(i, names)) {
+        if (shown_count >= ACCESS_NAMES_SHOWN && !json_is_true(json_object_iter_value(i)))
+            break;
+        if (shown_count++ > 0)
+            buf_str(out, shown_count == count ? " and " : ", ");
+        buf_str(out, json_object_iter_key(i));
+    }
     if (shown_count < count)
-        description_add(&text, " and ", "%zu more", count - shown_count);
-    return text;
+        buf_printf(out, " and %zu more", count - shown_count);
 }
 
 static void add_group(const char *group, json_t *verbs, struct change_words *w)
 {
-    struct description text = {""};
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, CHANGE_MAX);
     for (EACH_MEMBER(verb, verbs)) {
-        description_add(&text, "; ", "%s %s", json_object_iter_key(verb),
-                        list_names(json_object_iter_value(verb)).text);
+        buf_printf(&text, "%s%s ", text.len > 0 ? "; " : "", json_object_iter_key(verb));
+        write_names(json_object_iter_value(verb), &text);
     }
-    change_words_add(w, WORDS_CHANGES, "%s: %s.", group, text.text);
+    w->lines[WORDS_CHANGES].failed |= !buf_ok(&text);
+    change_words_add(w, WORDS_CHANGES, "%s: %.*s.", group, PRINTF_BYTES(text));
 }
 
 /* Deletes what describe_key has put after each name. */

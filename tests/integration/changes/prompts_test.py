@@ -32,8 +32,8 @@ class Prompts(unittest.TestCase):
     def pending(self):
         return json.loads(self.w.on("alice", "change", "list", "--json").out)["changes"]
 
-    def step_1_signers_see_the_region_and_vendor_of_a_node(self):
-        self.assertRegex(self.first[-1], r"bob operates: add n2 \(region \S+, vendor softhsm\)")
+    def step_1_signers_see_the_address_region_and_vendor_of_a_node(self):
+        self.assertRegex(self.first[-1], rf"bob operates: add n2 at {self.w.address('n2')}:\d+ \(region \S+, vendor softhsm\)")
 
     def step_2_a_pipe_does_not_skip_the_question(self):
         terminal = self.start("alice", "remove web-1 | cat")
