@@ -121,7 +121,7 @@ class Complete(unittest.TestCase):
         self.assertIn(f"ended {ended[:10]} {ended[11:19]}", (self.w.home("alice") / "page.html").read_text())
 
     def step_03_the_period_is_printed(self):
-        self.assertIn("from the start of the logs to the end of the logs", self.report("--json").err)
+        self.assertRegex(self.report("--json").err, r"from \S+ \(the start of the logs\) to \S+ \(now\)")
         period = ("--since", "2026-01-01", "--until", "2026-01-02")
         for done in (self.report("--json", *period), self.w.on("alice", "audit", "lookup", "--digest", "11" * 32, *period, code=3)):
             self.assertIn("from 2026-01-01T00:00:00Z to 2026-01-03T00:00:00Z", done.err)

@@ -411,6 +411,7 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     TRY(read_filter(g, &c->filter, err));
     c->most = (size_t)most;
     c->shelf = shelf;
+    c->read_ms = cli_now_s_ms();
 
     TRY(history_load_with_names(shelf, g->since != NULL, &c->history, err));
     coverage_init(&c->coverage, &c->history, &g->without);

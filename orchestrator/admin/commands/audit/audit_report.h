@@ -47,7 +47,7 @@ bool report_next_gap(struct report_gaps *g, struct gap *ret); /* false when ther
 bool report_begins_late(const struct walk_history *c); /* Has pruning or a restore taken the start of the period? */
 
 struct report_period {
-    char text[64]; /* "from ... to ...", without what pruning or a restore has taken */
+    char text[96]; /* "from ... to ...", without what pruning or a restore has taken */
 };
 struct report_period report_period(const struct walk_history *c);
 

@@ -24,13 +24,15 @@ static uint64_t covered_since_ms(const struct walk_history *c)
 struct report_period report_period(const struct walk_history *c)
 {
     const uint64_t until_ms = c->filter.until_ms, since_ms = min_u64(covered_since_ms(c), until_ms);
+    const bool has_first_entry = c->span.from_ms <= c->span.to_ms, is_open = until_ms == UINT64_MAX;
     char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(since_ms, since);
-    clock_text(until_ms, until);
+    clock_text(since_ms > 0 ? since_ms : c->span.from_ms, since);
+    clock_text(is_open ? c->read_ms : until_ms, until);
 
     struct report_period period;
-    (void)snprintf(period.text, sizeof(period.text), "from %s to %s", since_ms > 0 ? since : "the start of the logs",
-                   until_ms != UINT64_MAX ? until : "the end of the logs");
+    (void)snprintf(period.text, sizeof(period.text), "from %s%s to %s%s",
+                   since_ms > 0 || has_first_entry ? since : "the start of the logs",
+                   since_ms == 0 && has_first_entry ? " (the start of the logs)" : "", until, is_open ? " (now)" : "");
     return period;
 }
 

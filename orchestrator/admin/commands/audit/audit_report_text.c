@@ -1,6 +1,7 @@
 /* audit_report_text: prints a report as lines of text, with the newest walks and changes first. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include <inttypes.h>
@@ -63,6 +64,14 @@ static void print_digest(const struct walk_record *p)
     printf(DETAIL "%s: %s\n", p->input.scheme == SIGN_SCHEME_EDDSA ? "SHA-256 of the message" : "digest", hex);
 }
 
+/* A guest is known only by its evidence. The TPM of an enrolled workload adds nothing but hashes. */
+static bool is_printed(const struct walk_record *p, const struct walk_statement *s)
+{
+    if (s->kind == STATEMENT_EVIDENCE)
+        return p->device == NULL || !str_starts_with(s->text, "tpm2 ");
+    return walk_history_statement_name(s->kind) != NULL;
+}
+
 void report_print_details(const struct walk_record *p)
 {
     char ended[CLOCK_TEXT_LEN + 1];
@@ -76,7 +85,7 @@ void report_print_details(const struct walk_record *p)
     if (p->lacks_entries)
         printf(DETAIL "%s\n", WALK_LACKS_ENTRIES);
     for (const struct walk_statement *s = p->statements; s != NULL; s = s->next)
-        if (walk_history_statement_name(s->kind) != NULL)
+        if (is_printed(p, s))
             printf(DETAIL "%s: %s\n", walk_history_statement_name(s->kind), s->text);
 
     if (walk_history_ending(p) != NULL)

@@ -1,6 +1,7 @@
 /* audit_verbs: `enfilade audit show`, `tail` and `explain`. */
 #include "common/admission/refused_values.h"
 #include "common/base/clock.h"
+#include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
@@ -242,6 +243,18 @@ static bool is_factor(const struct msg_factor_result *f)
     return !bytes_is(f->name, REFUSED_VALUES_DIFFERENCE) && !bytes_is(f->name, REFUSED_VALUES_QUOTED);
 }
 
+/* A node adds the quoted values only if they come from the workload's enrolled TPM, as `plan --admit` requires. */
+static bool has_new_pcrs(const struct msg_explain *x)
+{
+    bool is_quoted = false, differs = false;
+    for (size_t i = 0; i < x->factors.count; i++) {
+        const struct msg_factor_result *f = &x->factors.at[i];
+        is_quoted |= bytes_is(f->name, REFUSED_VALUES_QUOTED);
+        differs |= f->met == 0 && bytes_start_with(f->actual, "PCR ");
+    }
+    return is_quoted && differs;
+}
+
 static int print_explain(const struct audit_given *g, const char *node, const struct msg_explain *x, struct err *err)
 {
     char time[CLOCK_TEXT_LEN + 1];
@@ -265,6 +278,11 @@ static int print_explain(const struct audit_given *g, const char *node, const st
         printf("\n");
         TRY(print_components(g, f, err));
     }
+
+    if (has_new_pcrs(x) && name_ok(x->device))
+        printf("If you know that an update has changed these PCRs, an owner runs `enfilade plan --admit %.*s` within a "
+               "day of a refusal.\n",
+               AUDIT_STR(x->device));
     return 0;
 }
 

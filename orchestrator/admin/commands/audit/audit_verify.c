@@ -268,6 +268,13 @@ static void tell_gaps(struct verifying *v)
     }
 }
 
+/* Scripts read the line of each copy, so only a terminal gets the summary in their place. */
+static bool prints_summary(const struct verifying *v, const struct cli_list *without)
+{
+    const bool is_intact = v->exit_code == EXIT_DONE && v->incomplete_count == 0 && v->intact_count > 1;
+    return is_intact && without->count == 0 && isatty(STDOUT_FILENO) == 1;
+}
+
 /* The lines about the copies wait in memory, because what is missing is known last and printed first. */
 static int verify_nodes(struct verifying *v, struct history *h, const struct cli_list *without, struct err *err)
 {
@@ -288,7 +295,10 @@ static int verify_nodes(struct verifying *v, struct history *h, const struct cli
 
     if (v->out != NULL && fclose(v->out) != 0)
         rc = err_nomem(err);
-    if (rc == 0)
+    if (rc == 0 && prints_summary(v, without))
+        printf("ok: all %zu copies of the logs are intact%s.\n", v->intact_count,
+               v->is_pruned ? ", apart from old entries that the nodes have pruned" : "");
+    else if (rc == 0)
         (void)fwrite(lines, 1, len, stdout);
 
     coverage_done(&v->coverage);
@@ -395,7 +405,8 @@ const struct command command_audit_verify = {
     .description = "Recomputes the logs that were exported to each DIR, and compares them with their checkpoints. "
                    "Without DIR, it compares all copies of all logs that the configured nodes hold, including the logs "
                    "of removed nodes. For an altered log, the output names the node, the entry and both hashes. A copy "
-                   "that ends early is INCOMPLETE, and a log without a complete copy is MISSING.\n"
+                   "that ends early is INCOMPLETE, and a log without a complete copy is MISSING. If all copies are "
+                   "intact, a terminal gets one line, and a file or a pipe gets a line for each copy.\n"
                    "\n"
                    "It remembers what it has verified, so a later run notices a log that was rolled back or rewritten. "
                    "For a long log, a run resumes where the last one ended or was interrupted, and skips the older "

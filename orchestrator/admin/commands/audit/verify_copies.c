@@ -204,9 +204,12 @@ static void print_copy(struct verifying *v, const char *holder, const struct rea
             json_text(v->json, "text", err->text);
         json_close(v->json, '}');
     } else if (err->code == 0 && r->incomplete) {
+        v->incomplete_count++;
         (void)fprintf(v->out, "%s at %s: INCOMPLETE: %" PRIu64 " of %" PRIu64 " entries\n", c->author->name, holder,
                       size, r->signed_size);
     } else if (err->code == 0) {
+        v->intact_count++;
+        v->is_pruned |= minimum > 0;
         (void)fprintf(v->out, "%s at %s: ok, ", c->author->name, holder);
         verifying_print_count(v->out, size, minimum);
     } else {

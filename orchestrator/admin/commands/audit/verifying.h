@@ -22,6 +22,8 @@ struct verifying {
     FILE *out;         /* for plain text */
     struct json *json; /* NULL for plain text */
     int exit_code;
+    size_t intact_count, incomplete_count; /* of the copies, if the result is plain text */
+    bool is_pruned;                        /* one of them lacks its oldest entries */
     bool *silent; /* For each configured node, whether it failed to answer. It is reported once and not asked again. */
 };
 

@@ -252,6 +252,7 @@ struct walk_history {
     size_t most;               /* the most walks to list */
     struct log_source *source; /* one for each log in the coverage that has a key */
     struct time_span span;     /* of the events within the filter's time */
+    uint64_t read_ms;          /* when the command began to read the logs */
     uint64_t lead_ms;          /* entries are read from this long before since_ms, and after until_ms */
     uint64_t needed_lead_ms;   /* to find both ends of every walk that may have been cut */
     uint64_t pruned_ms;        /* entries up to this time may be gone; 0 if none are */
