@@ -236,11 +236,6 @@ static int save(struct host *h, const char *config, struct bytes places, const c
     return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF, path_in(to, "identity.key").text, err);
 }
 
-static const char *hsm_advice(const struct host *h)
-{
-    return h->is_hsm ? ". It includes keys only from SoftHSM: for another HSM, use the vendor's tool" : "";
-}
-
 static void add_counts(const void *arg, struct json *j)
 {
     const struct data_saved *saved = arg;
@@ -364,8 +359,7 @@ static int backup_run(struct host *h, struct err *err)
         backup_drill_warn(h->command, to);
     tell_node_keys(h, buf_view(&places), to);
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
-                               err, "encrypt the directory and keep it off this host: it holds the node's secrets%s",
-                               hsm_advice(h));
+                               err, "encrypt the directory and keep it off this host: it holds the node's secrets");
 }
 
 /* Without node.yaml the node cannot start here again, so the saved store has the log's last entry. */
@@ -415,8 +409,7 @@ static int backup_move(struct host *h, struct err *err)
     return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "moved", .file = to},
                                err,
                                "copy the directory, which holds the node's secrets, to the new host and run `enfilade "
-                               "node restore` there; erase this host once the new one serves%s",
-                               hsm_advice(h));
+                               "node restore` there; erase this host once the new one serves");
 }
 
 /* ---- the commands */
