@@ -110,26 +110,31 @@ static void write_names(const char *kind, const struct critical_names *names, st
         buf_printf(out, "%s %s", i == 0 ? kind : " or", names->at[i]);
 }
 
-void secret_tolerance_write(const struct secret_tolerance *t, struct buf *out)
+void secret_tolerance_write_losses(const struct secret_tolerance *t, struct buf *out)
 {
-    const int failures = t->nodes.margin;
-    if (failures <= 0) {
-        buf_printf(out, "It %s: %s.\n", failures == 0 ? "tolerates 0 node failures" : "cannot be opened", t->nodes.why);
-        return;
-    }
-
-    buf_printf(out, "It tolerates %d node failure%s.\n", failures, failures == 1 ? "" : "s");
     if (t->regions.count + t->operators.count == 0) {
         buf_str(out, "It survives the loss of any one region or operator.\n");
         return;
     }
 
-    buf_str(out, t->loses_shares ? "It does not open without "
-                                 : "Its shares survive the loss of any one region or operator, but too few mirrors are "
-                                   "left to open it without ");
+    buf_str(out, "It would not open if all nodes of ");
     write_names("region", &t->regions, out);
-    write_names(t->regions.count > 0 ? ", or without operator" : "operator", &t->operators, out);
-    buf_str(out, ".\n");
+    write_names(t->regions.count > 0 ? ", or of operator" : "operator", &t->operators, out);
+    buf_str(out, t->regions.count > 0 && t->operators.count > 0 ? ", were down" : " were down");
+    buf_str(out,
+            t->loses_shares ? ".\n" : ", because too few mirrors would be left. Enough of its shares would survive.\n");
+}
+
+void secret_tolerance_write(const struct secret_tolerance *t, struct buf *out)
+{
+    const int failures = t->nodes.margin;
+    if (failures <= 0) {
+        buf_printf(out, "It tolerates 0 node failures: %s.\n", t->nodes.why);
+        return;
+    }
+
+    buf_printf(out, "It tolerates %d node failure%s.\n", failures, failures == 1 ? "" : "s");
+    secret_tolerance_write_losses(t, out);
 }
 
 static void write_json_names(const char *key, const struct critical_names *names, struct json *j)

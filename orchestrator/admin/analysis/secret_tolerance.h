@@ -29,8 +29,10 @@ struct secret_tolerance {
 };
 
 void secret_tolerance_count(const struct secret_tolerance_question *q, struct secret_tolerance *ret);
-/* Writes "It tolerates 1 node failure.\n", and unless that number is 0, a line on regions and operators. */
+/* Writes "It tolerates 1 node failure.\n", and unless that number is 0, a line on regions and operators. The secret
+ * must open now. */
 void secret_tolerance_write(const struct secret_tolerance *t, struct buf *out);
+void secret_tolerance_write_losses(const struct secret_tolerance *t, struct buf *out); /* only that second line */
 /* Adds the keys tolerated_failures, critical_regions and critical_operators to the open object. */
 void secret_tolerance_write_json(const struct secret_tolerance *t, struct json *j);
 

@@ -162,6 +162,14 @@ int spec_load(const char *path, struct spec *ret, struct err *err)
     return rc != 0 ? ERR_CONFIG : 0;
 }
 
+bool spec_is_development(const char *network, const struct roster *roster)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (strncmp(roster->nodes[i].addresses[0], "127.", strlen("127.")) != 0)
+            return false;
+    return str_equal(network, SPEC_DEFAULT_NETWORK);
+}
+
 void spec_default(struct spec *ret)
 {
     memset(ret, 0, sizeof(*ret));

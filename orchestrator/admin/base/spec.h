@@ -45,5 +45,7 @@ struct spec {
 };
 MUST_CHECK int spec_load(const char *path, struct spec *ret, struct err *err);
 void spec_default(struct spec *ret); /* four HSM nodes and a configuration server on 127.0.0.0/8 */
+/* Returns whether the network has the default name, and all of its nodes are on this machine. */
+bool spec_is_development(const char *network, const struct roster *roster);
 
 #endif

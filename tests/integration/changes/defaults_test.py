@@ -53,7 +53,8 @@ class Defaults(Case):
         self.assertEqual((stage["need"], sorted(map(self.w.operator, stage["members"]))), (2, ["op1", "op2", "op3"]))
         self.assertEqual((stored[0]["tolerated_failures"], stored[0]["critical_operators"]), (1, ["op1"]))  # it has two of four mirrors
         done = self.put("frank", "shop/db")
-        self.assertRegex(done.out, r"tolerates 1 node failure\.\nIts shares survive .* too few mirrors .* without operator op1\.\n")
+        self.assertRegex(done.out, r"\AStored .* tolerates 1 node failure\.\n")
+        self.assertIn("all nodes of operator op1 were down, because too few mirrors", self.w.on("frank", "secret", "show", "shop/db").out)
         self.assertEqual(done.err, "")
         self.assertEqual(self.nodes_drawn_with_grants(), 0)  # a put is no grant
         self.assert_opens()

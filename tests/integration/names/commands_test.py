@@ -97,13 +97,13 @@ class Commands(Case):
         self.assertEqual(self.history(name), ([(3, "current"), (2, "older"), (1, "older")], 0))
 
         self.assertIn("use `enfilade secret rm`", self.shop.run("secret", "withdraw", name, "--before", 4, code=2).err)
-        self.assertEqual(self.shop.run("secret", "withdraw", name, "--before", 2).out, f"The versions of {name} before 2 are withdrawn.\n")
+        self.assertRegex(self.shop.run("secret", "withdraw", name, "--before", 2).out, rf"\AThe versions of {name} before 2 are withdrawn\. .*\n\Z")
         self.assertEqual([self.get(name, "--version", 1, code=3), self.get(name, "--version", 2)], ["revoked", b"two"])
         self.assertEqual(self.history(name), ([(3, "current"), (2, "older")], 1))
 
         self.assertIn("add --yes", self.shop.run("secret", "rm", name, code=2, stdin=b"y\n").err)
         self.assertEqual(self.get(name), b"three")
-        self.assertEqual(self.shop.run("secret", "rm", name, "--yes").out, f"Removed {name}.\n")
+        self.assertRegex(self.shop.run("secret", "rm", name, "--yes").out, rf"\ARemoved {name}\. .*\n\Z")
         self.assertNotIn("up to", self.shop.run("secret", "history", name).out)
         self.assertEqual([self.get(name, code=2), self.get(name, "--version", 3, code=3)], ["not-found", "revoked"])
         self.assertEqual((self.listed(name), self.history(name)), ([], ([], 4)))  # the withdrawal and the removal have taken numbers

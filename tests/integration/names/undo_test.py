@@ -51,7 +51,7 @@ class Undo(unittest.TestCase):
         self.secret("restore", code=2)
         self.put("one", "two")
         self.assertIn("no removal to undo", self.secret("restore", code=2).err)
-        self.assertIn(f"`enfilade secret restore {self.name}` undoes this", self.secret("rm", "--yes").err)
+        self.assertIn(f"`enfilade secret restore {self.name}` undoes this", self.secret("rm", "--yes").out)
         self.assertEqual([self.get(), self.get("--version", 1), self.history()], ["not-found", "revoked", {2: "removed", 1: "removed"}])
         self.assertEqual(json.loads(self.secret("list", "--json").out), {"secrets": []})
 
@@ -59,7 +59,8 @@ class Undo(unittest.TestCase):
             return [row.get("restorable_until") for row in json.loads(self.secret("list", "--removed", "--json").out)["removed"]]
         until(lambda: all(deadlines()), 10, "the nodes count the window")
         self.assertEqual([round((calendar.timegm(time.strptime(text, "%Y-%m-%dT%H:%M:%SZ")) - time.time()) / DAY) for text in deadlines()], [30, 30])
-        self.assertRegex(self.secret("history").out, rf"Version 2 of {self.name} is removed. It can be restored until 20")
+        self.assertRegex(self.secret("history").out, r"KEPT UNTIL.*\n +2  removed +\S+  20")
+        self.assertIn(f"Version 2 of {self.name} is removed. It can be restored until 20", self.secret("list", "--removed").out)
 
         self.assertEqual(self.secret("restore").out, f"Restored {self.name}. Version 2 is current.\n")
         self.assertEqual([self.get(), self.get("--version", 1), self.history()], ["two", "one", {2: "current", 1: "older"}])

@@ -149,7 +149,7 @@ class Hybrid(unittest.TestCase):
         owner.run("secret", "put", "fresh", stdin=b"a fresh value")
         rows = json.loads(owner.run("secret", "list", "--json").out)["secrets"]
         self.assertEqual({row["name"]: row["sealing"] for row in rows}, {"fresh": "hybrid", "old": "classical"})
-        self.assertRegex(owner.run("secret", "list").out, r"old was sealed classically.*change its value")
+        self.assertRegex(owner.run("secret", "list").out, r"sealed classically, so change their values.*:.* old[,.]")
 
     def step_06_resealing_remembers_that_a_value_was_classical(self):
         source = w.client_envelope("resealed")

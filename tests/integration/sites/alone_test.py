@@ -151,7 +151,7 @@ class Sites(unittest.TestCase):
         audit = net.do("bob", "audit report", seconds=90)
         self.assertIn("withdraw", audit.out)
         self.assertNotRegex(audit.out + audit.err, "rollback|may be missing")
-        self.assertIn("Its policy alice is halted or removed", net.do("bob", "secret history shop/db").out)
+        self.assertRegex(net.do("bob", "secret history shop/db").out, r" alice .*\n.*policy is halted or removed: version 1\.")
 
         net.do("bob", "secret restore shop/db", code=3)
         [change] = json.loads(net.do("carol", "change list --json").out)["secrets"]

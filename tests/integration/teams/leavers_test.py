@@ -94,7 +94,8 @@ class Leavers(unittest.TestCase):
         self.assertEqual(self.late_status["state"], self.early_status["state"])
 
     def test_the_reports_say_what_one_member_can_do(self):
-        for report in (self.early_status["access"]["summary"], self.w.on("heidi", "secret", "show", "shop/short").out):
+        shown = json.loads(self.w.on("heidi", "secret", "show", "shop/short", "--json").out)
+        for report in (self.early_status["access"]["summary"], shown["within_team"]):
             self.assertRegex(report, "chooses a name's policy can read what a script puts there without --policy")
 
     def test_with_two_former_operators_show_names_them_as_readers(self):

@@ -66,7 +66,7 @@ class Members(unittest.TestCase):
         self.assertEqual(w.get("shop/db"), "by frank")
         w.on("heidi", "secret", "rm", "shop/db", "--yes")
         w.on("web-1", "secret", "get", "shop/db", code=2)
-        self.assertRegex(w.on("heidi", "secret", "history", "shop/db").out, r"Version 3 of shop/db is signed by \S*ci, and dated 20")
+        self.assertRegex(w.on("heidi", "secret", "history", "shop/db").out, r"(?m)^ +3  removed +20\d\d-.* \S*ci$")
         w.on("frank", "secret", "restore", "shop/db")
         self.assertEqual(w.get("shop/db"), "by frank")
 

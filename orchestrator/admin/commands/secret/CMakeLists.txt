@@ -13,6 +13,7 @@ target_sources(enfilade-admin PRIVATE
   put_version.c
   restore_versions.c
   show.c
+  sole_readers.c
   status_withdrawal.c
   token_key.c
   value.c

@@ -26,6 +26,7 @@
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)1024 * 1024 * 1024)
+#define REMARK_ROWS_MAX 20u
 #define SET_ASIDE_LISTED 256u /* by `list`; `history` has no limit */
 
 struct row {
@@ -450,31 +451,99 @@ static void write_bounds(const struct listing *l, struct buf *out)
         buf_printf(out, "The versions before %" PRIu64 " are withdrawn.\n", first);
 }
 
-static void write_signer(const struct listing *l, const struct row *row, struct buf *out)
+/* Ends a row of a history with the columns POLICY and SIGNER. */
+static void write_policy_and_signer(const struct row *row, int policy_width, struct buf *out)
 {
-    char issued[CLOCK_TEXT_LEN + 1];
-    clock_text(row->issued_ms, issued);
-    if (l->name != NULL && has_teams(l))
-        buf_printf(out, "Version %" PRIu64 " of %s is signed by %s, and dated %s.\n", row->version, row->name,
-                   row->signer, issued);
-    if (l->name != NULL && !str_equal(row->first_signer, row->signer))
-        buf_printf(out, "That is a renewal of what %s had signed.\n", row->first_signer);
+    buf_printf(out, "%-*s  %s", policy_width, row->policy, row->signer);
+    if (!str_equal(row->first_signer, row->signer))
+        buf_printf(out, " (a renewal of what %s had signed)", row->first_signer);
+    buf_str(out, "\n");
 }
 
-static void write_closed(const struct listing *l, struct buf *out)
+struct widths {
+    int name, version, policy;
+};
+
+static struct widths measure(const struct row *rows, size_t count)
+{
+    uint64_t name = strlen("NAME"), version = strlen("VERSION"), policy = strlen("POLICY");
+    for (const struct row *row = rows; row < rows + count; row++) {
+        name = max_u64(name, strlen(row->name));
+        version = max_u64(version, (uint64_t)snprintf(NULL, 0, "%" PRIu64, row->version));
+        policy = max_u64(policy, strlen(row->policy));
+    }
+    return (struct widths){(int)name, (int)version, (int)policy};
+}
+
+static void write_readable(const struct listing *l, struct buf *out)
+{
+    if (l->count == 0)
+        return;
+
+    const struct widths w = measure(l->rows, l->count);
+    buf_printf(out, "%-*s  %*s  %-7s  %9s  %-20s  %-14s  ", w.name, "NAME", w.version, "VERSION", "STATE", "BYTES",
+               "ISSUED", "SEALING");
+    if (l->name != NULL)
+        buf_printf(out, "%-*s  SIGNER\n", w.policy, "POLICY");
+    else
+        buf_str(out, "POLICY\n");
+
+    for (const struct row *row = l->rows; row < l->rows + l->count; row++) {
+        char issued[CLOCK_TEXT_LEN + 1];
+        clock_text(row->issued_ms, issued);
+        buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  ", w.name, row->name, w.version,
+                   row->version, state_of(l, row), row->size, issued, row->sealing);
+        if (l->name != NULL)
+            write_policy_and_signer(row, w.policy, out);
+        else
+            buf_printf(out, "%s\n", row->policy);
+    }
+}
+
+static bool is_being_deleted(const struct row *row)
+{
+    return row->delete_ms != 0 && row->delete_ms <= now_ms();
+}
+
+static bool has_halted_policy(const struct listing *l, const struct row *row)
+{
+    return prefix_policies_is_halted(shelf_last_status(l->remote->shelf), row->policy);
+}
+
+/* These versions have a table of their own, because scripts take each row that begins with the name for readable. */
+static void write_closed_table(const struct listing *l, struct buf *out)
+{
+    const struct row *const closed = l->rows + l->count;
+    if (l->closed_count == 0)
+        return;
+
+    const struct widths w = measure(closed, l->closed_count);
+    buf_printf(out, "%*s  %-9s  %-20s  %-20s  %-*s  SIGNER\n", w.version, "VERSION", "STATE", "ISSUED", "KEPT UNTIL",
+               w.policy, "POLICY");
+    for (const struct row *row = closed; row < closed + l->closed_count; row++) {
+        char issued[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1] = "-";
+        clock_text(row->issued_ms, issued);
+        if (row->delete_ms != 0)
+            clock_text(row->delete_ms, until);
+
+        buf_printf(out, "%*" PRIu64 "  %-9s  %-20s  %-20s  ", w.version, row->version, state_of(l, row), issued, until);
+        write_policy_and_signer(row, w.policy, out);
+    }
+}
+
+/* For `list --removed`, whose rows are these lines. */
+static void write_closed_lines(const struct listing *l, struct buf *out)
 {
     char until[CLOCK_TEXT_LEN + 1];
     for (size_t i = l->count; i < l->count + l->closed_count; i++) {
         const struct row *row = &l->rows[i];
-        write_signer(l, row, out);
-
         clock_text(row->delete_ms, until);
         buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
         if (row->access == SECRET_BLOCKED)
             buf_str(out, " by a withdrawal in the status, which only the root role can lift.\n");
-        else if (row->delete_ms != 0 && row->delete_ms <= now_ms())
+        else if (is_being_deleted(row))
             buf_str(out, ", and the nodes are deleting it.\n");
-        else if (prefix_policies_is_halted(shelf_last_status(l->remote->shelf), row->policy))
+        else if (has_halted_policy(l, row))
             buf_printf(out, ". Its policy %s is halted or removed, so it would not open after a restore.\n",
                        row->policy);
         else
@@ -482,35 +551,92 @@ static void write_closed(const struct listing *l, struct buf *out)
     }
 }
 
-/* Only where post-quantum sealing is in use. */
-static void write_values_to_change(const struct listing *l, struct buf *out)
-{
-    if (l->name != NULL)
-        return;
+/* ---- the remarks below the table: one line for each cause, with the rows that it affects */
 
-    for (size_t i = 0; i < l->count; i++) {
-        const struct row *row = &l->rows[i];
-        const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(row->policy));
-        bool is_wanted = policy != NULL && policy->policy.post_quantum != POST_QUANTUM_UNSET;
-        if (str_equal(row->sealing, "once-classical") || (is_wanted && str_equal(row->sealing, "classical")))
-            buf_printf(out, "%s was sealed classically: change its value to protect it from quantum computers.\n",
-                       row->name);
+enum cause {
+    CAUSE_CLASSICAL,
+    CAUSE_NO_RECOVERY,
+    CAUSE_OTHER_RECOVERY,
+    CAUSE_REBUILT,
+    CAUSE_BLOCKED,
+    CAUSE_DELETING,
+    CAUSE_HALTED,
+    CAUSE_COUNT
+};
+
+static const char *const remarks[CAUSE_COUNT] = {
+    [CAUSE_CLASSICAL] = "These were sealed classically, so change their values to protect them from quantum computers",
+    [CAUSE_NO_RECOVERY] = "These are sealed to none of their policy's recovery keys, so put or reseal them",
+    [CAUSE_OTHER_RECOVERY] = "These are sealed to others than their policy's recovery keys, so put or reseal them",
+    [CAUSE_REBUILT] = "These have a rebuilt share, so open each once to verify it",
+    [CAUSE_BLOCKED] = "These are blocked by a withdrawal in the status, which only the root role can lift",
+    [CAUSE_DELETING] = "The nodes are deleting these",
+    [CAUSE_HALTED] = "These would not open after a restore, because their policy is halted or removed",
+};
+
+/* Only where post-quantum sealing is in use. */
+static bool needs_new_value(const struct listing *l, const struct row *row)
+{
+    const struct document *policy = shelf_policy_in_force(l->remote->shelf, bytes_str(row->policy));
+    const bool is_wanted = policy != NULL && policy->policy.post_quantum != POST_QUANTUM_UNSET;
+    return str_equal(row->sealing, "once-classical") || (is_wanted && str_equal(row->sealing, "classical"));
+}
+
+static bool is_affected(const struct listing *l, const struct row *row, enum cause cause)
+{
+    const bool is_readable = row->access == SECRET_READABLE, is_history = l->name != NULL;
+    if (is_readable && is_history)
+        return cause == CAUSE_REBUILT && row->is_unverified;
+    if (is_readable)
+        return (cause == CAUSE_REBUILT && row->is_unverified) ||
+               (cause == CAUSE_CLASSICAL && needs_new_value(l, row)) ||
+               (cause == CAUSE_NO_RECOVERY && row->recovery == RECOVERY_MISSING) ||
+               (cause == CAUSE_OTHER_RECOVERY && row->recovery == RECOVERY_OUTDATED);
+
+    if (!is_history) /* write_closed_lines says it */
+        return false;
+    if (row->access == SECRET_BLOCKED)
+        return cause == CAUSE_BLOCKED;
+    if (is_being_deleted(row))
+        return cause == CAUSE_DELETING;
+    return cause == CAUSE_HALTED && has_halted_policy(l, row);
+}
+
+static void write_remark(const struct listing *l, enum cause cause, struct buf *out)
+{
+    size_t count = 0;
+    for (const struct row *row = l->rows; row < l->rows + l->count + l->closed_count; row++) {
+        if (!is_affected(l, row, cause) || count++ >= REMARK_ROWS_MAX)
+            continue;
+
+        if (count == 1)
+            buf_printf(out, "%s:", remarks[cause]);
+        if (l->name != NULL)
+            buf_printf(out, "%s version %" PRIu64, count > 1 ? "," : "", row->version);
+        else
+            buf_printf(out, "%s %s", count > 1 ? "," : "", row->name);
     }
+
+    if (count > REMARK_ROWS_MAX)
+        buf_printf(out, ", and %zu more, which --json shows", count - REMARK_ROWS_MAX);
+    if (count > 0)
+        buf_str(out, ".\n");
+}
+
+static void write_origins(const struct listing *l, struct buf *out)
+{
+    for (const struct row *row = l->rows; row < l->rows + l->count; row++)
+        if (row->origin != row->version)
+            buf_printf(out, "Version %" PRIu64 " of %s has the value of version %" PRIu64 ".\n", row->version,
+                       row->name, row->origin);
 }
 
 static void write_recovery(const struct listing *l, struct buf *out)
 {
     size_t count = 0;
-    if (l->name != NULL)
-        return;
+    for (const struct row *row = l->rows; row < l->rows + l->count; row++)
+        count += row->recovery == RECOVERY_CURRENT || row->recovery == RECOVERY_OUTDATED;
 
-    for (size_t i = 0; i < l->count; i++) {
-        const enum recovery_state state = l->rows[i].recovery;
-        count += state == RECOVERY_CURRENT || state == RECOVERY_OUTDATED;
-        if (state == RECOVERY_MISSING || state == RECOVERY_OUTDATED)
-            buf_printf(out, "%s is sealed to %s its policy's recovery keys: put or reseal it.\n", l->rows[i].name,
-                       state == RECOVERY_MISSING ? "none of" : "others than");
-    }
     if (count > 0)
         buf_printf(out, "Recovery keys can open %zu of these secrets, without the stages and without a log entry.\n",
                    count);
@@ -518,40 +644,18 @@ static void write_recovery(const struct listing *l, struct buf *out)
 
 static int write_table(const struct listing *l, struct buf *out, struct err *err)
 {
-    int width = (int)strlen("NAME"), version_width = (int)strlen("VERSION");
-    for (size_t i = 0; i < l->count; i++) {
-        const int digits = snprintf(NULL, 0, "%" PRIu64, l->rows[i].version);
-        if ((int)strlen(l->rows[i].name) > width)
-            width = (int)strlen(l->rows[i].name);
-        if (digits > version_width)
-            version_width = digits;
+    write_readable(l, out);
+    if (l->name != NULL) {
+        write_origins(l, out);
+        write_bounds(l, out);
+        write_closed_table(l, out);
+    } else {
+        write_closed_lines(l, out);
+        write_recovery(l, out);
     }
 
-    if (l->count > 0)
-        buf_printf(out, "%-*s  %*s  %-7s  %9s  %-20s  %-14s  %s\n", width, "NAME", version_width, "VERSION", "STATE",
-                   "BYTES", "ISSUED", "SEALING", "POLICY");
-    for (size_t i = 0; i < l->count; i++) {
-        const struct row *row = &l->rows[i];
-        char issued[CLOCK_TEXT_LEN + 1];
-        clock_text(row->issued_ms, issued);
-        buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  %s\n", width, row->name, version_width,
-                   row->version, state_of(l, row), row->size, issued, row->sealing, row->policy);
-    }
-
-    write_values_to_change(l, out);
-    for (size_t i = 0; i < l->count; i++) {
-        const struct row *row = &l->rows[i];
-        write_signer(l, row, out);
-        if (l->name != NULL && row->origin != row->version)
-            buf_printf(out, "Version %" PRIu64 " of %s has the value of version %" PRIu64 ".\n", row->version,
-                       row->name, row->origin);
-        if (row->is_unverified)
-            buf_printf(out, "Version %" PRIu64 " of %s has a rebuilt share. Open it once to verify that share.\n",
-                       row->version, row->name);
-    }
-    write_recovery(l, out);
-    write_bounds(l, out);
-    write_closed(l, out);
+    for (enum cause cause = 0; cause < CAUSE_COUNT; cause++)
+        write_remark(l, cause, out);
     for (size_t i = 0; i < l->set_aside_count; i++)
         write_set_aside(l, l->set_aside[i], out);
     if (l->blocked_count > 0)
@@ -647,7 +751,8 @@ static int run_history(void *arguments, struct operands operands, struct err *er
 static const struct command_option history_options[] = {NAMED_ROWS(struct listing, options)};
 
 static const char history_description[] =
-    "Removed and withdrawn versions follow, with the time until which they can be restored. Numbers may have gaps. In "
+    "SIGNER says who has signed each version. Removed and withdrawn versions follow in a second table. They can be "
+    "restored until the time under KEPT UNTIL, or with a `-` there until they are destroyed. Numbers may have gaps. In "
     "JSON, each version has its `signer`, and `set_aside` lists the versions and records whose signer has left "
     "the team.";
 static const char history_exit_codes[] =

@@ -1,6 +1,6 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
-#include "orchestrator/admin/commands/secret/put_version.h"
+#include "orchestrator/admin/commands/secret/sole_readers.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_policies.h"
@@ -139,11 +139,33 @@ static void write_rules(const struct put *p, struct buf *out)
     json_close(&j, '}');
 }
 
-static void write_text(const struct put *p, struct buf *out)
+/* Returns why no workload can open the new version now, or NULL. */
+static const char *why_closed(const struct put *p)
 {
+    if (p->closed.why[0] != '\0')
+        return p->closed.why;
+    return p->tolerance.nodes.margin < 0 ? p->tolerance.nodes.why : NULL;
+}
+
+static void write_text(const struct put_command *c, struct buf *out)
+{
+    const struct put *p = &c->put;
+    const int failures = p->tolerance.nodes.margin;
     named_report_missing(p->remote, "the new version", NULL);
-    buf_printf(out, "Stored %s, version %" PRIu64 ", under policy %s. ", p->name, p->version, p->plan.policy->name);
-    secret_tolerance_write(&p->tolerance, out);
+
+    buf_printf(out, "Stored %s, version %" PRIu64 ", under policy %s.", p->name, p->version, p->plan.policy->name);
+    if (failures >= 0)
+        buf_printf(out, " It tolerates %d node failure%s.", failures, description_plural((size_t)failures));
+    if (c->random != NULL && !c->is_text)
+        buf_str(out, " The value is binary, as for a key. A password or a variable needs --text.");
+    buf_str(out, "\n");
+
+    if (p->is_weakened && failures > 0 && p->tolerance.loses_shares)
+        secret_tolerance_write_losses(&p->tolerance, out);
+
+    struct access_findings readers = {.count = 0};
+    sole_readers_add(&readers, p);
+    sole_readers_write(&readers, c->key_reference != NULL ? "use it" : "read it", out);
 }
 
 static void write_kept(const struct put *p, bool is_json, struct buf *out)
@@ -180,19 +202,19 @@ static int fail(const struct put *p, bool is_json, struct err *err)
 static void warn_after_success(const struct put_command *c)
 {
     const struct put *p = &c->put;
-    if (p->closed.why[0] != '\0')
+    if (why_closed(p) != NULL)
         (void)fprintf(stderr,
                       "enfilade: warning: no workload can open %s now, because %s. See `enfilade network status`\n",
-                      p->name, p->closed.why);
+                      p->name, why_closed(p));
 
     if (p->choices.token_key != NULL)
         return;
-    if (p->tolerance.nodes.margin == 0)
-        (void)fprintf(
-            stderr,
-            "enfilade: warning: the failure of one node can close %s: %s. `enfilade network status` shows "
-            "whether nodes or their links are down; otherwise add nodes or change the policy, and store it again\n",
-            p->name, p->tolerance.nodes.why);
+    if (p->is_weakened && p->tolerance.nodes.margin == 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: the failure of one node can close %s: %s. `enfilade network status` shows "
+                      "which nodes or links are unavailable. If `enfilade secret show` says the same once they work, "
+                      "store it again\n",
+                      p->name, p->tolerance.nodes.why);
     if (c->random == NULL)
         value_warn(&p->value);
 }
@@ -268,9 +290,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         if (c->options.json)
             write_json(p, &out);
         else
-            write_text(p, &out);
-        if (c->random != NULL && !c->is_text && !c->options.json)
-            buf_str(&out, "The value is binary, as for a key. A password or a variable needs --text.\n");
+            write_text(c, &out);
         warn_after_success(c);
     }
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)

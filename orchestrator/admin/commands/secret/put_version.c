@@ -201,6 +201,29 @@ static void ask_whether_it_opens(struct put *p)
         p->tolerance.nodes = p->closed.now;
 }
 
+static bool had_all_nodes(const struct put_plan *plan)
+{
+    const struct roster *roster = &plan->roster->roster;
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct roster_node *n = &roster->nodes[i];
+        const bool is_usable =
+            plan->is_up[i] && !plan->is_leaving[i] && !status_halts(plan->status, bytes_str(n->name), BYTES_NONE);
+        if ((n->roles & NODE_HSM) != 0 && !is_usable)
+            return false;
+    }
+    return true;
+}
+
+/* Otherwise the policy and the size of the network alone decide the tolerance, and every put gets the same. */
+static bool is_weakened(const struct put *p)
+{
+    const struct secret_tolerance_question without_faults = {
+        .policy = p->plan.policy, .roster = p->plan.roster, .envelope = p->envelope};
+    struct secret_tolerance best;
+    secret_tolerance_count(&without_faults, &best);
+    return p->tolerance.nodes.margin < best.nodes.margin || !had_all_nodes(&p->plan);
+}
+
 static bool is_refused_by_all(const struct remote *r)
 {
     for (size_t i = 0; i < r->count; i++) {
@@ -238,6 +261,7 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
     rc = change_leaving_check(p->remote, p->plan.roster, p->envelope, err);
     if (rc == 0)
         ask_whether_it_opens(p);
+    p->is_weakened = is_weakened(p);
     remote_early_forget(p->remote);
     return rc;
 }

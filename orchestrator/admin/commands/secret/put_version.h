@@ -31,6 +31,7 @@ struct put {
     struct err difference; /* with PUT_IF_ABSENT: how that version's rules differ from the choices; or code 0 */
     uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
+    bool is_weakened; /* nodes or links that are unavailable now may have lowered that tolerance */
     struct closed closed;
     struct buf note;
     struct document *envelope; /* of that note */
@@ -63,7 +64,7 @@ void put_version_done(struct put *p);
 
 /* Seals the value as a version of `name`, and replaces `note` by the envelope. */
 MUST_CHECK int put_version_seal(struct put *p, struct err *err);
-/* Publishes such notes, and sets `stored`, `tolerance` and `closed`. ERR_BUSY: another command was in the way. */
+/* Publishes such notes, and sets the results. ERR_BUSY: another command was in the way. */
 MUST_CHECK int put_version_publish(struct put *p, const struct bytes *notes, size_t count, struct err *err);
 
 #endif

@@ -196,8 +196,6 @@ static void write_text(const struct showing *s, struct buf *out)
             buf_printf(out, "  %s, %s\n", s->unnamed->holder, s->unnamed->how);
         write_groups(&s->groups[effect], out);
     }
-    if (is_of_team(s))
-        buf_str(out, "\n" ACCESS_WITHIN_TEAM "\n");
 }
 
 /* ---- JSON */

@@ -49,18 +49,17 @@ static void write_json(const struct edit_job *j, struct buf *out)
     json_close(&json, '}');
 }
 
-static void say_how_to_undo(const struct edit_job *j)
+static void write_how_to_undo(const struct edit_job *j, struct buf *out)
 {
     const struct document *latest = j->held.latest;
     if (j->state.number == 0) {
-        (void)fprintf(stderr, "enfilade: owners can undo this only after the network is raised to level %u\n",
-                      LEVEL_OWNER_RECORDS);
+        buf_printf(out, " Owners can undo this only after the network is raised to level %u.\n", LEVEL_OWNER_RECORDS);
         return;
     }
 
     const bool is_kept = latest != NULL && secret_kind_is_kept(&latest->envelope);
-    (void)fprintf(stderr, "enfilade: `enfilade secret restore %s` undoes this until %s\n", j->edit.name,
-                  is_kept ? "the versions are destroyed" : "the time that `enfilade secret history` shows");
+    buf_printf(out, " `enfilade secret restore %s` undoes this until %s.\n", j->edit.name,
+               is_kept ? "the versions are destroyed" : "the time that `enfilade secret history` shows");
 }
 
 static void write_text(const struct edit_job *j, struct buf *out)
@@ -78,10 +77,10 @@ static void write_text(const struct edit_job *j, struct buf *out)
     }
 
     if (j->edit.kind == EDIT_REMOVE)
-        buf_printf(out, "Removed %s.%s\n", name, bridge_warning(j));
+        buf_printf(out, "Removed %s.%s", name, bridge_warning(j));
     else
-        buf_printf(out, "The versions of %s before %" PRIu64 " are withdrawn.\n", name, j->edit.version);
-    say_how_to_undo(j);
+        buf_printf(out, "The versions of %s before %" PRIu64 " are withdrawn.", name, j->edit.version);
+    write_how_to_undo(j, out);
 }
 
 static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)

@@ -90,14 +90,6 @@ static bool has_answer(const struct survey *s)
     return false;
 }
 
-static bool is_development(const struct survey *s)
-{
-    for (size_t i = 0; i < s->node_count; i++)
-        if (strncmp(s->nodes[i].entry->addresses[0], "127.", strlen("127.")) != 0)
-            return false;
-    return str_equal(s->remote->network, SPEC_DEFAULT_NETWORK);
-}
-
 static int count_if_waiting(void *count, struct change_record *c, struct err *err)
 {
     (void)err;
@@ -109,7 +101,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
 {
     *ret = (struct survey){.remote = r};
     TRY(survey_nodes_take(ret, without, err));
-    ret->is_development = is_development(ret);
+    ret->is_development = spec_is_development(r->network, &ret->roster->roster);
 
     if (has_answer(ret)) {
         survey_secrets_take(ret);

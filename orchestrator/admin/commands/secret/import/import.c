@@ -160,14 +160,17 @@ static void write_text(const struct import_command *c, struct buf *out)
         write_item(c, item, out);
 
     if (c->is_dry_run)
-        buf_printf(out, "This was a dry run. %zu of %zu entries would be stored.\n",
+        buf_printf(out, "This was a dry run. %zu of %zu entries would be stored.",
                    count_of(im, IMPORT_CREATE) + count_of(im, IMPORT_REPLACE), count);
     else
-        buf_printf(out, "Stored %zu of %zu entries.\n", im->stored_count, count);
+        buf_printf(out, "Stored %zu of %zu entries.", im->stored_count, count);
 
     const int failures = im->tolerance.nodes.margin;
-    if (im->stored_count > 0 && failures > 0)
-        buf_printf(out, "Each tolerates at least %d node failure%s.\n", failures, failures == 1 ? "" : "s");
+    if (im->stored_count > 0 && failures >= 0)
+        buf_printf(out, " The weakest tolerates %d node failure%s.", failures, description_plural((size_t)failures));
+    buf_str(out, "\n");
+
+    sole_readers_write(&im->readers, "read some or all of them", out);
     if (c->env_file != NULL && !c->is_dry_run)
         buf_printf(out, "Wrote %s for `enfilade run --env-file`.%s\n", c->env_file,
                    count_of(im, IMPORT_SKIP) > 0 ? " It does not set the variables that are empty." : "");
@@ -210,10 +213,10 @@ static int print_result(const struct import_command *c)
     else
         write_text(c, &out);
 
-    if (im->stored_count > 0 && im->tolerance.nodes.margin == 0)
+    if (im->is_weakened && im->tolerance.nodes.margin == 0)
         (void)fprintf(stderr,
                       "enfilade: warning: the failure of one node can close these secrets: %s. `enfilade network "
-                      "status` shows whether nodes are down\n",
+                      "status` shows which nodes or links are unavailable\n",
                       im->tolerance.nodes.why);
     if (im->stored_count > 0 && im->tolerance.nodes.margin < 0)
         (void)fprintf(

@@ -238,8 +238,13 @@ static void mark_stored(struct import *im, struct import_item *item, uint64_t ve
 static void note_outcome(struct import *im, const struct put *p, int rc)
 {
     im->may_have_stored = im->may_have_stored || p->stored != PUT_STORED_NO;
-    if (rc == 0 && (im->stored_count == 0 || p->tolerance.nodes.margin < im->tolerance.nodes.margin))
+    if (rc != 0)
+        return;
+
+    if (im->stored_count == 0 || p->tolerance.nodes.margin < im->tolerance.nodes.margin)
         im->tolerance = p->tolerance;
+    im->is_weakened |= p->is_weakened;
+    sole_readers_add(&im->readers, p);
 }
 
 /* An import may have been interrupted while it published. A fence means that another command is changing the secret. */

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_IMPORT_IMPORT_STORE_H
 
 #include "orchestrator/admin/commands/secret/import/entries.h"
-#include "orchestrator/admin/commands/secret/put_version.h"
+#include "orchestrator/admin/commands/secret/sole_readers.h"
 
 enum import_action { IMPORT_CREATE, IMPORT_REPLACE, IMPORT_KEEP, IMPORT_SKIP };
 
@@ -33,6 +33,8 @@ struct import {
     size_t stored_count;
     bool may_have_stored;
     struct secret_tolerance tolerance; /* of the weakest secret, if any was stored */
+    bool is_weakened;                  /* as in struct put, for any of the secrets */
+    struct access_findings readers;    /* from sole_readers_add */
 
     /* Private. */
     uint8_t owner[ED25519_PUBLIC_LEN];
