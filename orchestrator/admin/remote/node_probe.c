@@ -33,6 +33,7 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     struct asked *a = arg;
     (void)peer;
     a->result->level = tls_level(conn_tls(c));
+    a->result->is_silent = false;
     disconnect(a);
 }
 
@@ -41,6 +42,7 @@ static void on_close(void *arg, const struct err *why)
     struct asked *a = arg;
     a->result->clocks_differ = why != NULL && why->code == ERR_CLOCK;
     a->result->has_no_address = dial_has_no_address(a->dial);
+    a->result->is_silent = why != NULL && (why->code == ERR_UNAVAILABLE || why->code == ERR_DEADLINE);
     disconnect(a);
 }
 
@@ -79,6 +81,7 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
         all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
         nodes[i].level = 0;
         nodes[i].clocks_differ = nodes[i].has_no_address = false;
+        nodes[i].is_silent = true;
         if (nodes[i].node != NULL)
             ask(loop, config, config != NULL ? config->proxy : environment, &all[i]);
     }

@@ -10,6 +10,7 @@ struct node_probe {
     unsigned level;                 /* the result; 0: no answer with the roster's identity */
     bool clocks_differ;             /* its certificate is not valid at this host's time */
     bool has_no_address;            /* this host could not look up its name */
+    bool is_silent;                 /* nothing has answered, not even by refusing the connection */
 };
 
 /* Makes one TLS handshake with each node, in parallel. `config` names the proxy; if it is NULL, the environment does.

@@ -1,4 +1,5 @@
 target_sources(enfilade-admin PRIVATE
+  change_addresses.c
   change_apply_command.c
   change_command.c
   change_record_command.c

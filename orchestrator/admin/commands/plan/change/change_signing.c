@@ -15,7 +15,7 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_waiting.h"
-#include "orchestrator/admin/join/host_names.h"
+#include "orchestrator/admin/commands/plan/change/change_addresses.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
@@ -141,30 +141,32 @@ static int check_status_keys(const struct change *c, const struct ed25519_signer
     return change_hardware_check_signers(root, advice, err);
 }
 
-/* Warns of new host names that this machine cannot look up. Returns false if the other nodes are no majority. */
-static bool finds_majority(const struct change *c)
+/* The key must not have signed yet. */
+static bool is_last_signer(const struct change_signatures *s, const struct note_key *key)
 {
-    const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct roster *next = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
-    char remedy[256];
-    (void)snprintf(remedy, sizeof(remedy),
-                   "do not sign. Run `enfilade change cancel %s` if it is proposed already, have the node's "
-                   "operator " HOST_NAMES_JOIN_AGAIN ", and start again with the new line",
-                   c->id);
-
-    size_t count = 0;
-    for (size_t i = 0; i < next->count; i++)
-        count += host_names_check(&next->nodes[i], roster_find(before, bytes_str(next->nodes[i].name)), remedy);
-    return count > next->count / 2;
+    for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++)
+        if (change_signatures_lacking(s, n) > (change_keys_include(n->keys, n->count, key->public) ? 1u : 0u))
+            return false;
+    return true;
 }
 
-/* Without a majority, no later change could correct the names. They may be created until the last person signs. */
-static int check_last_signature(const struct pending_change *p, const struct change_signing *o, struct err *err)
+static bool asks(const struct change_session *s, const struct change_signing *o)
+{
+    return !o->yes && !s->json && terminal_has_input();
+}
+
+/* Without a majority, no later change could correct the names. They may be created until the last person signs. A
+ * script may create them even later, so it gets only the warning of change_addresses_try. */
+static int check_names(const struct change_session *s, const struct change_signing *o, const struct note_key *key,
+                       struct err *err)
 {
     uint64_t wait_ms = 0;
     TRY(wait_ms_of(o, &wait_ms, err));
-    if (wait_ms == 0 || !change_signatures_are_complete(&p->signatures))
+    if (s->loader.remote == NULL || change_addresses_look_up(s))
         return 0;
+    if (wait_ms == 0 || !asks(s, o) || !is_last_signer(&s->chosen->signatures, key))
+        return 0;
+
     return err_set(err, ERR_UNAVAILABLE,
                    "nothing was signed, because without the nodes whose names this machine cannot look up, the network "
                    "would have no majority. If the names are right, enter them into the name servers, and run this "
@@ -176,10 +178,11 @@ static int confirm(const struct change_session *s, const struct change_signing *
 {
     const struct change *c = s->chosen->change;
     char question[NOTE_NAME_MAX + 64];
-    if (o->yes)
-        return 0;
-    if (s->json || !terminal_has_input()) {
-        if (is_named)
+    if (is_last_signer(&s->chosen->signatures, key))
+        change_addresses_try(s, asks(s, o));
+
+    if (!asks(s, o)) {
+        if (o->yes || is_named)
             return 0;
         return err_set(err, ERR_USAGE, "nothing was signed; confirm with `enfilade change sign %s` or --yes", c->id);
     }
@@ -370,7 +373,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(check_status_keys(p->change, key, err));
     TRY(change_session_check_releases(s, err));
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
-    const bool lacks_majority = s->loader.remote != NULL && !finds_majority(p->change);
+    TRY(check_names(s, o, signer->key, err));
     TRY(enrol_devices(s, o, is_named, signer->key, err));
 
     /* The signer service would wait while such a node works, and remove it during its next outage. */
@@ -379,8 +382,6 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
     TRY(change_signatures_sign(&p->signatures, key, err));
     TRY(check_shared_signers(s, err));
-    if (lacks_majority)
-        TRY(check_last_signature(p, o, err));
     s->has_changed = true;
     p->progress = change_progress_of(&p->signatures, s->loader.shelf);
     *ret_record = buf_view(&signer->record);
