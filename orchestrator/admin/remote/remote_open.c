@@ -37,7 +37,7 @@ static int take_introductions(struct remote *r, struct err *err)
     return err_set(err, ERR_SIGNATURE, "the nodes at the invitation's addresses do not match it: %s", why.text);
 }
 
-static int introduce(struct remote *r, struct err *err)
+static int introduce(struct remote *r, const char *first_address, struct err *err)
 {
     const struct message question = {.type = MESSAGE_INTRODUCE, .introduce = {BYTES_OF(r->private->root_hash)}};
     const struct remote_round round = {.question = &question, .expected = MESSAGE_DOCUMENTS, .need = 1};
@@ -56,9 +56,12 @@ static int introduce(struct remote *r, struct err *err)
         return rc;
 
     const struct err why = *err;
-    return err_set(err, rc,
-                   "%.600s. If the invitation is old, get a new one from `enfilade invite` on a connected machine",
-                   why.text);
+    return err_set(
+        err, rc,
+        "%.600s. Check that the address is right, that its node runs, and that the firewalls let TCP port %s "
+        "through. If the nodes have moved or left, get a new invitation with `enfilade invite` on a "
+        "connected machine",
+        why.text, strrchr(first_address, ':') + 1);
 }
 
 static int open_invitation(struct remote *r, struct invitation invitation, struct err *err)
@@ -81,7 +84,7 @@ static int open_invitation(struct remote *r, struct invitation invitation, struc
 
     int rc;
     if (r->count == invitation.address_count)
-        rc = introduce(r, err);
+        rc = introduce(r, invitation.addresses[0], err);
     else
         rc = err_nomem(err);
     if (rc != 0)
