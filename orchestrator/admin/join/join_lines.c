@@ -36,7 +36,10 @@ static int add_value(const char *field, const char *name, const char *value, jso
     const struct label label = label_of(field, name);
     const char *earlier = json_string_value(json_object_get(lines, label.text));
     if (earlier != NULL && !str_equal(earlier, value))
-        return err_set(err, ERR_USAGE, "two lines differ in the %s; ask its sender which one is right", label.text);
+        return err_set(err, ERR_USAGE, "two lines differ in the %s; ask its sender which one is right%s", label.text,
+                       str_equal(field, "fingerprint")
+                           ? ". A workload on a node's host needs a name of its own, from `enfilade enroll --name`"
+                           : "");
     return json_object_set_new(lines, label.text, json_string(value)) == 0 ? 0 : err_nomem(err);
 }
 

@@ -10,9 +10,9 @@
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/attest/tpm.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define INSTALLED "/etc/enfilade"
@@ -55,6 +55,25 @@ static int check_tcti(const char *tcti, struct err *err)
     return 0;
 }
 
+/* The commands of a node on this host lock the same directory with flock, and must run while this one waits for that
+ * node. Record locks are independent of flock. A directory takes only shared ones, so this looks for a second holder.
+ */
+static int lock_directory(struct enrollee *e, struct err *err)
+{
+    const char *directory = e->directory.text;
+    struct flock own = {.l_type = F_RDLCK}, other = {.l_type = F_WRLCK};
+    e->lock = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (e->lock < 0)
+        return file_fault(directory, errno, "opened", err);
+    if (fcntl(e->lock, F_OFD_SETLK, &own) != 0 || fcntl(e->lock, F_OFD_GETLK, &other) != 0)
+        return file_fault(directory, errno, "locked", err);
+
+    if (other.l_type != F_UNLCK)
+        return err_set(err, ERR_BUSY, "another `enfilade enroll` is running in %s: let it finish, or stop it",
+                       directory);
+    return 0;
+}
+
 int enrollee_open(struct enrollee_options *o, struct enrollee *ret, struct err *err)
 {
     const char *directory = o->dir != NULL ? o->dir : INSTALLED;
@@ -76,7 +95,7 @@ int enrollee_open(struct enrollee_options *o, struct enrollee *ret, struct err *
     ret->certificate = path_in(directory, CONFIG_DEVICE_CERTIFICATE);
     ret->documents = path_in(directory, CONFIG_DOCUMENTS); /* a node on this host has `documents` */
 
-    TRY(path_lock(directory, LOCK_EX | LOCK_NB, &ret->lock, err));
+    TRY(lock_directory(ret, err));
     if (path_exists(directory, "client.yaml"))
         TRY(read_config(ret, err));
     return 0;

@@ -31,7 +31,8 @@ struct enrollee {
     bool keeps_documents, was_refused;        /* nodes refuse a revoked key that names the documents which it has */
 };
 
-/* Locks the directory, and reads client.yaml if it exists. Call enrollee_close also after a failure. */
+/* Locks the directory against other enrolments, and reads client.yaml if it exists. Call enrollee_close also after a
+ * failure. */
 MUST_CHECK int enrollee_open(struct enrollee_options *o, struct enrollee *ret, struct err *err);
 void enrollee_close(struct enrollee *e);
 /* Generates the device key unless it exists, asks the TPM, and fills `workload` and `row`. */
