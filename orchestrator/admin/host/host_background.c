@@ -86,7 +86,12 @@ int host_background_start(const struct host *h, enum host_program program, struc
     if (host_background_is_running(h, program))
         return 0;
 
-    node_command_progress(h->command, "starting %s, which logs to %s", names[program], log.text);
+    static bool has_announced;
+    if (!has_announced)
+        node_command_progress(h->command, "starting in the background, with logs in %.*s",
+                              (int)(strrchr(log.text, '/') - log.text), log.text);
+    has_announced = true;
+
     commands[program].out = log.text;
     TRY(host_keys_prepare(h, err));
     return user_start(users[program], &commands[program], pid_file(h, program).text, err);

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/join/node_command.h"
 #include "common/base/macros.h"
 #include "orchestrator/cli/json.h"
+#include <ctype.h>
 #include <stdarg.h>
 
 #define NEXT_MAX 16384u
@@ -20,8 +21,13 @@ void node_command_progress(const struct node_command *o, const char *format, ...
     va_end(args);
 }
 
-static void write_lines(const struct node_command_result *result, struct buf *out)
+/* The fingerprint and the key appear only in the lines, which people pass on. */
+static void write_lines(const struct node_command_result *result, const char *next, struct buf *out)
 {
+    buf_printf(out, "Node %s is %s. %c%s.\n", result->node, result->state, toupper((unsigned char)next[0]), next + 1);
+    if (result->invitation != NULL)
+        buf_printf(out, "invitation   %s\n", result->invitation);
+
     buf_str(out, "\n");
     if (result->status_key != NULL)
         buf_printf(out, "holders:\n  - {name: %s, key: %s}\n", result->node, result->status_key);
@@ -55,7 +61,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
         if (rows[i][1] != NULL && o->json)
             json_text(&j, rows[i][0], rows[i][1]);
-        else if (rows[i][1] != NULL)
+        else if (rows[i][1] != NULL && !result.has_lines)
             buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
     }
 
@@ -67,7 +73,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
         json_close(&j, '}');
         buf_str(&out, "\n");
     } else if (result.has_lines) {
-        write_lines(&result, &out);
+        write_lines(&result, next, &out);
     }
 
     if (cli_print(&out) != EXIT_DONE || fflush(stdout) != 0)

@@ -37,7 +37,7 @@ struct node_command_result {
     void (*add_json)(const void *arg, struct json *j); /* adds further keys to the JSON object */
     const void *arg;
     enum node_change change; /* for the key `changed` of the JSON */
-    bool has_lines;          /* the text ends with the lines for the network file */
+    bool has_lines;          /* the text is one line, the invitation, and the lines for `enfilade add` */
 };
 /* Prints the result on stdout. `format` describes the next step. ERR_IO. */
 MUST_CHECK int node_command_finish(const struct node_command *o, struct node_command_result result, struct err *err,

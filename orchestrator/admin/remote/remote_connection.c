@@ -476,16 +476,20 @@ static void end_round(struct remote *r, bool is_early)
     }
 }
 
+/* A command makes many rounds, and the same nodes are usually slow in each. */
 static void print_progress(const struct remote *r)
 {
+    static char printed[ERR_TEXT_MAX / 4 + 1];
     struct buf names;
     buf_init(&names, ERR_TEXT_MAX / 4);
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->connection->question != NULL)
             buf_printf(&names, "%s %s", names.len > 0 ? "," : "", r->nodes[i]->name);
-    if (names.len > 0)
-        (void)fprintf(stderr, "enfilade: waiting for%.*s%s\n", PRINTF_BYTES(names),
-                      buf_ok(&names) ? "" : " and others");
+
+    if (names.len > 0 && !bytes_is(buf_view(&names), printed)) {
+        WORDS_COPY_BYTES(printed, buf_view(&names));
+        (void)fprintf(stderr, "enfilade: waiting for%s%s\n", printed, buf_ok(&names) ? "" : " and others");
+    }
     buf_done(&names);
 }
 

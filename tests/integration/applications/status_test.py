@@ -135,7 +135,7 @@ class Workload(Case):
                          "grep -q nonexistent /etc/enfilade/client.yaml")
         done = net.do("web-1", f"enroll {net.do('alice', 'invite').out.strip()}")
         self.assertIn("there is no line", done.err)
-        self.assertRegex(done.out, "state +enrolled")
+        self.assertRegex(done.out, "web-1 is enrolled")
 
 
 if __name__ == "__main__":

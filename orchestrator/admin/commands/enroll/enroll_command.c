@@ -14,6 +14,7 @@
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/documents/restored_copy.h"
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@
 #define CONFIGMAP_MAX 1048576u /* the limit of Kubernetes */
 #define BACKOFF_MIN_MS 8000u
 #define BACKOFF_MAX_MS (JOIN_ITEMS_POLL_MS_MAX * 3 / 4) /* a pause is up to a third longer */
+#define QUIET_MS 10000u                                 /* how long an obstacle may last before it is printed */
 #define POST_MS 600000u                                 /* how long busy nodes are asked to take the request */
 
 struct enrolment {
@@ -31,8 +33,9 @@ struct enrolment {
     bool json, needs_new_certificate, prints_configmap;
 
     uint64_t wait_ms, started_ms;
-    uint64_t polled_ms;  /* when the last poll began, counted from started_ms */
-    uint64_t backoff_ms; /* the mean pause between two polls, unless it is below BACKOFF_MIN_MS */
+    uint64_t polled_ms;     /* when the last poll began, counted from started_ms */
+    uint64_t unhindered_ms; /* when a poll last found only the change missing, counted likewise */
+    uint64_t backoff_ms;    /* the mean pause between two polls, unless it is below BACKOFF_MIN_MS */
     struct enrollee me;
     struct join_link link;
     bool has_posted;
@@ -57,7 +60,8 @@ static bool has_changed_files(const struct enrolment *e)
     return !hash_equal(files, e->files_before);
 }
 
-static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *more,
+/* The rows are for the JSON. People read `text`, unless that is NULL. */
+static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *text,
                       struct err *err)
 {
     struct buf out;
@@ -72,10 +76,11 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
         json_flag(&j, "changed", has_changed_files(e));
         json_close(&j, '}');
         buf_str(&out, "\n");
+    } else if (text != NULL) {
+        buf_str(&out, text);
     } else {
         for (size_t i = 0; i < count; i++)
             buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
-        buf_str(&out, more);
     }
 
     if (cli_print(&out) == EXIT_DONE && fflush(stdout) == 0)
@@ -148,17 +153,20 @@ static int choose_invitation(const struct enrolment *e, struct invitation *ret, 
     return 0;
 }
 
-static struct description line_of(const struct enrolment *e)
+static struct description text_of(const struct enrolment *e, const char *state, const char *next, bool has_line)
 {
-    struct description line = {""};
-    description_add(&line, "", "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, e->fingerprint);
-    return line;
+    struct description text = {""};
+    description_add(&text, "", "Workload %s is %s. %c%.600s.\n", e->me.row.id, state, toupper((unsigned char)next[0]),
+                    next + 1);
+    if (has_line)
+        description_add(&text, "", "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, e->fingerprint);
+    return text;
 }
 
 static int print_request(const struct enrolment *e, struct err *err)
 {
     char key[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(e->me.row.key_hash), key); /* holders compare it with `enfilade change show` */
+    hex_encode(BYTES_OF(e->me.row.key_hash), key);
 
     const char *next =
         e->wait_ms > 0
@@ -172,7 +180,7 @@ static int print_request(const struct enrolment *e, struct err *err)
                                    {"fingerprint", e->fingerprint},
                                    {"key", key},
                                    {"next", next}};
-    return print_rows(e, rows, COUNT_OF(rows), line_of(e).text, err);
+    return print_rows(e, rows, COUNT_OF(rows), text_of(e, "pending", next, true).text, err);
 }
 
 static int put_request(struct enrolment *e, struct err *err)
@@ -372,6 +380,18 @@ static int poll_nodes(struct enrolment *e, bool *ret_is_enrolled, struct err *wh
     return 0;
 }
 
+/* The request has said that the command waits for a change. New nodes are unreachable for a moment after it. */
+static void report_obstacle(struct enrolment *e, struct err *why)
+{
+    if (why->code == ERR_DEVICE)
+        e->unhindered_ms = elapsed_ms(e);
+    if (why->code == ERR_DEVICE || (e->unhindered_ms > 0 && elapsed_ms(e) - e->unhindered_ms < QUIET_MS))
+        return;
+
+    (void)err_wrap(why, why->code, "waiting for %s to be enrolled", e->me.row.id);
+    report(e, why->text);
+}
+
 static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct err *err)
 {
     for (;;) {
@@ -384,8 +404,7 @@ static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct er
             return err_set(err, ERR_DEADLINE, "%s is not enrolled: %s. Run this command again to continue",
                            e->me.row.id, why.text);
 
-        (void)err_wrap(&why, why.code, "waiting for %s to be enrolled", e->me.row.id);
-        report(e, why.text);
+        report_obstacle(e, &why);
         pause_polling(e, was_busy(e));
     }
 }
@@ -415,9 +434,8 @@ static int print_result(const struct enrolment *e, struct err *err)
     const char *const rows[][2] = {
         {"workload", e->me.row.id}, {"state", "enrolled"}, {"config", e->me.config_path.text},
         {"root_hash", hash},        {"next", next},        {"fingerprint", e->fingerprint}};
-    if (e->has_posted || e->fingerprint[0] == '\0')
-        return print_rows(e, rows, COUNT_OF(rows) - 1, "", err);
-    return print_rows(e, rows, COUNT_OF(rows), line_of(e).text, err);
+    const bool has_line = !e->has_posted && e->fingerprint[0] != '\0';
+    return print_rows(e, rows, COUNT_OF(rows) - !has_line, text_of(e, "enrolled", next, has_line).text, err);
 }
 
 /* ---- the client.yaml of an image */
@@ -485,7 +503,7 @@ static int configure_image(struct enrolment *e, struct err *err)
 
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
     const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
-    return print_rows(e, rows, COUNT_OF(rows), "", err);
+    return print_rows(e, rows, COUNT_OF(rows), NULL, err);
 }
 
 /* ---- the command */
@@ -513,7 +531,10 @@ static int open_link(struct enrolment *e, struct invitation invitation, struct e
         restored_copy_find_earlier_root(e->me.documents.text, e->me.config->root_hash, invitation.root_hash);
     if (has_earlier_root && join_link_open(&invitation, &e->link, &(struct err){0}) == 0)
         return 0;
-    return err_wrap(err, rc, "with the root that %s pins", e->me.config_path.text);
+    return err_wrap(err, rc, "with the root that %s pins%s", e->me.config_path.text,
+                    err_exit(rc) != EXIT_UNAVAILABLE
+                        ? " (if the network was founded again, see \"Start over\" in the manual)"
+                        : "");
 }
 
 static int enrol(struct enrolment *e, struct err *err)

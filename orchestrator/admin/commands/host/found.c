@@ -187,14 +187,10 @@ static int start_and_invite(struct host *h, struct err *err)
                                                .state = "serving",
                                                .invitation = invitation_print(&invitation, text),
                                                .change = host_command_change(h)};
-    return host_network_print_lines(
-        h, result,
-        "give the invitation to the HSM nodes, three administrators (`enfilade connect INVITATION`), the owners and "
-        "the "
-        "workloads. A trial needs one HSM node, and a safe network four with at least three operators. Everybody sends "
-        "the lines that their command "
-        "prints, as you do those below, to those who sign. They give them to `enfilade add`, which you run here first",
-        err);
+    return host_network_print_lines(h, result,
+                                    "give the invitation to the other nodes, the people and the workloads. Send the "
+                                    "lines below to those who sign, and run the first `enfilade add` here",
+                                    err);
 }
 
 static int found_run(struct host *h, struct err *err)

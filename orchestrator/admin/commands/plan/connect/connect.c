@@ -194,10 +194,9 @@ static int take_name_of_key(struct connecting *c, struct err *err)
 
 static void tell_of_new_key(const struct connecting *c)
 {
-    if (c->is_encrypted || c->no_passphrase)
-        (void)fprintf(stderr, "enfilade: your new key is in %s, %s\n", c->key_path.text,
-                      c->is_encrypted ? "protected by your passphrase; keep a backup of it" : "not encrypted");
-    else
+    if (c->is_encrypted)
+        (void)fprintf(stderr, "enfilade: your new key is in %s; keep a backup of it\n", c->key_path.text);
+    else if (!c->no_passphrase)
         (void)fprintf(stderr,
                       "enfilade: warning: your new key in %s is not encrypted, because there is no terminal to ask for "
                       "a passphrase. Whoever reads that file can sign as you. For a protected key, delete it and "
@@ -433,11 +432,9 @@ static int report(const struct connecting *c)
         return cli_print(&out);
     }
 
-    (void)fprintf(stderr, "enfilade: connected to %s; your configuration is %s\n", c->invitation.network, c->config);
-    (void)fputs((c->rights & LOGIN_READ) != 0 ? "enfilade: the network already knows your key:\n"
-                                              : "enfilade: your key has no rights yet. Send this line to those who "
-                                                "sign, who give it to `enfilade add`:\n",
-                stderr);
+    (void)fprintf(stderr, "enfilade: wrote %s. %s:\n", c->config,
+                  (c->rights & LOGIN_READ) != 0 ? "The network already knows your key"
+                                                : "Your key has no rights yet, so send this line to those who sign");
 
     buf_printf(&out, "holders:\n  - {name: %s, key: %.*s%s%s}\n", c->name, PRINTF_BYTES(c->vkey),
                c->hardware != HARDWARE_NONE ? ", hardware: " : "", hardware_kind_name(c->hardware));
@@ -474,7 +471,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct connecting, key_option, "key", "KEY",
                 "Your key (default: the one that you already have, or else a new one)."),
     OPTION_FLAG(struct connecting, no_passphrase, "no-passphrase",
-                "Write a new key without encryption. Without a terminal that happens anyway, with a warning."),
+                "Write the new key, key.pem beside the configuration, without encryption. Without a terminal that "
+                "happens anyway, with a warning."),
     OPTION_TEXT(struct connecting, name_option, "name", "NAME",
                 "Your name in the printed line, and as --operator of your nodes (default: your login name)."),
     OPTION_FLAG(struct connecting, makes_ca, "device-ca",
