@@ -11,6 +11,23 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define CHECK_MODE "check its mode and owner, and those of its directory"
+
+/* A file in a closed directory cannot be examined, so the nearest directory that can stands for it. */
+static bool belongs_to_root(const char *path)
+{
+    char nearest[4096];
+    struct stat found;
+    (void)snprintf(nearest, sizeof(nearest), "%s", path);
+    while (stat(nearest, &found) != 0) {
+        char *slash = strrchr(nearest, '/');
+        if (slash == NULL)
+            return false;
+        *slash = '\0';
+    }
+    return found.st_uid == 0;
+}
+
 int file_fault(const char *path, int error, const char *doing, struct err *err)
 {
     static const struct {
@@ -22,10 +39,15 @@ int file_fault(const char *path, int error, const char *doing, struct err *err)
         {ENOENT, "check the path"},
         {ELOOP, "check its symbolic links"},
         {ENAMETOOLONG, "check the path"},
-        {EACCES, "check its mode and owner, and those of its directory"},
-        {EPERM, "check its mode and owner, and those of its directory"},
+        {EACCES, CHECK_MODE},
+        {EPERM, CHECK_MODE},
         {ETXTBSY, "it is a running program"},
     };
+    if (error == EACCES && geteuid() != 0 && belongs_to_root(path))
+        return err_set(err, ERR_CONFIG,
+                       "%s: cannot be %s: %s; run this command with sudo. If a service needs it, " CHECK_MODE, path,
+                       doing, strerror(error));
+
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (rows[i].error == error)
             return err_set(err, ERR_CONFIG, "%s: cannot be %s: %s; %s", path, doing, strerror(error), rows[i].remedy);

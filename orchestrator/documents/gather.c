@@ -403,6 +403,18 @@ static bool is_missing_document(int rc)
     return rc == ERR_STATUS || rc == ERR_DOCUMENTS || rc == ERR_EXPIRED || rc == ERR_STALE;
 }
 
+static bool is_cut_off(const struct answers *a)
+{
+    const int code = a->fetch_error.code;
+    return !has_answer(a) && (code == ERR_UNAVAILABLE || code == ERR_CLOSED || code == ERR_DEADLINE);
+}
+
+static bool has_expired(const struct gather_request *s, int rc)
+{
+    const struct document *status = shelf_last_status(depot_shelf(s->depot));
+    return rc == ERR_EXPIRED || (rc == ERR_STATUS && status != NULL && status->expires_ms <= now_ms());
+}
+
 /* The shelf's error says what is missing. This adds why: a failed request, a refused document or a wrong clock. */
 static int explain(const struct gather_request *s, const struct answers *a, int rc, struct err *err)
 {
@@ -411,6 +423,11 @@ static int explain(const struct gather_request *s, const struct answers *a, int 
         TRY(depot_clock(s->depot, now_ms(), err));
         if (a->fetch_error.code == ERR_CLOCK)
             return err_set(err, ERR_CLOCK, "%s", a->fetch_error.text);
+        if (is_cut_off(a) && has_expired(s, rc)) /* the shelf advises new documents, which the nodes may have */
+            return err_set(err, a->fetch_error.code,
+                           "%s; and this machine's copy of the documents has expired. Check that the nodes run, and "
+                           "that this machine can reach them",
+                           a->fetch_error.text);
         if (a->asked > 0 && !has_answer(a))
             rc = a->fetch_error.code;
     }

@@ -105,6 +105,8 @@ static int explain_absence(struct depot *d, const struct client_operation *wante
         return err_set(err, ERR_DOCUMENTS,
                        "version %" PRIu64 " of the secret '%s' is current, but no server has sent it%s",
                        secret->state.current, name, guest);
+    if (wanted->is_derived && !has_other_owner(d, wanted)) /* the pinned key may stand for several owners */
+        return err_set(err, ERR_NOT_FOUND, "there is no secret '%s'%s", name, guest);
     return err_set(err, ERR_NOT_FOUND, "there is no secret '%s' of the owner %s%s", name, wanted->owner.name, guest);
 }
 

@@ -128,7 +128,7 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
     const struct remote_secret *held = &j->held;
     const struct root_owner *owner = named_root_owner(j->remote, j->edit.name);
     if (held->count == 0 && owner != NULL && memcmp(owner->key.public, j->secret.owner, ED25519_PUBLIC_LEN) != 0)
-        return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s", j->edit.name, owner->key.name);
+        return named_refuse_foreign(j->remote, owner, j->edit.name, "", err);
     if (!has_records(j) && held->current == NULL)
         return named_absent(j->edit.name, held, err);
 

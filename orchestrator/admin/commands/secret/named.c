@@ -5,6 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/warnings.h"
 #include "proto/level.h"
 #include <signal.h>
@@ -35,6 +36,18 @@ int named_connect(const struct named_options *o, struct remote **ret, struct err
 const struct root_owner *named_root_owner(const struct remote *r, const char *name)
 {
     return root_owner_of(&shelf_root(r->shelf)->root, name);
+}
+
+int named_refuse_foreign(const struct remote *r, const struct root_owner *owner, const char *name, const char *own,
+                         struct err *err)
+{
+    const struct note_key *owners[TEAM_MEMBERS_MAX];
+    const size_t count = team_members(&shelf_root(r->shelf)->root, owner, TEAM_HOLDER, owners);
+    struct description names = {""};
+    for (size_t i = 0; i < count; i++)
+        description_add(&names, i + 1 < count ? ", " : " and ", "%s", owners[i]->name);
+    return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner%s %.500s%s%s", name, description_plural(count),
+                   names.text, own[0] != '\0' ? ". Your names begin with " : "", own);
 }
 
 static struct named make(const struct remote *r, const char *name, const uint8_t owner[ED25519_PUBLIC_LEN])

@@ -37,6 +37,10 @@ MUST_CHECK int named_connect(const struct named_options *o, struct remote **ret,
 
 /* Returns the owner that the root gives this name, or NULL. */
 const struct root_owner *named_root_owner(const struct remote *r, const char *name);
+/* Returns ERR_POLICY, with a message that names the present owners of this name. `own` lists the prefixes of the
+ * user, or is "". */
+int named_refuse_foreign(const struct remote *r, const struct root_owner *owner, const char *name, const char *own,
+                         struct err *err);
 /* Identifies the secret of this name that belongs to the remote's key, or to its team. ERR_CONFIG if there is no key,
  * and ERR_REVOKED if it has left that team. */
 MUST_CHECK int named_own(const struct remote *r, const char *name, struct named *ret, struct err *err);

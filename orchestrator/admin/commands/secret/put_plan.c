@@ -42,8 +42,7 @@ int put_plan_check_name(const struct remote *r, const struct named *n, struct er
             list_add(own, root->owners[i].prefix);
 
     if (owner != NULL)
-        return err_set(err, ERR_POLICY, "the name '%s' belongs to the owner %s%s%s", n->name, owner->key.name,
-                       own[0] != '\0' ? ". Your names begin with " : "", own);
+        return named_refuse_foreign(r, owner, n->name, own, err);
     if (own[0] != '\0')
         return err_set(err, ERR_POLICY, "no workload would find the name '%s'. Your names begin with %s", n->name, own);
     return 0;

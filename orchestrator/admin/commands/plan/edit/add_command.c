@@ -103,15 +103,20 @@ static const char *replaced_approver(const struct item *item)
     return is_approver ? item->name + strlen(EDIT_SESSION_APPROVER) : NULL;
 }
 
-static bool is_valid(const struct item *item)
+/* Returns a sentence that says what is wrong, or NULL. */
+static const char *find_fault(const struct item *item)
 {
+    if (is_of_team(item->subject) && !secret_name_is_prefix(item->value))
+        return edit_session_prefix_fault(item->value);
     if (replaced_approver(item) == NULL && !name_ok(bytes_str(item->name)))
-        return false;
+        return edit_session_name_fault(item->name);
     if (is_of_team(item->subject))
-        return true;
-    if (item->subject == WORKLOADS && item->value != NULL)
-        return name_ok(bytes_str(item->value));
-    return item->subject <= REPLACE ? name_ok(bytes_str(item->value)) : item->value == NULL;
+        return NULL;
+
+    const bool has_pair = item->subject <= REPLACE || (item->subject == WORKLOADS && item->value != NULL);
+    if (has_pair)
+        return name_ok(bytes_str(item->value)) ? NULL : edit_session_name_fault(item->value);
+    return item->value == NULL ? NULL : "It takes no equals sign";
 }
 
 static bool is_repeated(const struct adding *a, const struct item *item)
@@ -150,14 +155,9 @@ static int parse_list(struct adding *a, enum subject subject, const char *text, 
             item.name = strsep(&word, "=");
             item.value = word;
         }
-        if (prefix != NULL && !secret_name_is_prefix(prefix))
+        if (find_fault(&item) != NULL)
             return err_set(err, ERR_USAGE, "--%s %.80s: give %s. %s", options[subject].name, text,
-                           options[subject].value, edit_session_prefix_fault(prefix));
-        if (!is_valid(&item))
-            return err_set(
-                err, ERR_USAGE,
-                "--%s %.80s: give %s without spaces. Names are in lower case, and a prefix ends with a slash",
-                options[subject].name, text, options[subject].value);
+                           options[subject].value, find_fault(&item));
 
         if (is_repeated(a, &item))
             return err_set(err, ERR_USAGE, "--%s names %s twice", options[subject].name, item.name);
@@ -189,19 +189,25 @@ static void insert_approver(json_t *rows, const char *target, const char *name, 
                                 json_pack("{ss ss s[s*]}", "target", target, "name", name, "devices", workload));
 }
 
+static bool is_target(const char *word)
+{
+    return secret_name_is_prefix(word) || plan_target_policy(word) != NULL;
+}
+
 static int parse_approvers(struct adding *a, const char *text, struct err *err)
 {
     char *rest = alloc_text(&a->memory, text);
     const char *target = strsep(&rest, "=");
+    if (!is_target(target))
+        return err_set(err, ERR_USAGE, "--approvers %.80s: give PREFIX=NAME,... or policy/NAME=NAME,... %s", text,
+                       edit_session_prefix_fault(target));
+
     do {
         char *workload = strsep(&rest, ",");
         const char *name = strsep(&workload, ":");
-        const bool is_target = secret_name_is_prefix(target) || plan_target_policy(target) != NULL;
-        if (!is_target || !name_ok(bytes_str(name)) || (workload != NULL && !name_ok(bytes_str(workload))))
-            return err_set(err, ERR_USAGE,
-                           "--approvers %.80s: give PREFIX=NAME[:WORKLOAD],... without spaces. A prefix ends with a "
-                           "slash, and a policy is written policy/NAME",
-                           text);
+        if (!name_ok(bytes_str(name)) || (workload != NULL && !name_ok(bytes_str(workload))))
+            return err_set(err, ERR_USAGE, "--approvers %.80s: give PREFIX=NAME[:WORKLOAD],... %s", text,
+                           edit_session_name_fault(name_ok(bytes_str(name)) ? workload : name));
 
         insert_approver(a->edit.access.approvers, target, name, workload);
         (void)json_object_set_new(a->edit.names, name, json_true());
@@ -213,10 +219,12 @@ static int parse_wait(struct adding *a, const char *text, struct err *err)
 {
     char *span = alloc_text(&a->memory, text);
     const char *target = strsep(&span, "=");
-    const bool is_target = secret_name_is_prefix(target) || plan_target_policy(target) != NULL;
+    if (span != NULL && !is_target(target))
+        return err_set(err, ERR_USAGE, "--wait-for-approval %.80s: give PREFIX=SPAN. %s", text,
+                       edit_session_prefix_fault(target));
 
     uint64_t ms = 0;
-    if (!is_target || span == NULL || duration_parse(span, &ms) != 0)
+    if (span == NULL || duration_parse(span, &ms) != 0)
         return err_set(err, ERR_USAGE, "--wait-for-approval %.80s: give PREFIX=SPAN, as in release/=4h", text);
     if (ms == 0 || ms / 1000 > APPROVALS_WITHIN_MAX_S)
         return err_set(err, ERR_USAGE, "--wait-for-approval %.80s: the time must be between 1s and 1d", text);
@@ -626,7 +634,7 @@ static int choose_start(struct adding *a, struct err *err)
 static int add(struct adding *a, struct err *err)
 {
     TRY(parse_arguments(a, err));
-    TRY(add_input_read(a->lines, err));
+    TRY(add_input_read(a->lines, a->item_count > 0, err));
     TRY(edit_session_open(&a->edit, err));
     a->live = a->edit.session.loader.shelf;
 
@@ -660,7 +668,7 @@ const struct command command_add = {
         "`connect`, `node join`, `network found` and `enroll` each print a line with a key or a fingerprint. Give the "
         "lines for the names in your arguments on standard input, and take each line from its own sender. Any other "
         "line is an error, unless it has a key that is in force. People and workloads that the network knows need no "
-        "line. The command always reads its input to the end, so in a script, give </dev/null where there are no lines."
+        "line. The command reads its input to the end, so in a script, give </dev/null where there are no lines."
         "\n\n" EDIT_SESSION_HELP "\n\n"
         "The first change is proposed on the host that founded the network. Its arguments name the whole network, "
         "including that host.",

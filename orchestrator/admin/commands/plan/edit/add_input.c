@@ -18,22 +18,33 @@ static bool stays_open(void)
     return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLRDHUP}, 1, SILENT_MS) == 0;
 }
 
-int add_input_read(json_t *lines, struct err *err)
+/* Nobody is kept waiting for lines that no argument could use. */
+static int read_text(bool takes_lines, bool is_typed, struct buf *text, struct err *err)
 {
-    const bool is_typed = isatty(STDIN_FILENO) == 1;
+    const bool would_wait = is_typed || stays_open();
+    if (would_wait && !takes_lines)
+        return 0;
+
     if (is_typed)
         (void)fputs("Paste the lines of the new people and machines, if there are any. Take each line from its own "
                     "sender, and not from somebody who has collected them.\nThen press Enter and Ctrl-D.\n",
                     stderr);
-    else if (stays_open())
+    else if (would_wait)
         (void)fputs(
             "enfilade: waiting for the end of the lines on standard input; if there are none, give </dev/null\n",
             stderr);
 
+    if (io_read_all(STDIN_FILENO, text) != 0)
+        return err_set(err, ERR_USAGE, "the lines could not be read from standard input, or exceed 1 MiB");
+    return 0;
+}
+
+int add_input_read(json_t *lines, bool takes_lines, struct err *err)
+{
+    const bool is_typed = isatty(STDIN_FILENO) == 1;
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, JOIN_LINES_MAX);
-    if (io_read_all(STDIN_FILENO, &text) != 0)
-        return err_set(err, ERR_USAGE, "the lines could not be read from standard input, or exceed 1 MiB");
+    TRY(read_text(takes_lines, is_typed, &text, err));
 
     /* Somebody who has redirected the lines from a file is still asked for confirmation. */
     if (!is_typed && isatty(STDOUT_FILENO) == 1 && dup2(STDOUT_FILENO, STDIN_FILENO) < 0)

@@ -16,6 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define UPPER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
 void edit_session_init(struct edit_session *e)
 {
     network_edit_setup();
@@ -36,9 +38,24 @@ const char *edit_session_prefix_fault(const char *word)
         return "A prefix has no star, as in shop/";
     if (word[0] == '/')
         return "A prefix does not begin with a slash, as in shop/";
-    if (strpbrk(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL)
+    if (strchr(word, '/') == NULL && name_ok(bytes_str(word)))
+        return "A prefix ends with a slash, as in shop/";
+    if (strpbrk(word, UPPER_CASE " ") != NULL)
+        return edit_session_name_fault(word);
+    return "A prefix ends with a slash, and has only letters, digits, dots, dashes and underscores between its slashes";
+}
+
+const char *edit_session_name_fault(const char *word)
+{
+    if (word == NULL || word[0] == '\0')
+        return "A name is missing";
+    if (strchr(word, ' ') != NULL)
+        return "Write the list without spaces";
+    if (strpbrk(word, UPPER_CASE) != NULL)
         return "Prefixes and names are in lower case";
-    return "A prefix ends with a slash, and a list has no spaces";
+    if (strlen(word) > NAME_MAX_LEN)
+        return "A name is too long";
+    return "A name begins with a letter or digit, and may also have dots, dashes and underscores";
 }
 
 int edit_session_parse_prefixes(const char *option, const struct cli_list *given, bool takes_policies, json_t *set,

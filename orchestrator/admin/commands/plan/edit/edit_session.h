@@ -52,6 +52,7 @@ struct edit_session { /* zeroed at first */
 /* Creates `names` and the members of `access`. */
 void edit_session_init(struct edit_session *e);
 const char *edit_session_prefix_fault(const char *word); /* a sentence about a word that is no prefix */
+const char *edit_session_name_fault(const char *word);   /* the same for a name, which may be NULL */
 /* Adds an option's prefixes, and its items policy/NAME if it takes those, to access.targets or access.fitted.
  * ERR_USAGE. */
 MUST_CHECK int edit_session_parse_prefixes(const char *option, const struct cli_list *given, bool takes_policies,
