@@ -43,6 +43,7 @@ import recovery
 import rotation
 import signatures
 import team
+import tpm_check
 import transfer
 import verified
 from clauses import Clauses, att, attacker
@@ -122,7 +123,7 @@ VARIANTS = [  # name, family, changes, attack expected
 ]
 VARIANTS += [(name, m.FLAGS, changes, attack)
              for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch, team,
-                       signatures)
+                       signatures, tpm_check)
              for name, changes, attack in m.VARIANTS]
 
 
@@ -329,7 +330,7 @@ def make(name):
                     id(builds.FLAGS): builds.model,
                     id(batch.FLAGS): batch.model, id(team.FLAGS): team.model,
                     id(devices.FLAGS): devices.model, id(login.FLAGS): login.model, id(quotes.FLAGS): quotes.model,
-                    id(signatures.FLAGS): signatures.model,
+                    id(signatures.FLAGS): signatures.model, id(tpm_check.FLAGS): tpm_check.model,
                     id(hybrid.FLAGS): hybrid.model, id(transfer.FLAGS): transfer.model, id(verified.FLAGS): verified.model,
                     id(recovery.FLAGS): recovery.model, id(rotation.FLAGS): rotation.model}[id(family)](f)
     sys.exit("walk.py: no variant %s; --list names them" % name)
