@@ -194,7 +194,8 @@ class Sites(unittest.TestCase):
         net = Alone(before_last_signature(NOWHERE))
         self.assertIn("guides/alone.md", net.do("c1", "add --admins alice", code=2).err, "one administrator learns of this page")
         self.assertNotIn("no answer", net.said, "only the last signer tries the address")
-        for command in (LAST_SIGNATURE, "enfilade change sign --config ~/spare-1/client.yaml"):
+        net.do("c1", "change show --out change.txt")
+        for command in (LAST_SIGNATURE, *(f"enfilade change sign {file} --config ~/spare-1/client.yaml" for file in ("change.txt", ""))):
             warning = self.declined_warning(net, command)
             self.assertRegex(warning, rf"warning: .* no answer from n1 \({NOWHERE}:7600\).*firewall.*port 7600")
 
@@ -228,6 +229,10 @@ class Sites(unittest.TestCase):
             net.follow_text(SET_UP.replace(" connect INVITATION", " connect INVITATION --replace"), only="^enfilade|lines")
             self.assertEqual(net.opened, net.value)
 
+        net.follow_text(START_OVER + SET_UP, only=" (reset|found) ")
+        self.assertIn("--replace", net.do("c1", f"connect {net.invitation}", code=2).err)
+        self.assertIn('see "Start over"', net.do("n1", f"enroll {net.invitation}", code=None).err)
+
     def test_enroll_before_join(self):
         """Both commands are also repeated, and `enroll` is interrupted."""
         net = Alone(SET_UP.split("# on n1")[0] + "```\n")
@@ -235,6 +240,8 @@ class Sites(unittest.TestCase):
         self.assertIn("`enfilade enroll` is running", net.do("n1", f"enroll {net.invitation} --name app --wait 0", code=4).err)
         net.follow_text(SET_UP, only=" join ")
         net.interrupt_enrolling()
+        lines = net.messages["n1"] + net["n1"].run(f"enfilade enroll {net.invitation} --wait 0").out
+        self.assertIn("`enfilade enroll --name`", net.do("c1", "add --workloads n1", stdin=lines.encode(), code=2).err)
         net.follow_text(SET_UP, only=" enroll ")
         net.follow_text(SET_UP, only=" (join|secret) |lines")
         self.assertEqual(net.opened, VALUE)
@@ -273,6 +280,7 @@ class Sites(unittest.TestCase):
         old = self.envelope(net, 1)
         net.follow_text(replacing)
         self.assertEqual(net.opened, NEW_VALUE)
+        self.assertEqual(re.findall(r"trying (\d) new address", net.said), ["1", "3"])
 
         new = self.envelope(net, 2)
         backups = {"alice": [*kept, Backup(net["n1"], net.top)], "bob": [Backup(net["n2"], net.top)],

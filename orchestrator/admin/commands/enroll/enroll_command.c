@@ -514,6 +514,14 @@ static bool may_leave_restore(const struct enrolment *e)
     return e->invitation != NULL && e->me.config != NULL;
 }
 
+static bool opens_given_invitation(struct enrolment *e)
+{
+    struct invitation given;
+    struct err ignored = {0};
+    return e->invitation != NULL && invitation_parse(e->invitation, &given, &ignored) == 0 &&
+           join_link_open(&given, &e->link, &ignored) == 0;
+}
+
 static int open_link(struct enrolment *e, struct invitation invitation, struct err *err)
 {
     int rc = join_link_open(&invitation, &e->link, err);
@@ -531,10 +539,12 @@ static int open_link(struct enrolment *e, struct invitation invitation, struct e
         restored_copy_find_earlier_root(e->me.documents.text, e->me.config->root_hash, invitation.root_hash);
     if (has_earlier_root && join_link_open(&invitation, &e->link, &(struct err){0}) == 0)
         return 0;
-    return err_wrap(err, rc, "with the root that %s pins%s", e->me.config_path.text,
-                    err_exit(rc) != EXIT_UNAVAILABLE
-                        ? " (if the network was founded again, see \"Start over\" in the manual)"
-                        : "");
+    if (opens_given_invitation(e))
+        return err_wrap(err, rc,
+                        "the invitation works, but not the root that %s pins (if the network was founded again, see "
+                        "\"Start over\" in the manual)",
+                        e->me.config_path.text);
+    return err_wrap(err, rc, "with the root that %s pins", e->me.config_path.text);
 }
 
 static int enrol(struct enrolment *e, struct err *err)
