@@ -7,6 +7,9 @@
 #define KEY_PLACE_SOFTHSM "softhsm "         /* in SoftHSM, but not in that directory */
 #define KEY_PLACE_HSM "hsm "                 /* in any other module */
 
+/* With --fingerprints, such a line follows for each owner's key. It has the hex digits of context_key_fingerprint. */
+#define KEY_PLACES_FINGERPRINT "fingerprint "
+
 /* `enfilade node reset` leaves this file in the directory of `init --out` if keys remain in an HSM. */
 #define KEY_PLACES_RESET_FILE "was-reset"
 

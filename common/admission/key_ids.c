@@ -12,6 +12,14 @@ void key_ids_compute(const struct document *envelope, uint8_t ret[HASH_LEN])
     context_key(&f, e->key.use, ret);
 }
 
+void key_ids_fingerprint(const struct document *envelope, uint8_t ret[HASH_LEN])
+{
+    const struct envelope_key *key = &envelope->envelope.key;
+    uint8_t id[HASH_LEN];
+    key_ids_compute(envelope, id);
+    context_key_fingerprint(id, BYTES(key->public, key_type_public_len(key->type)), ret);
+}
+
 bool key_ids_is_due(const struct document *envelope, const char *node)
 {
     const struct envelope *e = &envelope->envelope;
@@ -24,13 +32,13 @@ bool key_ids_is_due(const struct document *envelope, const char *node)
     return false;
 }
 
-bool key_ids_include(struct bytes ids, const struct document *envelope)
+bool key_ids_include(struct bytes fingerprints, const struct document *envelope)
 {
-    uint8_t id[HASH_LEN];
-    key_ids_compute(envelope, id);
+    uint8_t wanted[HASH_LEN];
+    key_ids_fingerprint(envelope, wanted);
 
-    for (size_t at = 0; at + HASH_LEN <= ids.len; at += HASH_LEN)
-        if (hash_equal(ids.p + at, id))
+    for (size_t at = 0; at + HASH_LEN <= fingerprints.len; at += HASH_LEN)
+        if (hash_equal(fingerprints.p + at, wanted))
             return true;
     return false;
 }

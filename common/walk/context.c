@@ -136,6 +136,14 @@ void context_key(const struct share_fields *f, enum key_use use, uint8_t ret[HAS
     th_finish(t, ret);
 }
 
+void context_key_fingerprint(const uint8_t key_id[HASH_LEN], struct bytes public, uint8_t ret[HASH_LEN])
+{
+    struct th *t = th_begin("key-fingerprint");
+    add(t, key_id, HASH_LEN);
+    th_add(t, public);
+    th_finish(t, ret);
+}
+
 void context_key_weakest(const uint8_t key_id[HASH_LEN], struct bytes template, uint8_t ret[HASH_LEN])
 {
     struct th *t = th_begin("key-weakest");

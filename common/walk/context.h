@@ -93,6 +93,8 @@ void context_pin(const struct pin_value *values, size_t count, uint8_t ret[HASH_
 enum key_use { KEY_USE_NONE, KEY_USE_SIGN, KEY_USE_DECRYPT };
 const char *context_use_name(enum key_use use);
 void context_key(const struct share_fields *f, enum key_use use, uint8_t ret[HASH_LEN]);
+/* TH("key-fingerprint", key id, public key): tells a key from another that was made under the same id */
+void context_key_fingerprint(const uint8_t key_id[HASH_LEN], struct bytes public, uint8_t ret[HASH_LEN]);
 /* TH("key-weakest", key id, template name): the CKA_ID of the rule that no weaker template may use that key */
 void context_key_weakest(const uint8_t key_id[HASH_LEN], struct bytes template, uint8_t ret[HASH_LEN]);
 

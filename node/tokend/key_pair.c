@@ -435,7 +435,7 @@ static int read_modulus(const struct key_pair *k, CK_OBJECT_HANDLE o, uint8_t *r
 }
 
 /* EC_POINT is the point, or a DER OCTET STRING of it. The canary verifies that it belongs to the private key. */
-static int read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
+int key_pair_read_public(const struct key_pair *k, uint8_t *ret, struct err *err)
 {
     CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     TRY(key_pair_find(k, CKO_PUBLIC_KEY, &o, err));
@@ -479,7 +479,7 @@ int key_pair_load(const struct key_pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_
     struct value modifiable;
     TRY(key_pair_find(k, CKO_PRIVATE_KEY, ret, err));
     TRY(compare_private(k, *ret, unmet, &modifiable, err));
-    TRY(read_public(k, ret_public, err));
+    TRY(key_pair_read_public(k, ret_public, err));
 
     /* The copy is the object that will be used, so its attributes are verified too. */
     *ret_is_copy = copy_one(k->token, ret);

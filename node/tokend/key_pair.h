@@ -54,6 +54,7 @@ MUST_CHECK int key_pair_destroy_half(const struct key_pair *k, CK_OBJECT_HANDLE 
 MUST_CHECK int key_pair_remove_half(const struct key_pair *k, CK_OBJECT_CLASS class, struct err *err);
 MUST_CHECK int key_pair_remove(const struct key_pair *k, struct err *err);
 
+MUST_CHECK int key_pair_read_public(const struct key_pair *k, uint8_t *ret, struct err *err);
 /* Verifies the attributes, reads the public key, and makes a session copy where the token can. A broken rule that the
  * configuration could accept is added to `unmet`, so that key_pair_refuse_unmet can name all of them at once. */
 MUST_CHECK int key_pair_load(const struct key_pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_copy, uint8_t *ret_public,

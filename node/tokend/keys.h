@@ -108,6 +108,8 @@ MUST_CHECK int keys_owner_import(struct pkcs11 *p, const struct owner_key *k, co
                                  struct err *err);
 MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err); /* of any type */
 MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err);         /* fills in the rest */
+MUST_CHECK int keys_owner_read_public(struct pkcs11 *p, struct owner_key *k, struct err *err);
+void keys_owner_fingerprint(const struct owner_key *k, uint8_t ret[HASH_LEN]); /* It needs the public key. */
 /* Searches the token for a key of this use, type and id. */
 MUST_CHECK int keys_owner_exists(struct pkcs11 *p, const struct owner_key *k, bool *ret, struct err *err);
 bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k);

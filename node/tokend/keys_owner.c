@@ -119,6 +119,17 @@ int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err)
     return key_pair_refuse_unmet(&unmet, PKCS11_MAIN, err);
 }
 
+int keys_owner_read_public(struct pkcs11 *p, struct owner_key *k, struct err *err)
+{
+    const struct key_pair pair = owner_pair(p, k);
+    return key_pair_read_public(&pair, k->public, err);
+}
+
+void keys_owner_fingerprint(const struct owner_key *k, uint8_t ret[HASH_LEN])
+{
+    context_key_fingerprint(k->id, BYTES(k->public, key_type_public_len(k->type)), ret);
+}
+
 int keys_owner_exists(struct pkcs11 *p, const struct owner_key *k, bool *ret, struct err *err)
 {
     struct key_pair pair = owner_pair(p, k);

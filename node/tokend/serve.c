@@ -217,11 +217,18 @@ static int on_cosign(struct server *s, const struct message *m, struct message *
     return 0;
 }
 
+/* Writes the fingerprints of all keys, or the ids of those without a weakest template. */
 static void put_ids(const struct owner_key *keys, size_t count, bool wants_all, struct buf *out)
 {
-    for (const struct owner_key *k = keys; k < keys + count; k++)
-        if (wants_all || k->rule_count == 0)
+    for (const struct owner_key *k = keys; k < keys + count; k++) {
+        uint8_t fingerprint[HASH_LEN];
+        if (wants_all) {
+            keys_owner_fingerprint(k, fingerprint);
+            buf_put(out, BYTES_OF(fingerprint));
+        } else if (k->rule_count == 0) {
             buf_put(out, BYTES_OF(k->id));
+        }
+    }
 }
 
 /* Into s->scratch, as the token is now. */
@@ -234,6 +241,8 @@ static int list_ids(struct server *s, bool wants_all, struct err *err)
         struct owner_key keys[KEYS_OWNER_MAX];
         size_t count = 0;
         TRY(keys_owner_list(&s->vault.p, keys, &count, err));
+        for (size_t i = 0; wants_all && i < count; i++)
+            TRY(keys_owner_read_public(&s->vault.p, &keys[i], err));
         put_ids(keys, count, wants_all, &s->scratch);
     }
     return buf_ok(&s->scratch) ? 0 : err_nomem(err);

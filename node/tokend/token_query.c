@@ -41,7 +41,18 @@ static int list_tokens(const struct tokend_config *copy, struct vault *v, struct
     return list_token(copy, &v->p, PKCS11_LOG, out, err);
 }
 
-int token_query_list(const struct tokend_config *c, struct err *err)
+static void list_fingerprints(const struct vault *v, struct buf *out)
+{
+    for (size_t i = 0; i < v->owner_key_count; i++) {
+        uint8_t fingerprint[HASH_LEN];
+        keys_owner_fingerprint(&v->owner_keys[i], fingerprint);
+        buf_str(out, KEY_PLACES_FINGERPRINT);
+        buf_hex(out, BYTES_OF(fingerprint));
+        buf_str(out, "\n");
+    }
+}
+
+int token_query_list(const struct tokend_config *c, bool with_fingerprints, struct err *err)
 {
     static struct vault v;
     struct tokend_config copy;
@@ -52,6 +63,8 @@ int token_query_list(const struct tokend_config *c, struct err *err)
     buf_init(&text, KEY_PLACES_MAX);
     watchdog_start(c->timeout_s);
     int rc = list_tokens(&copy, &v, &text, err);
+    if (rc == 0 && with_fingerprints)
+        list_fingerprints(&v, &text);
     vault_close(c, &v);
     watchdog_stop();
     TRY(rc);

@@ -36,9 +36,9 @@ static const char usage[] = SYNOPSIS
     "      List the tokens of a PKCS#11 module, or test one token and print a configuration for it.\n"
     "  enfilade-tokend ed25519 --config FILE\n"
     "      Print yes if the token can hold the log and mirror keys, and no if they need another token.\n"
-    "  enfilade-tokend list --config FILE\n"
+    "  enfilade-tokend list --config FILE [--fingerprints]\n"
     "      Check the node's keys, and print where each is: in the directory of softhsm_conf, elsewhere in SoftHSM,\n"
-    "      or in an HSM. tokend can keep running.\n"
+    "      or in an HSM. With --fingerprints, also print a hash for each owner's key. tokend can keep running.\n"
     "  enfilade-tokend pin --config FILE\n"
     "      Change the PIN. tokend can keep running.\n"
     "  enfilade-tokend mirror --config FILE [--out DIR]\n"
@@ -100,7 +100,7 @@ static const char options_help[] =
 
 struct arguments { /* NULL or false: not given */
     const char *verb, *config, *out, *tag_profile, *kdf, *keep;
-    bool existing, json;
+    bool existing, json, fingerprints;
     struct probe_options probe;
     struct owner_key_options key;
     struct consent_options consent;
@@ -133,6 +133,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
     const struct cli_option config = {"config", .value = &a->config}, out = {"out", .value = &a->out};
     const struct cli_option plain[] = {config}, replace[] = {config, out};
     const struct cli_option init[] = {config, out, {"existing", .flag = &a->existing}};
+    const struct cli_option list[] = {config, {"fingerprints", .flag = &a->fingerprints}};
     const struct cli_option destroy[] = {config, out, {"keep", .value = &a->keep}};
 
     const struct cli_option key[] = {
@@ -182,7 +183,7 @@ static int take_arguments(int argc, char **argv, struct arguments *a, struct err
         {"init", init, COUNT_OF(init)},           {"mirror", replace, COUNT_OF(replace)},
         {"identity", replace, COUNT_OF(replace)}, {"key", key, COUNT_OF(key)},
         {"probe", probe, COUNT_OF(probe)},        {"mlkem", init, COUNT_OF(init)},
-        {"consent", consent, COUNT_OF(consent)},  {"list", plain, COUNT_OF(plain)},
+        {"consent", consent, COUNT_OF(consent)},  {"list", list, COUNT_OF(list)},
         {"ed25519", plain, COUNT_OF(plain)},
     };
 
@@ -258,10 +259,10 @@ static void on_alarm(int number)
     _exit(EXIT_UNAVAILABLE);
 }
 
-static int run_list(const struct tokend_config *c, struct err *err)
+static int run_list(const struct tokend_config *c, const struct arguments *a, struct err *err)
 {
     (void)signal(SIGALRM, on_alarm);
-    return token_query_list(c, err);
+    return token_query_list(c, a->fingerprints, err);
 }
 
 /* Runs any command but `run` and `probe`. */
@@ -284,7 +285,7 @@ static int run_command(const struct tokend_config *c, const struct arguments *a,
     if (str_equal(a->verb, "consent"))
         return consent_command_run(c, &a->consent, err);
     if (str_equal(a->verb, "list"))
-        return run_list(c, err);
+        return run_list(c, a, err);
     if (str_equal(a->verb, "ed25519"))
         return token_query_ed25519(c, err);
 

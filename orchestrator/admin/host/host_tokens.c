@@ -15,11 +15,12 @@ static int read_answer(void *answer, int fd, struct err *err)
     return buf_ok(answer) ? 0 : err_set(err, ERR_TOO_LONG, "the output of enfilade-tokend is too long");
 }
 
-static int ask(const struct host *h, const char *verb, struct buf *ret, struct err *err)
+static int ask(const struct host *h, const char *verb, const char *option, struct buf *ret, struct err *err)
 {
     char program[CLI_PROGRAM_MAX];
     const struct path config = path_in(h->etc.text, "tokend.yaml");
-    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb, "--config", config.text}};
+    const struct user_command c = {
+        .words = {cli_program("enfilade-tokend", program), verb, "--config", config.text, option}};
 
     buf_init(ret, KEY_PLACES_MAX);
     return user_run_reading(&h->token_user, &c, read_answer, ret, err);
@@ -27,7 +28,7 @@ static int ask(const struct host *h, const char *verb, struct buf *ret, struct e
 
 int host_tokens_list(const struct host *h, struct buf *ret_places, struct err *err)
 {
-    return ask(h, "list", ret_places, err);
+    return ask(h, "list", "--fingerprints", ret_places, err);
 }
 
 int host_tokens_add_log_token(const struct host *h, struct err *err)
@@ -39,7 +40,7 @@ int host_tokens_add_log_token(const struct host *h, struct err *err)
 
     CLEANUP(buf_done) struct buf answer = {0};
     TRY(host_keys_prepare(h, err));
-    TRY(ask(h, "ed25519", &answer, err));
+    TRY(ask(h, "ed25519", NULL, &answer, err));
     if (!bytes_is(buf_view(&answer), "no\n"))
         return 0;
 

@@ -104,6 +104,17 @@ class LostKey(unittest.TestCase):
         with self.subTest("the backup that has the key"):
             self.assertNotRegex(self.net.do("n3", "node backup --check newer", code=None).err, r"(?m)make a new one$")
 
+    def step_3a_another_key_under_the_same_name_does_not_hide_the_loss(self):
+        self.net.do("n3", "node key release/app --policy release")
+        until(lambda: not self.findings("unknown whether"), 20, "n3 lists its keys again")
+        with self.subTest("status"):
+            self.assertEqual(self.findings("HSM of n3 lacks the key of release/app"), [("degraded", "n3")])
+        with self.subTest("nobody is asked"):
+            self.assertIn("its HSM lacks the key", self.net["web-1"].run(SIGN + " --wait-for-approval 3s", code=None).err)
+        with self.subTest("a new backup"):
+            self.assertIn("lacks the key of release/app", self.back_up("other"))
+            self.assertIn("incomplete: 1 of 2 secrets would come back", self.net.do("n3", "node backup --check other", code=5).out)
+
     def step_3b_removing_the_name_ends_the_findings(self):
         self.net.do("carol", "secret rm release/app --yes", seconds=90)
         self.assertEqual(self.findings("lacks the key"), [])
@@ -123,6 +134,13 @@ class LostKey(unittest.TestCase):
         self.assertNotIn("lacks", net.do("carol", f"secret put release/next --token-key {line}").err)
         until(lambda: not self.findings("unknown whether"), 20, "n3 lists its keys again")
         self.assertEqual(self.findings("lacks the key"), [])
+
+    def step_6_a_backup_with_an_earlier_key_of_that_name_is_outdated(self):
+        self.back_up("before")
+        self.net.do("n3", "node backup --check before")
+        self.net["n3"].run("enfilade node stop; enfilade node key release/next --policy release --remove; enfilade node start", seconds=120)
+        self.net.do("n3", "node key release/next --policy release")
+        self.assertIn("lacks keys that n3 has now", self.net.do("n3", "node backup --check before", code=5).err)
 
 
 if __name__ == "__main__":

@@ -90,7 +90,12 @@ static bool lacks_token_key(const struct host *here, const char *directory, stru
     CLEANUP(buf_done) struct buf places = {0};
     if (!here->is_hsm || !path_exists(directory, BACKUP_PLACES) || host_tokens_list(here, &places, NULL) != 0)
         return false;
-    return backup_places_has_new(buf_view(&places), KEY_PLACE_CONFIGURED, saved_places);
+    if (backup_places_has_new(buf_view(&places), KEY_PLACE_CONFIGURED, saved_places))
+        return true;
+
+    const bool can_compare =
+        backup_places_has(saved_places, KEY_PLACES_FINGERPRINT) && !backup_places_has(saved_places, KEY_PLACE_HSM);
+    return can_compare && backup_places_has_new(buf_view(&places), KEY_PLACES_FINGERPRINT, saved_places);
 }
 
 static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct bytes places,

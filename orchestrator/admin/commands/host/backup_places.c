@@ -44,12 +44,18 @@ bool backup_places_has_new(struct bytes places, const char *place, struct bytes 
     return false;
 }
 
+/* A backup of an earlier release has only the labels. */
 bool backup_places_has_token_key(struct bytes places, const struct document *envelope)
 {
-    uint8_t id[HASH_LEN];
-    char hex[2 * LABEL_ID_LEN + 1];
-    key_ids_compute(envelope, id);
-    hex_encode(BYTES(id, LABEL_ID_LEN), hex);
+    uint8_t hash[HASH_LEN];
+    char hex[2 * HASH_LEN + 1];
+    if (backup_places_has(places, KEY_PLACES_FINGERPRINT)) {
+        key_ids_fingerprint(envelope, hash);
+        hex_encode(BYTES_OF(hash), hex);
+    } else {
+        key_ids_compute(envelope, hash);
+        hex_encode(BYTES(hash, LABEL_ID_LEN), hex);
+    }
     return places.len > 0 && memmem(places.p, places.len, hex, strlen(hex)) != NULL;
 }
 
