@@ -234,6 +234,17 @@ void approval_tally_add(const struct approval_context *c, const struct document 
         tally->yes[tally->count++] = a;
 }
 
+void approval_tally_add_revoked(const struct approval_context *c, const struct document *status,
+                                const struct approval *a, struct approval_tally *tally)
+{
+    if (a->kind != APPROVAL_YES || answer_problem(c, a) != NULL || tally->count == APPROVALS_COUNT_MAX)
+        return;
+
+    const bool is_listed = approver_by_key(c->terms->set, a->signer.public) != NULL;
+    if (is_listed && is_revoked(status, REVOKED_APPROVER, a->signer.public) && !has_counted(tally, a))
+        tally->yes[tally->count++] = a;
+}
+
 void approval_short_id(const struct approval *a, char ret[APPROVAL_SHORT_ID_LEN + 1])
 {
     uint8_t hash[HASH_LEN];

@@ -43,6 +43,9 @@ struct approval_tally { /* zero it first; it borrows the approvals that are adde
 /* Adds `a` if it counts. Use a separate tally for the signatures of each standing approval. */
 void approval_tally_add(const struct approval_context *c, const struct document *status, uint64_t now_ms,
                         const struct approval *a, struct approval_tally *tally);
+/* Adds `a` if it approves this request and its signer is revoked. Such a tally is for the log, and decides nothing. */
+void approval_tally_add_revoked(const struct approval_context *c, const struct document *status,
+                                const struct approval *a, struct approval_tally *tally);
 
 /* Writes the id by which people refer to a request or a standing approval. A request's id covers everything that an
  * approval says about it, except `from`. */

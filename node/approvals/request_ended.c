@@ -58,7 +58,10 @@ static void log_denial(const struct approval_state *b, struct request *r, const 
                        const struct err *cause, uint64_t now_ms)
 {
     struct approval_tally answers = request_tally(b, r, now_ms - min_u64(now_ms, APPROVAL_STATE_LINGER_MS));
+    const unsigned valid_count = answers.count;
     answers.no = no;
+    for (const struct approval_entry *note = b->notes; note != NULL; note = note->next)
+        approval_tally_add_revoked(&r->c, approval_state_status(b), &note->a, &answers);
 
     const bool has_new_refusal = no != NULL && (r->logged_refusers & bit_of(r, no)) == 0;
     const bool has_other_news = !r->is_logged || answers.count > r->logged_approval_count;
@@ -75,7 +78,7 @@ static void log_denial(const struct approval_state *b, struct request *r, const 
     else if (cause != NULL)
         why = *cause;
     else
-        (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", answers.count, r->c.terms->count,
+        (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", valid_count, r->c.terms->count,
                       r->c.terms->of, occasion_of(r->ending));
 
     /* A proof ignores a denial without a policy. With one, it would no longer count the walk as granted. */
