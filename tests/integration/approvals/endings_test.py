@@ -233,10 +233,23 @@ class Endings(Network):
         without_names = json.loads(self.w.on("c1", "audit", "report", "--json").out)
         self.assertEqual([row["outcome"] for row in without_names if row["walk"] == walk["walk"]], ["granted"])
 
+    def test_an_objection_when_no_member_lists_the_request_any_more(self):
+        name, = self.secrets()
+        workload = self.granted(name, "unlisted")
+        self.let_requests_end()
+        said = self.w.on("carol", "approve", "no", workload.id, "--comment", "wrong commit", code=2).err
+        self.assertRegex(said, r"granted according to n\d\), so an answer has no effect on it. Your refusal is logged")
+        self.assert_reported(name, ("granted", None, "unlisted", {"alice": True, "bob": True, "carol": False}))
+
+        self.ask([name], "again")
+        self.assertIn("wrong commit", json.dumps(self.listed()["again"]["earlier_refusals"]))
+
     def test_members_that_a_walk_did_not_need_log_nothing(self):
         name, = self.secrets()
         self.granted(name, "plain")
-        time.sleep(3)  # the logs spread
+        walk, = until(lambda: [row for row in self.rows(name) if row["outcome"] == "granted"], 10, "the walk is logged")
+        for entry, holder in itertools.product(walk["entries"], NODES):
+            until(lambda: has_row(self.w, holder, entry), 20, f"{holder} has copied the grant")  # noqa: B023
         self.let_requests_end()
         self.assert_reported(name, ("granted", None, "plain", {"alice": True, "bob": True}))
         self.assertEqual({event["event"] for event in self.feed(name)}, {"grant"})
@@ -290,6 +303,18 @@ class Endings(Network):
         until(says_so, 20, "the report says that rows were left out")
 
 
+class Revoked(Network):
+    def test_an_approval_stays_in_the_audit_when_its_approver_is_revoked(self):
+        name, = self.secrets()
+        workload = self.ask([name], "stolen key")
+        self.answer(workload, bob="yes")
+        self.w.on("c1", "revoke", "--approver", "bob")
+        until(lambda: not self.listed()["stolen key"]["approved_by"], 10, "the approval no longer counts")
+        self.cancel(workload, "stolen key")
+        self.let_requests_end()
+        self.assert_reported(name, ("refused", "cancelled", "stolen key", {"bob": True}))
+
+
 class Earlier(Network):
     def restart(self, programs, nodes=NODES):
         for node in nodes:
@@ -297,6 +322,23 @@ class Earlier(Network):
             with mock.patch.object(founded, "BIN", programs), mock.patch.dict(self.w.env, PATH=f"{programs}:{self.w.env['PATH']}"):
                 self.w.node(node, "start")
             self.assertEqual((programs / "enfilade-node").resolve(), pathlib.Path(f"/proc/{self.w.pid(node)}/exe").resolve())
+
+    def test_a_watch_says_what_nodes_of_release_0_9_have_not_told_it(self):
+        name, = self.secrets()
+        self.restart(releases.programs("0.9"))
+        self.addCleanup(self.restart, BIN)
+        watching = subprocess.Popen([BIN / "enfilade", "approve", "--watch", "--json", "--endings"], env=self.w.env_of("carol"),
+                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        self.enterContext(watching)
+        self.addCleanup(watching.kill)
+
+        workload = self.ask([name], "on old nodes")
+        self.assertEqual(json.loads(read_line(watching))["id"], workload.id)
+        self.answer(workload, alice="yes", bob="yes")
+        self.assertEqual(workload.wait(LONG_S), 0)
+        self.let_requests_end()
+        ending = json.loads(read_line(watching))
+        self.assertEqual((ending["id"], ending["ending"]), (workload.id, "unknown"))
 
     def test_readers_and_nodes_of_release_0_9(self):
         old = releases.programs("0.9")
@@ -347,6 +389,12 @@ def copied_row(w, holder, authors):
     with wire.Control(w.state(holder) / "control") as line:
         rows = line.ask("SaltsGet", {"author": author, "with_inputs": 2, "with_details": 3}, "Salts")["salts"]
     return next((row for row in rows if b"\x12\x07expired" in row["ending"]), None)
+
+
+def has_row(w, holder, entry):
+    with wire.Control(w.state(holder) / "control") as line:
+        rows = line.ask("SaltsGet", {"author": entry["node"], "from": entry["index"]}, "Salts")["salts"]
+    return any(row["index"] == entry["index"] for row in rows)
 
 
 def key_of(w, who):

@@ -172,6 +172,7 @@ class Answers(Case):
             command.types("y\n")
             self.assertEqual(command.ends(), 0, command.seen)
             self.assertRegex(command.seen, r"(?s)\] y\nYour answer had no effect.*granted according to n\d")
+        self.assertEqual(["refusal is logged" in command.seen for command in late], [False, True])
 
         self.fx.w.jump(70)
         until(lambda: not self.fx.listed(), 10, "no member lists it")

@@ -89,15 +89,28 @@ static void print_json(const struct inbox_item *m, const struct approval *a, con
     (void)cli_print(&out);
 }
 
+/* A member logs a late refusal only while it remembers the request. */
+static bool is_logged(const struct inbox_item *m, const struct ending *e, struct board_node *const *to, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < m->member_count; k++)
+            if (to[i]->why.code == 0 && str_equal(to[i]->node, m->members[k].node) && e->reported[k] != REQUEST_PENDING)
+                return true;
+    return false;
+}
+
+static void print_too_late(const struct inbox_item *m, const struct ending *e, bool is_in_log, bool prints_ending)
+{
+    (void)puts("Your answer had no effect on this request, because it came too late.");
+    if (prints_ending)
+        ending_print(m, e);
+    if (is_in_log)
+        (void)puts(ANSWER_LATE_REFUSAL ".");
+}
+
 static void print_text(const struct inbox_item *m, const struct approval *a, const struct ending *e,
                        struct board_node *const *to, size_t count)
 {
-    if (has_no_effect(m, a, e)) {
-        (void)puts("Your answer had no effect, because it came too late.");
-        ending_print(m, e);
-        return;
-    }
-
     (void)printf("%s %s; stored by", m->id, past_tense[a->kind]);
     for (size_t i = 0; i < count; i++)
         if (to[i]->why.code == 0)
@@ -116,10 +129,12 @@ static void print_text(const struct inbox_item *m, const struct approval *a, con
 }
 
 static void print_result(const struct inbox_item *m, const struct approval *a, const struct ending *e,
-                         struct board_node *const *to, size_t count, bool as_json)
+                         struct board_node *const *to, size_t count, enum answer_output output)
 {
-    if (as_json)
+    if (output == ANSWER_JSON)
         print_json(m, a, e, to, count);
+    else if (has_no_effect(m, a, e))
+        print_too_late(m, e, is_logged(m, e, to, count), output == ANSWER_TEXT);
     else
         print_text(m, a, e, to, count);
     (void)fflush(stdout);
@@ -150,7 +165,7 @@ static int read_news(struct board_client *r, struct inbox *d, const struct inbox
 }
 
 int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_item *m, bool is_yes, const char *comment,
-                  bool as_json, struct err *err)
+                  enum answer_output output, struct err *err)
 {
     struct approval a;
     struct board_node *to[SLOT_MAX];
@@ -171,20 +186,20 @@ int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_it
 
     /* An approval would count if the workload filed the same session again. A late refusal is sent for the record. */
     if (is_yes && e.is_final) {
-        print_result(m, &a, &e, to, 0, as_json);
+        print_result(m, &a, &e, to, 0, output);
         return 0;
     }
 
     size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
-        if (to[i]->why.code != 0 && !as_json)
+        if (to[i]->why.code != 0 && output != ANSWER_JSON)
             (void)fprintf(stderr, "enfilade: %s did not store the answer: %s\n", to[i]->node, to[i]->why.text);
         if (to[i]->why.code != 0 && err_exit(to[i]->why.code) == EXIT_DENIED)
             code = to[i]->why.code;
     }
 
     if (taken > 0)
-        print_result(m, &a, &e, to, count, as_json);
+        print_result(m, &a, &e, to, count, output);
     if (taken >= members_needed(m, a.kind))
         return 0;
 
@@ -196,4 +211,21 @@ int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_it
                        hash);
     return err_set(err, code, "only %zu of %zu members stored the answer, which is too few: try again", taken,
                    m->member_count);
+}
+
+bool answer_refuse_ended(struct board_client *r, const struct inbox_item *m, const char *comment)
+{
+    struct approval a;
+    answer_draft(m, false, comment, &a);
+    if (sign(r->user_key, m->me, &a, &(struct err){0}) != 0 || board_client_update(r, false, &(struct err){0}) != 0)
+        return false;
+
+    struct board_node *to[SLOT_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < m->member_count; i++) {
+        to[count] = board_client_find(r, m->members[i].node);
+        if (to[count] != NULL && m->members[i].shows)
+            count++;
+    }
+    return board_client_post(r, &a, to, count) > 0;
 }

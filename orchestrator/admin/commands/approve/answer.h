@@ -4,6 +4,14 @@
 
 #include "orchestrator/admin/commands/approve/inbox.h"
 
+#define ANSWER_LATE_REFUSAL "Your refusal is logged, and approvers will see it with later requests"
+
+enum answer_output {
+    ANSWER_TEXT,
+    ANSWER_TEXT_IN_WATCH, /* The watch prints the request's ending itself. */
+    ANSWER_JSON,
+};
+
 /* Builds the approval that answer_submit would sign. For a standing approval, yes signs the approval's own text and
  * no signs its withdrawal. comment is text that unicode_line_encode has produced, or NULL. */
 void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, struct approval *ret);
@@ -11,6 +19,8 @@ void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, 
  * effect, returns ERR_UNAVAILABLE or a member's error code. Also returns the errors of user_key_sign. It refills the
  * inbox to learn whether the request has ended or changed, so `m` must be a copy. */
 MUST_CHECK int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_item *m, bool is_yes,
-                             const char *comment, bool as_json, struct err *err);
+                             const char *comment, enum answer_output output, struct err *err);
+/* Sends a refusal to the members that remember an ended request, and prints nothing. Returns whether one stored it. */
+bool answer_refuse_ended(struct board_client *r, const struct inbox_item *m, const char *comment);
 
 #endif

@@ -118,7 +118,7 @@ static enum terminal_answer ask(const char *question)
     return TERMINAL_OTHER;
 }
 
-static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
+static int confirm(const struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
 {
     if (is_interactive(d)) {
         display_print(m);
@@ -129,9 +129,16 @@ static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m,
     } else if (m->report_count > 1) {
         (void)fprintf(stderr, "enfilade: warning: the nodes report different evidence for %s\n", m->id);
     }
+    return 0;
+}
 
+static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
+{
+    TRY(confirm(d, m, is_yes, err));
+
+    const enum answer_output output = d->as_json ? ANSWER_JSON : ANSWER_TEXT;
     struct inbox_item *displayed = inbox_item_copy(m);
-    const int rc = answer_submit(&d->client, &d->inbox, displayed, is_yes, d->options.comment, d->as_json, err);
+    const int rc = answer_submit(&d->client, &d->inbox, displayed, is_yes, d->options.comment, output, err);
     inbox_item_free(displayed);
     return rc;
 }
@@ -162,10 +169,31 @@ static int do_yes(struct approve_run *d, struct err *err)
     return confirm_and_submit(d, m, true, err);
 }
 
+/* The objection is sent for the record. `err` says already that the request has ended, and the command still fails. */
+static void refuse_ended(struct approve_run *d, struct err *err)
+{
+    const struct ended_report *ended = ended_list_find(&d->inbox.ended, d->id);
+    struct inbox_item *m = NULL;
+    if (ended == NULL)
+        return;
+
+    inbox_add_ended(&d->inbox, &d->client, ended->id);
+    if (inbox_find(&d->inbox, ended->id, &m, &(struct err){0}) != 0 || m->me == NULL)
+        return;
+    if (confirm(d, m, false, &(struct err){0}) != 0 || !answer_refuse_ended(&d->client, m, d->options.comment))
+        return;
+
+    const struct err said = *err;
+    (void)err_set(err, said.code, "%s on it. " ANSWER_LATE_REFUSAL, said.text);
+}
+
 static int do_no(struct approve_run *d, struct err *err)
 {
     struct inbox_item *m = NULL;
-    TRY(find_mine(d, &m, err));
+    const int rc = find_mine(d, &m, err);
+    if (rc == ERR_NOT_FOUND)
+        refuse_ended(d, err);
+    TRY(rc);
     return confirm_and_submit(d, m, false, err);
 }
 

@@ -25,6 +25,17 @@ static void want(struct missing *w, const struct shelf *shelf, enum document_typ
     w->count++;
 }
 
+static void want_for_request(struct missing *w, const struct shelf *shelf, const struct msg_request *request)
+{
+    struct document *chain = NULL;
+    if (document_parse(request->chain, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN) {
+        want(w, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+        for (size_t k = 0; k < chain_envelope_count(&chain->chain); k++)
+            want(w, shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, k));
+    }
+    document_unref(chain);
+}
+
 /* Lists the missing documents among the active policies and those that this node's requests name. */
 static void find_missing(const struct board_node *s, struct missing *ret)
 {
@@ -35,16 +46,8 @@ static void find_missing(const struct board_node *s, struct missing *ret)
         for (size_t i = 0; i < status->status.document_count; i++)
             want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
 
-    for (size_t i = 0; i < s->board->board.requests.count; i++) {
-        struct document *chain = NULL;
-        if (document_parse(s->board->board.requests.at[i].chain, "chain", &chain, NULL) == 0 &&
-            chain->type == DOCUMENT_CHAIN) {
-            want(ret, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-            for (size_t k = 0; k < chain_envelope_count(&chain->chain); k++)
-                want(ret, shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, k));
-        }
-        document_unref(chain);
-    }
+    for (size_t i = 0; i < s->board->board.requests.count; i++)
+        want_for_request(ret, shelf, &s->board->board.requests.at[i]);
 }
 
 static void add_envelopes(const struct shelf *shelf, const struct document *chain, struct depot_parts *needs)
@@ -94,4 +97,13 @@ void board_documents_fetch(struct board_node *s, bool with_network)
 
     for (size_t i = 0; i < s->board->board.requests.count; i++)
         fetch_parts(s, &s->board->board.requests.at[i]);
+}
+
+void board_documents_fetch_for(struct board_node *s, const struct msg_request *request)
+{
+    struct missing w = {.count = 0};
+    want_for_request(&w, depot_shelf(s->client->depot), request);
+    if (w.count > 0)
+        board_client_fetch(s, w.at, w.count);
+    fetch_parts(s, request);
 }

@@ -6,5 +6,7 @@
 
 /* With with_network, it fetches the root, roster, inventory and status even if no document is missing. */
 void board_documents_fetch(struct board_node *s, bool with_network);
+/* Fetches the documents of one request, such as an ended one, which the function above leaves out. */
+void board_documents_fetch_for(struct board_node *s, const struct msg_request *request);
 
 #endif

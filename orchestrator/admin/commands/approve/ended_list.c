@@ -51,7 +51,7 @@ static void list_secrets(const struct shelf *shelf, const struct chain *chain, s
     }
 }
 
-void ended_list_add(struct ended_list *list, const struct board_node *s)
+void ended_list_add(struct ended_list *list, struct board_node *s)
 {
     for (size_t i = 0; i < s->board->board.ended.count && list->count < ENDED_LIST_MAX; i++) {
         const struct msg_request *request = &s->board->board.ended.at[i];
@@ -59,6 +59,8 @@ void ended_list_add(struct ended_list *list, const struct board_node *s)
         if (document_parse(request->chain, "chain", &chain, NULL) == 0 && is_well_formed(request, chain)) {
             struct ended_report *report = alloc_zeroed(1, sizeof(*report));
             report->node = s->node;
+            report->source = s;
+            report->request = request;
             report->ending = (enum request_ending)request->ending;
             identify(s->client->config->network, request, chain, report);
             list_secrets(depot_shelf(s->client->depot), &chain->chain, report);

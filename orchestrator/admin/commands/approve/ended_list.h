@@ -13,6 +13,8 @@
 
 struct ended_report { /* of one node about one request */
     const char *node;
+    struct board_node *source;
+    const struct msg_request *request; /* in the source's Board, until that is updated */
     char id[APPROVAL_SHORT_ID_LEN + 1];
     uint8_t session[HASH_LEN];
     enum request_ending ending;
@@ -25,7 +27,7 @@ struct ended_list { /* zeroed: empty */
     size_t count;
 };
 
-void ended_list_add(struct ended_list *list, const struct board_node *s); /* It skips malformed reports. */
+void ended_list_add(struct ended_list *list, struct board_node *s); /* It skips malformed reports. */
 void ended_list_done(struct ended_list *list);
 /* Returns a report about a request whose id has this prefix, and prefers one of a grant. NULL if there is none. */
 const struct ended_report *ended_list_find(const struct ended_list *list, const char *id);

@@ -395,7 +395,7 @@ static void count_approvals(const struct inbox *d, const struct board_client *r,
     m->obstacle = find_obstacle(m, status);
 }
 
-static void add_board(struct inbox *d, const struct board_node *s)
+static void add_board(struct inbox *d, struct board_node *s)
 {
     const struct msg_board *board = &s->board->board;
     for (size_t i = 0; i < board->requests.count; i++)
@@ -435,6 +435,21 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     for (size_t i = 0; i < d->count; i++)
         count_approvals(d, r, d->items[i]);
     return 0;
+}
+
+void inbox_add_ended(struct inbox *d, const struct board_client *r, const char *id)
+{
+    const size_t listed_count = d->count;
+    for (size_t i = 0; i < d->ended.count; i++) {
+        const struct ended_report *report = d->ended.at[i];
+        if (!str_equal(report->id, id))
+            continue;
+        board_documents_fetch_for(report->source, report->request);
+        add_request(d, report->source, report->request);
+    }
+
+    for (size_t i = listed_count; i < d->count; i++)
+        count_approvals(d, r, d->items[i]);
 }
 
 void inbox_done(struct inbox *d)

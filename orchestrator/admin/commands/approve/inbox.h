@@ -72,6 +72,9 @@ struct inbox { /* zero it before the first use */
 /* Rebuilds the inbox from the Boards that board_client_update received, and fetches the documents that this needs.
  * Returns the errors of shelf_fresh. */
 MUST_CHECK int inbox_fill(struct inbox *d, struct board_client *r, struct err *err);
+/* Adds the ended request with this full id as an item, if the current documents still allow it. Call this before the
+ * next board_client_update. */
+void inbox_add_ended(struct inbox *d, const struct board_client *r, const char *id);
 void inbox_done(struct inbox *d);
 const struct inbox_item *inbox_find_same(const struct inbox *d, const struct inbox_item *m); /* or NULL */
 struct approval_tally inbox_tally(const struct inbox *d, const struct board_client *r, const struct inbox_item *m);

@@ -148,8 +148,8 @@ static bool take_answer(struct watch *w)
 
     struct err err = {0};
     const bool is_yes = result == QUESTION_YES;
-    if (answer_submit(&d->client, &d->inbox, q->item, is_yes, is_yes ? d->options.comment : q->comment, false, &err) !=
-        0)
+    const char *comment = is_yes ? d->options.comment : q->comment;
+    if (answer_submit(&d->client, &d->inbox, q->item, is_yes, comment, ANSWER_TEXT_IN_WATCH, &err) != 0)
         (void)cli_fail(&err, false);
 
     question_close(q);
