@@ -1,20 +1,10 @@
 /* diagnostics: a list of messages that is grouped by topic when it is printed as text. */
 #include "orchestrator/cli/diagnostics.h"
-#include "common/base/cleanup.h"
 #include "orchestrator/cli/cli.h"
 #include <stdarg.h>
 #include <stdio.h>
 
 #define TEXT_MAX 2048
-
-struct diagnostic {
-    struct diagnostic *next;
-    enum topic topic;
-    bool is_warning;
-    const char *code;
-    name_text template, stage;
-    char subject[NOTE_NAME_MAX + 1], *text;
-};
 
 #define TOPIC_ROW(name, word, heading) {word, heading},
 static const struct {
@@ -36,6 +26,7 @@ __attribute__((format(printf, 4, 0))) static void add(struct diagnostics *r, str
         return;
 
     *m = head;
+    m->cause = r->cause;
     m->text = (char *)(m + 1);
     WORDS_COPY(m->template, r->template != NULL ? r->template->name : "");
     WORDS_COPY(m->stage, r->stage != NULL ? r->stage->name : "");
@@ -64,12 +55,17 @@ void diagnostics_warn(struct diagnostics *r, enum topic topic, const char *code,
     va_end(ap);
 }
 
-static void write_one(const struct diagnostic *m, struct buf *out)
+const char *diagnostics_heading(enum topic topic)
+{
+    return topics[topic].heading != NULL ? topics[topic].heading : "";
+}
+
+void diagnostics_write_one(const struct diagnostic *m, const char *stage, struct buf *out)
 {
     if (m->template[0] != '\0')
-        buf_printf(out, "template %s%s", m->template, m->stage[0] != '\0' ? ", " : ": ");
-    if (m->stage[0] != '\0')
-        buf_printf(out, "stage %s: ", m->stage);
+        buf_printf(out, "template %s%s", m->template, stage[0] != '\0' ? ", " : ": ");
+    if (stage[0] != '\0')
+        buf_printf(out, "stage %s: ", stage);
     buf_str(out, m->text);
 }
 
@@ -83,31 +79,10 @@ void diagnostics_write(const struct diagnostics *r, struct buf *out)
             if (m->topic != t)
                 continue;
             buf_str(out, m->is_warning ? "  ! " : "    ");
-            write_one(m, out);
+            diagnostics_write_one(m, m->stage, out);
             buf_str(out, "\n");
         }
     }
-}
-
-int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visit, void *arg, struct err *err)
-{
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, (size_t)2 * TEXT_MAX);
-
-    for (enum topic t = 0; t < TOPIC_COUNT; t++)
-        for (const struct diagnostic *m = r->first; m != NULL; m = m->next) {
-            if (m->topic != t || !m->is_warning)
-                continue;
-            text.len = 0;
-            write_one(m, &text);
-            if (buf_ok(&text))
-                visit(arg, topics[t].heading != NULL ? topics[t].heading : "", buf_view(&text));
-        }
-
-    const bool is_complete = buf_ok(&text) && !r->is_out_of_memory;
-    if (!is_complete)
-        return err_nomem(err);
-    return 0;
 }
 
 void diagnostics_write_json(const struct diagnostics *r, struct json *j)

@@ -28,10 +28,21 @@
 enum topic { TOPIC_TABLE(TOPIC_ENUM) TOPIC_COUNT };
 #undef TOPIC_ENUM
 
+struct diagnostic {
+    struct diagnostic *next;
+    enum topic topic;
+    bool is_warning;
+    const char *code;
+    unsigned cause;
+    name_text template, stage;
+    char subject[NOTE_NAME_MAX + 1], *text;
+};
+
 struct diagnostics { /* zeroed: none */
     /* The template and stage that the next diagnostics refer to, or NULL. */
     const struct policy_template *template;
     const struct policy_stage *stage;
+    unsigned cause; /* of the next ones, for a caller that groups them. It is never printed */
 
     size_t count[TOPIC_COUNT], warning_count;
     struct diagnostic *first, *last;
@@ -47,10 +58,9 @@ void diagnostics_warn(struct diagnostics *r, enum topic topic, const char *code,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 void diagnostics_write(const struct diagnostics *r, struct buf *out);
 void diagnostics_write_json(const struct diagnostics *r, struct json *j); /* the key "remarks" */
-/* Visits each warning with its topic's heading, in the order of the text. ERR_NOMEM: some may be missing. */
-typedef void (*diagnostics_visit)(void *arg, const char *heading, struct bytes text);
-MUST_CHECK int diagnostics_each_warning(const struct diagnostics *r, diagnostics_visit visit, void *arg,
-                                        struct err *err);
+const char *diagnostics_heading(enum topic topic);                        /* "" if it has none */
+/* Writes the text after its template and after `stage`, which is usually its own. */
+void diagnostics_write_one(const struct diagnostic *m, const char *stage, struct buf *out);
 void diagnostics_done(struct diagnostics *r);
 
 /* ---- a command's whole output: text in `out`, or one object through `json` */

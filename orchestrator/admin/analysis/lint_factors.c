@@ -91,6 +91,14 @@ static bool is_not_of(const struct factor *leaf, const void *type)
     return leaf->type != type;
 }
 
+bool lint_always_needs_approvals(const struct policy *p)
+{
+    for (size_t i = 0; i < p->template_count; i++)
+        if (lint_template_is_passable(&p->templates[i], is_not_of, &approvals_factor))
+            return false;
+    return true;
+}
+
 static bool is_met_by_anyone(const struct factor *leaf, const void *arg)
 {
     (void)arg;
@@ -147,9 +155,12 @@ static void report_approvers(const struct policy *p, const struct policy_templat
             if (lint_template_is_passable(t, is_met_by_one_approver, who->public))
                 diagnostics_warn(r, TOPIC_ALONE, "approver", who->name,
                                  "approver %s alone can give all required approvals", who->name);
+
+            r->cause = LINT_APPROVER;
             if (!lint_template_is_passable(t, is_met_without_approver, who->public))
                 diagnostics_warn(r, TOPIC_FAILURE, "approver", who->name,
                                  "nothing opens while approver %s is unavailable", who->name);
+            r->cause = LINT_OTHER;
         }
     }
 }

@@ -2,8 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_LINT_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_LINT_INSIDE_H
 
-#include "orchestrator/admin/analysis/policy_context.h"
-#include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/admin/analysis/lint.h"
 
 /* Each of these checks adds its findings to r. README.md says what each file reports. */
 void lint_factors(const struct policy_context *s, struct diagnostics *r); /* what a workload needs to pass */

@@ -224,6 +224,7 @@ static bool report_alone(struct question q, struct diagnostics *r)
         return true;
     }
 
+    r->cause = t.count[ANSWER_YES] > 0 ? LINT_SHARES : LINT_OTHER;
     if (t.count[ANSWER_YES] > 0 && t.is_sealed)
         diagnostics_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
                          t.which[ANSWER_YES].text);
@@ -233,6 +234,7 @@ static bool report_alone(struct question q, struct diagnostics *r)
     else if (t.count[ANSWER_UNKNOWN] > 0)
         diagnostics_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell for %s %s: there are too many combinations",
                          kind, name);
+    r->cause = LINT_OTHER;
     return t.count[ANSWER_YES] + t.count[ANSWER_UNKNOWN] > 0;
 }
 
@@ -243,17 +245,21 @@ static bool report_loss(const struct question *q, bool *ret_tight, struct diagno
     struct visit_stats t = evaluate(q);
     *ret_tight = t.is_tight && t.is_sealed;
 
-    if (t.count[ANSWER_NO] > 0)
+    if (t.count[ANSWER_NO] > 0) {
+        r->cause = LINT_MEMBERS;
         diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
                          t.is_sealed ? t.which[ANSWER_NO].text : "any secret");
-    else if (!can_confirm(q, audit_of(q->template)))
+    } else if (!can_confirm(q, audit_of(q->template))) {
+        r->cause = LINT_MIRRORS;
         diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few mirrors are left to confirm an entry%s",
                          kind, name, can_confirm(q, AUDIT_MAJORITY) ? "; enough are left for audit: majority" : "");
-    else if (t.count[ANSWER_UNKNOWN] > 0)
+    } else if (t.count[ANSWER_UNKNOWN] > 0) {
         diagnostics_warn(r, TOPIC_FAILURE, "unknown", name, "cannot tell for %s %s: there are too many combinations",
                          kind, name);
-    else
+    } else {
         return false;
+    }
+    r->cause = LINT_OTHER;
     return true;
 }
 

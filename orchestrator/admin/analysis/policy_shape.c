@@ -7,6 +7,7 @@
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/cli/description.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -120,19 +121,24 @@ bool policy_shape_is_better(const struct policy_shape *chosen, const struct poli
     return rc == 0 && score(chosen) > score(&tried);
 }
 
+bool policy_shape_is_safe(const struct policy_shape *shape)
+{
+    return shape->separates_operators && shape->survives_node && shape->survives_operator;
+}
+
 void policy_shape_warn(const struct policy_shape *shape, const char *policy)
 {
-    const char *flaws[] = {
-        !shape->separates_operators ? "one operator's nodes are enough to open its secrets" : NULL,
-        !shape->survives_node ? "the failure of one node closes its secrets" : NULL,
-        shape->survives_node && !shape->survives_operator ? "the loss of one operator closes its secrets" : NULL};
-    for (size_t i = 0; i < COUNT_OF(flaws); i++)
-        if (flaws[i] != NULL)
-            (void)fprintf(
-                stderr,
-                "enfilade: warning: the roster is too small for policy %s: %s. A safe default needs HSM nodes "
-                "of three operators, and four mirrors\n",
-                policy, flaws[i]);
+    struct description flaws = {""};
+    if (!shape->separates_operators)
+        description_add(&flaws, "", "one operator's nodes are enough to open its secrets");
+    if (!shape->survives_node)
+        description_add(&flaws, ", and ", "the failure of one node closes its secrets");
+    else if (!shape->survives_operator)
+        description_add(&flaws, ", and ", "the loss of one operator closes its secrets");
+
+    if (!policy_shape_is_safe(shape))
+        (void)fprintf(stderr, "enfilade: warning: the roster is too small for policy %s: %s. A safe default needs %s\n",
+                      policy, flaws.text, POLICY_SHAPE_SAFE_NETWORK);
 }
 
 void policy_shape_write_head(const struct policy_shape *shape, struct buf *out)

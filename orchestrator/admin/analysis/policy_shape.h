@@ -5,6 +5,7 @@
 #include "common/documents/document.h"
 
 #define POLICY_SHAPE_STAGES_MAX 2u
+#define POLICY_SHAPE_SAFE_NETWORK "HSM nodes of three operators, and four mirrors"
 
 struct policy_shape {
     size_t stage_count;
@@ -23,6 +24,7 @@ struct policy_shape policy_shape_for_keys(const struct policy_shape *chosen);
 /* Does `chosen` meet more of those aims than a policy with the stages, needs and separation of `other`? */
 bool policy_shape_is_better(const struct policy_shape *chosen, const struct policy_shape *other,
                             const struct document *roster);
+bool policy_shape_is_safe(const struct policy_shape *shape); /* Does it meet the first three aims? */
 /* Says on stderr which aims the roster is too small for. */
 void policy_shape_warn(const struct policy_shape *shape, const char *policy);
 

@@ -42,6 +42,7 @@ target_sources(enf_admin PRIVATE
   describe_in_force.c
   describe_key.c
   describe_leaver.c
+  describe_lint.c
   describe_new_values.c
   describe_old_policies.c
   describe_owners.c

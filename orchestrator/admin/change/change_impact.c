@@ -300,7 +300,9 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
 
     check_policies(c, w);
     if (!change_guard_has_policies(shelf_last_status(live->shelf))) {
-        change_words_add(w, WORDS_SECRETS, "There are none yet, because the network has no policy.");
+        w->omits_secrets = w->is_grouped;
+        if (!w->omits_secrets)
+            change_words_add(w, WORDS_SECRETS, "There are none yet, because the network has no policy.");
         return 0;
     }
 

@@ -18,6 +18,7 @@ static const struct {
     {"in_force", "Already in force", NULL},
     {"changes", "What changes", NULL},
     {"access", "Who gains and loses access", NULL},
+    {"stronger", "What becomes stronger", NULL},
     {"weaker", "What becomes weaker", "Nothing."},
     {"warnings", "Warnings", NULL},
     {"secrets", "Secrets", "None becomes unavailable or loses redundancy."},
@@ -47,6 +48,11 @@ enum words_section change_words_typed(const struct change_words *w)
     return w->is_short ? WORDS_ACCESS : WORDS_WEAKER;
 }
 
+enum words_section change_words_stronger(const struct change_words *w)
+{
+    return w->is_grouped ? WORDS_STRONGER : WORDS_ACCESS;
+}
+
 void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy)
 {
     if (w->grants == NULL)
@@ -70,6 +76,19 @@ void change_words_add(struct change_words *w, enum words_section section, const 
     buf_printable(&w->lines[section], BYTES(line, (size_t)len));
     buf_str(&w->lines[section], "\n");
     free(line);
+}
+
+json_t *change_words_list(json_t *names, const char *last_separator)
+{
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, SECTION_MAX);
+    size_t left_count = json_object_size(names);
+    for (EACH_MEMBER(i, names)) {
+        buf_str(&text, json_object_iter_key(i));
+        if (--left_count > 0)
+            buf_str(&text, left_count == 1 ? last_separator : ", ");
+    }
+    return json_string(buf_cstr(&text));
 }
 
 /* ---- folding */
@@ -142,7 +161,8 @@ void change_words_write(const struct change_words *w, struct buf *out)
     struct bytes line;
     for (size_t i = 0; i < WORDS_SECTIONS; i++) {
         out->failed |= !buf_ok(&w->lines[i]);
-        if (w->lines[i].len == 0 && sections[i].if_empty == NULL)
+        const bool is_optional = sections[i].if_empty == NULL || (i == WORDS_SECRETS && w->omits_secrets);
+        if (w->lines[i].len == 0 && is_optional)
             continue;
 
         buf_printf(out, "\n%s\n", sections[i].heading);

@@ -10,6 +10,7 @@ enum words_section {
     WORDS_IN_FORCE,
     WORDS_CHANGES,
     WORDS_ACCESS,
+    WORDS_STRONGER,
     WORDS_WEAKER,
     WORDS_WARNINGS,
     WORDS_SECRETS,
@@ -32,9 +33,12 @@ struct change_words {
     bool repairs_nothing;             /* none of a replaced node's shares can move */
     bool skips_repair;                /* for change_impact: describe the secrets as if nobody repaired them */
     struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
+    bool gives_access;                /* to a person, a node or a workload */
+    bool omits_secrets;               /* the text has no such section, unless that has a line */
     bool has_many_removals;           /* or only moves to hardware keys. A brief description counts what they keep */
     bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
+    bool is_grouped; /* a brief description for a signer, which has one sentence for all that have the same cause */
 };
 
 void change_words_init(struct change_words *w);
@@ -45,7 +49,12 @@ void change_words_add(struct change_words *w, enum words_section section, const 
 /* Returns the section for what follows directly from an addition or removal. That is no surprise to a signer who has
  * typed it. */
 enum words_section change_words_typed(const struct change_words *w);
+/* Returns the section for a gain in safety that the JSON has always listed under `access`. */
+enum words_section change_words_stronger(const struct change_words *w);
 void change_words_add_grant(struct change_words *w, const char *workloads, const char *prefix, const char *policy);
+
+/* Returns all keys of the object as a JSON string, such as "a, b or c" for " or ". NULL means that memory ran out. */
+struct json_t *change_words_list(struct json_t *names, const char *last_separator);
 
 /* Joins the lines that differ only in a prefix, except those that list what changes. The result has every prefix. */
 void change_words_fold(struct change_words *w);

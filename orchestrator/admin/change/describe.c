@@ -10,6 +10,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/describe_inside.h"
@@ -59,16 +60,35 @@ static int add_node(const char *verb, const struct document *roster, const struc
     return 0;
 }
 
-static int describe_node(const struct change *c, const struct change_document *d, const struct roster_node *n,
-                         struct change_words *w, struct err *err)
+static void describe_new_hsms(const struct change_document *d, struct change_words *w)
+{
+    json_auto_t *nodes = json_object();
+    const struct roster *next = &d->next->roster;
+    for (const struct roster_node *n = next->nodes; n < next->nodes + next->count; n++) {
+        const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
+        if ((n->roles & NODE_HSM) == 0 || (old != NULL && (old->roles & NODE_HSM) != 0))
+            continue;
+
+        json_auto_t *part = json_pack("{s++b}", n->name, " of operator ", n->operator_, true);
+        w->lines[WORDS_ACCESS].failed |= json_object_update(nodes, part) != 0;
+        w->gives_access = true;
+    }
+
+    if (w->is_grouped && json_object_size(nodes) > 1) {
+        json_auto_t *list = change_words_list(nodes, " and ");
+        change_words_add(w, change_words_typed(w), "Nodes %s can receive shares of secrets from now on.",
+                         list != NULL ? json_string_value(list) : "that this change adds");
+        return;
+    }
+    for (EACH_MEMBER(i, nodes))
+        change_words_add(w, change_words_typed(w), "Node %s can receive shares of secrets from now on.",
+                         json_object_iter_key(i));
+}
+
+static int describe_node(const struct change_document *d, const struct roster_node *n, struct change_words *w,
+                         struct err *err)
 {
     const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
-    const bool is_first = c != NULL && c->base_root->root.is_founding;
-    const bool is_new_hsm = (n->roles & NODE_HSM) != 0 && (old == NULL || (old->roles & NODE_HSM) == 0);
-    if (is_new_hsm && !is_first)
-        change_words_add(w, change_words_typed(w), "Node %s of operator %s can receive shares of secrets from now on.",
-                         n->name, n->operator_);
-
     if (old == NULL)
         return add_node("Add", d->next, n, w, err);
     char fields[ROSTER_ENTRY_CHANGES_MAX];
@@ -121,9 +141,11 @@ int describe_roster(const struct change *c, const struct change_document *d, str
                          n->name);
     }
 
+    if (c == NULL || !c->base_root->root.is_founding)
+        describe_new_hsms(d, w);
     for (size_t i = 0; i < next->count; i++) {
         const struct roster_node *n = &next->nodes[i];
-        TRY(describe_node(c, d, n, w, err));
+        TRY(describe_node(d, n, w, err));
         TRY(describe_attestation(c, roster_find(d->before, bytes_str(n->name)), n, w, err));
     }
 
@@ -304,7 +326,10 @@ static int describe_document(const struct change *c, const struct shelf *live, s
     if (d->next->type == DOCUMENT_REMOVAL) /* it is described with the root that names it */
         return 0;
 
-    describe_version(d, w);
+    const bool is_obvious = c->base_root->root.is_founding && d->next->expires_ms == LIFETIME_ENDLESS &&
+                            (d->before == NULL || d->before->expires_ms == LIFETIME_ENDLESS);
+    if (!w->is_grouped || !is_obvious)
+        describe_version(d, w);
     switch (d->next->type) {
     case DOCUMENT_ROOT:
         describe_root(d->before, d->next, r, w);

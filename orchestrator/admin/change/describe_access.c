@@ -1,4 +1,4 @@
-/* describe_access: compares who can open what before and after a change, and adds lint's warnings. */
+/* describe_access: compares who can open what before and after a change. */
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/repair.h"
@@ -6,7 +6,6 @@
 #include "common/documents/shelf_parts.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_findings.h"
-#include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_base.h"
@@ -22,7 +21,6 @@
 #include <string.h>
 
 #define ENVELOPES_MAX 1024u /* that differ in who holds them */
-#define WARNINGS_SHOWN 16u  /* of one policy */
 
 struct comparison {
     struct compared both;
@@ -36,7 +34,6 @@ struct comparison {
     struct change_repairs repairs;
     struct access_findings gained, lost, remaining; /* the last has all that is true after the change */
     struct access_findings unrepaired; /* after the change, but before the shares of dead nodes are repaired */
-    size_t folded_count; /* warnings that the change does not affect, and that a brief description only counts */
 };
 
 /* ---- the two states */
@@ -350,21 +347,77 @@ static int compare_people(struct comparison *k, const struct compared_policy *po
     return 0;
 }
 
+static bool differ_only_in_person(const struct access_finding *a, const struct access_finding *b)
+{
+    return a->way == b->way && a->fix == b->fix && a->policy_count == b->policy_count &&
+           str_equal(a->first_policy, b->first_policy);
+}
+
+/* Makes one finding of those that differ only in the person, as long as the names fit. */
+static void join_people(struct access_findings *list)
+{
+    size_t count = 0;
+    for (const struct access_finding *f = list->at; f < list->at + list->count; f++) {
+        struct access_finding *to = list->at;
+        const size_t added_len = strlen(" or ") + strlen(f->who);
+        while (to < list->at + count &&
+               !(differ_only_in_person(to, f) && strlen(to->who) + added_len < sizeof(to->who)))
+            to++;
+
+        struct description who = {""};
+        description_add(&who, "", "%s or %s", to->who, f->who);
+        if (to < list->at + count)
+            WORDS_COPY(to->who, who.text);
+        else
+            list->at[count++] = *f;
+    }
+    list->count = count;
+}
+
+/* Names in one line all who could read alone before the change, and still can. */
+static void describe_known_readers(const struct comparison *k, struct change_words *w)
+{
+    json_auto_t *now = json_object(), *later = json_object();
+    for (const struct access_finding *f = k->remaining.at; f < k->remaining.at + k->remaining.count; f++)
+        if (f->way->effect <= ACCESS_READS_LATER && access_findings_match(&k->gained, f) == NULL)
+            w->lines[WORDS_WARNINGS].failed |=
+                json_object_set(f->way->effect == ACCESS_READS ? now : later, f->who, json_true()) != 0;
+
+    const char *when = json_object_size(later) > 0 ? " that is stored later" : "";
+    if (json_object_size(now) > 0 && json_object_size(later) > 0)
+        when = ", or one that is stored later";
+    (void)json_object_update(now, later);
+    if (json_object_size(now) == 0)
+        return;
+
+    json_auto_t *names = change_words_list(now, " or ");
+    change_words_add(w, WORDS_WARNINGS, "As before, %s alone can read a secret%s. --full says how.",
+                     names != NULL ? json_string_value(names) : "somebody", when);
+}
+
+static void describe_known_people(const struct comparison *k, struct change_words *w)
+{
+    if (w->is_brief && w->gives_access)
+        describe_known_readers(k, w);
+
+    for (const struct access_finding *f = k->remaining.at; f < k->remaining.at + k->remaining.count; f++)
+        if (!w->is_brief && access_findings_match(&k->gained, f) == NULL)
+            change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->fix);
+}
+
 static void describe_people(struct comparison *k, struct change_words *w)
 {
+    describe_known_people(k, w);
+    if (w->is_grouped) {
+        join_people(&k->gained);
+        join_people(&k->unrepaired);
+        join_people(&k->lost);
+    }
+
     for (const struct access_finding *f = k->gained.at; f < k->gained.at + k->gained.count; f++)
         change_words_add(w, WORDS_WEAKER, "From now on, %s. %s.", access_findings_describe(f).text, f->fix);
     for (const struct access_finding *f = k->unrepaired.at; f < k->unrepaired.at + k->unrepaired.count; f++)
         change_words_add(w, WORDS_WEAKER, "Until the repair is done, %s.", access_findings_describe(f).text);
-
-    for (const struct access_finding *f = k->remaining.at; f < k->remaining.at + k->remaining.count; f++) {
-        if (access_findings_match(&k->gained, f) != NULL)
-            continue;
-        if (w->is_brief)
-            k->folded_count++;
-        else
-            change_words_add(w, WORDS_WARNINGS, "As before, %s. %s.", access_findings_describe(f).text, f->fix);
-    }
 
     if (k->has_more_envelopes)
         change_words_add(w, WORDS_WARNINGS,
@@ -381,7 +434,8 @@ static void describe_people(struct comparison *k, struct change_words *w)
     }
 
     for (const struct access_finding *f = k->lost.at; f < k->lost.at + k->lost.count; f++)
-        change_words_add(w, WORDS_ACCESS, "It is no longer true that %s.", access_findings_describe(f).text);
+        change_words_add(w, change_words_stronger(w), "It is no longer true that %s.",
+                         access_findings_describe(f).text);
 }
 
 static bool loses_person(const struct document *before, const struct document *after)
@@ -413,82 +467,7 @@ static void describe_unknown_operators(const struct access_network *before, cons
         change_words_add(w, WORDS_WARNINGS, "%s", text.text);
 }
 
-/* ---- lint */
-
-struct warnings {
-    const char *policy;
-    struct change_words *words;
-    struct buf old; /* a line for each warning about the current version */
-    size_t count, folded_count;
-};
-
-static void remember_warning(void *arg, const char *heading, struct bytes text)
-{
-    struct warnings *k = arg;
-    (void)heading;
-    buf_printf(&k->old, "%.*s\n", PRINTF_BYTES(text));
-}
-
-static void add_warning(void *arg, const char *heading, struct bytes text)
-{
-    struct warnings *k = arg;
-    bool is_old = false;
-    struct bytes line;
-    for (struct cursor c = {buf_view(&k->old)}; cursor_line(&c, &line) == 0;)
-        is_old |= bytes_equal(line, text);
-
-    k->folded_count += is_old;
-    k->count += !is_old;
-    if (!is_old && k->count <= WARNINGS_SHOWN)
-        change_words_add(k->words, WORDS_WARNINGS, "Policy %s: %s: %.*s.", k->policy, heading, PRINTF_BYTES(text));
-}
-
-static int each_warning(const struct access_network *n, const struct document *policy, diagnostics_visit visit,
-                        struct warnings *k, struct err *err)
-{
-    const struct policy_context context = {.policy = policy,
-                                           .roster = n->roster,
-                                           .root = (struct document *)n->root,
-                                           .inventory = (struct document *)n->inventory,
-                                           .status = (struct document *)n->status};
-    struct diagnostics found = {.first = NULL};
-    lint_policy(&context, policy->name, &found);
-    const int rc = diagnostics_each_warning(&found, visit, k, err);
-    diagnostics_done(&found);
-    return rc;
-}
-
-/* `add` writes a new policy with the default stages, so the warnings that it shares with one in force are about the
- * network. Returns NULL if every warning counts as new. */
-static const struct document *find_precedent(const struct comparison *k, const struct compared_policy *p, bool is_short)
-{
-    if (p->version[BEFORE] != NULL || !is_short)
-        return p->version[BEFORE];
-
-    const struct prefix_policies *before = &k->both.in_force[BEFORE];
-    for (size_t i = 0; i < before->count; i++)
-        if (!before->at[i].claim.is_old && prefix_policies_prefix_of(before, before->at[i].document) != NULL)
-            return before->at[i].document;
-    return NULL;
-}
-
-static int describe_warnings(struct comparison *k, const struct compared_policy *p, struct change_words *w,
-                             struct err *err)
-{
-    struct warnings found = {.policy = p->version[AFTER]->name, .words = w};
-    buf_init(&found.old, DOCUMENT_MAX);
-    const struct document *precedent = find_precedent(k, p, w->is_short);
-    if (w->is_brief && precedent != NULL) /* after a failure, fewer warnings are folded */
-        (void)!each_warning(&k->both.network[BEFORE], precedent, remember_warning, &found, NULL);
-    const int rc = each_warning(&k->both.network[AFTER], p->version[AFTER], add_warning, &found, err);
-    buf_done(&found.old);
-
-    k->folded_count += found.folded_count;
-    if (found.count > WARNINGS_SHOWN)
-        change_words_add(w, WORDS_WARNINGS, "Policy %s has %zu more warnings, which `enfilade policy lint` shows.",
-                         found.policy, found.count - WARNINGS_SHOWN);
-    return rc;
-}
+/* ---- the whole comparison */
 
 static int compare(struct comparison *k, struct remote *r, struct change_words *w, struct err *err)
 {
@@ -522,15 +501,7 @@ static int compare(struct comparison *k, struct remote *r, struct change_words *
     describe_unknown_operators(&k->both.network[BEFORE], &k->both.network[AFTER], w);
     for (size_t i = 0; i < k->both.policy_count; i++)
         describe_approvers(&k->both, &k->both.policies[i], w);
-
-    for (const struct compared_policy *p = k->both.policies; p < k->both.policies + k->both.policy_count; p++)
-        if (p->has_new_rules && p->version[AFTER] != NULL)
-            TRY(describe_warnings(k, p, w, err));
-
-    if (k->folded_count > 0)
-        change_words_add(w, WORDS_WARNINGS, "This change does not affect %zu earlier warning%s, which --full shows.",
-                         k->folded_count, description_plural(k->folded_count));
-    return 0;
+    return describe_lint(&k->both, w, err);
 }
 
 static void close_side(struct compared *both, enum side side)

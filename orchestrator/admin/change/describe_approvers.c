@@ -2,6 +2,7 @@
 #include "common/base/duration.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -157,9 +158,10 @@ static void describe_first(const struct compared_policy *p, const struct workloa
             access_names_add(&prefixes, json_object_iter_key(i));
 
     if (k->all.count > 0)
-        change_words_add(w, WORDS_WARNINGS, "%s must now wait for people to approve each request under policy %s%s%s.",
-                         access_names_describe(&k->all).text, k->policy->name,
-                         prefixes.count > 0 ? ", which protects " : "",
+        change_words_add(w, WORDS_WARNINGS, "%s %s for people to approve each request under policy %s%s%s.",
+                         access_names_describe(&k->all).text,
+                         lint_always_needs_approvals(k->policy) ? "must now wait" : "may now have to wait",
+                         k->policy->name, prefixes.count > 0 ? ", which protects " : "",
                          prefixes.count > 0 ? access_names_describe(&prefixes).text : "");
 }
 
@@ -193,7 +195,7 @@ void describe_approvers(const struct compared *both, const struct compared_polic
                              after->name);
         (void)describe_missing(after, before, WORDS_WEAKER, "now accepts a key", w);
         describe_workloads_of_leavers(both, p, w);
-    } else if (before != NULL && w->is_short) { /* a file may ask for approvals only in some cases */
+    } else if (before != NULL) {
         describe_first(p, &k, w);
     }
 }

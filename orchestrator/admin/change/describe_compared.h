@@ -42,6 +42,10 @@ void describe_prefixes_for_put(const struct compared *k, struct change_words *w)
 bool describe_old_policy_is_affected(const struct compared *k, const char *policy);
 void describe_old_policies(const struct compared *k, struct change_words *w);
 
+/* ---- describe_lint.c */
+
+MUST_CHECK int describe_lint(const struct compared *both, struct change_words *w, struct err *err);
+
 /* ---- describe_new_values.c */
 
 void describe_new_values(const struct compared *k, struct change_words *w);

@@ -72,6 +72,7 @@ static bool has_new_values(const json_t *was, const json_t *is)
 
 struct findings {
     struct access_names unchecked, checked_less;
+    json_t *copied; /* the workloads whose values come from another policy, in groups that get one sentence each */
     bool has_enrolled_values, has_further_values; /* the latter for a workload that the policy named before */
 };
 
@@ -98,16 +99,37 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
     found->has_further_values |= source == NULL && was != NULL;
     const struct document *status = k->network[AFTER].status;
     const bool is_revoked = status != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(workload));
-    if (source != NULL)
-        change_words_add(w, was != NULL ? WORDS_WEAKER : WORDS_ACCESS,
-                         "Policy %s accepts %s with the PCR values that policy %s has for it.%s",
-                         p->version[AFTER]->name, workload, source,
-                         is_revoked ? " That has no effect, because the workload is removed or revoked." : "");
+    if (source == NULL)
+        return;
+
+    struct description key = {""};
+    description_add(&key, "", "%s %d %d %s", source, was != NULL, is_revoked, w->is_grouped ? "" : workload);
+    json_auto_t *part = json_pack("{s{sssbsbs{sb}}}", key.text, "source", source, "was_named", was != NULL,
+                                  "is_revoked", is_revoked, "workloads", workload, true);
+    w->lines[WORDS_ACCESS].failed |= json_object_update_recursive(found->copied, part) != 0;
+}
+
+static void describe_copied(const char *policy, const json_t *group, struct change_words *w)
+{
+    json_t *workloads = json_object_get(group, "workloads");
+    json_auto_t *names = change_words_list(workloads, " and ");
+    const bool is_one = json_object_size(workloads) == 1;
+    struct description remark = {""};
+    if (json_is_true(json_object_get(group, "is_revoked")))
+        description_add(&remark, "", " That has no effect, because the %s removed or revoked.",
+                        is_one ? "workload is" : "workloads are");
+
+    w->lines[WORDS_ACCESS].failed |= names == NULL;
+    change_words_add(w, json_is_true(json_object_get(group, "was_named")) ? WORDS_WEAKER : WORDS_ACCESS,
+                     "Policy %s accepts %s with the PCR values that policy %s has for %s.%s", policy,
+                     names != NULL ? json_string_value(names) : "", json_string_value(json_object_get(group, "source")),
+                     is_one ? "it" : "them", remark.text);
 }
 
 void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w)
 {
-    struct findings found = {.has_enrolled_values = false};
+    json_auto_t *copied = json_object();
+    struct findings found = {.copied = copied};
     json_t *entries = entries_of(p, AFTER);
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
@@ -117,6 +139,8 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
     }
 
     const char *policy = p->version[AFTER]->name;
+    for (EACH_MEMBER(i, copied))
+        describe_copied(policy, json_object_iter_value(i), w);
     if (found.unchecked.count > 0)
         change_words_add(w, WORDS_WEAKER,
                          "Policy %s admits %s without checking a TPM or other evidence, so a copy of the workload's "

@@ -1,4 +1,5 @@
-/* describe_new_values: says where the values that are put after a change tolerate fewer failures than those before. */
+/* describe_new_values: says where the values that are put after a change tolerate more or fewer failures than before.
+ */
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
@@ -36,10 +37,10 @@ static void compare_prefix(const struct compared *k, const char *prefix, json_t 
 
     const int before = policy_fit_tolerance(was, roster_on(k, BEFORE), k->network[BEFORE].status);
     const int after = policy_fit_tolerance(is, roster_on(k, AFTER), k->network[AFTER].status);
-    if (after >= before)
+    if (after == before || (after > before && after <= 0))
         return;
 
-    const bool fits = can_be_fitted(k, is);
+    const bool fits = after < before && can_be_fitted(k, is);
     struct description key = {""};
     description_add(&key, "", "%d %d %d", before, after, fits);
     if (json_object_get(groups, key.text) == NULL)
@@ -61,6 +62,12 @@ static void describe_group(json_t *group, struct change_words *w)
         const char *prefix = json_string_value(json_array_get(prefixes, i));
         buf_printf(&list, "%s%s", i > 0 ? ", " : "", prefix[0] != '\0' ? prefix : "all other names");
         buf_printf(&option, "%s%s", i > 0 ? "," : "", prefix[0] != '\0' ? prefix : "''");
+    }
+
+    if (after > before) {
+        change_words_add(w, WORDS_STRONGER, "The number of node failures that new values of %.*s tolerate rises to %d.",
+                         PRINTF_BYTES(list), after);
+        return;
     }
 
     struct description effect = {""};

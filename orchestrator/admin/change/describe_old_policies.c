@@ -40,6 +40,30 @@ static bool has_quota(const struct policy *policy)
     return false;
 }
 
+static void describe_needs(const struct document *was, const struct document *own, const char *prefix,
+                           struct change_words *w)
+{
+    const unsigned needed = policy_fit_count_nodes(own), was_needed = policy_fit_count_nodes(was);
+    const char *operators = policy_fit_separates_operators(own) ? " of at least two operators" : "";
+    const bool gains_operator = policy_fit_separates_operators(own) && !policy_fit_separates_operators(was);
+    if (needed > was_needed)
+        change_words_add(w, change_words_stronger(w), "New values of %s need %u nodes%s instead of %u.", prefix, needed,
+                         operators, was_needed);
+    else if (needed < was_needed)
+        change_words_add(w, WORDS_WEAKER, "New values of %s need %u node%s instead of %u.", prefix, needed,
+                         description_plural(needed), was_needed);
+    else if (!gains_operator)
+        change_words_add(w, WORDS_ACCESS, "New values of %s still need %u node%s%s.", prefix, needed,
+                         description_plural(needed), operators);
+    if (needed <= was_needed && gains_operator)
+        change_words_add(w, WORDS_STRONGER, "New values of %s need %u nodes%s.", prefix, needed, operators);
+
+    if (tolerance_audit_level(own) < tolerance_audit_level(was))
+        change_words_add(w, WORDS_WEAKER, "New values of %s open with fewer cosignatures of the log entry.", prefix);
+    if (tolerance_audit_level(own) > tolerance_audit_level(was))
+        change_words_add(w, WORDS_STRONGER, "New values of %s open only once more nodes have the log entry.", prefix);
+}
+
 static void describe_fitting(const struct compared_policy *old, const struct document *own, const char *prefix,
                              struct change_words *w)
 {
@@ -50,15 +74,7 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
         change_words_add(w, WORDS_WARNINGS, "These stay under policy %s, " MOVING ": %s.", name,
                          describe_versions(old->old_versions, prefix).text);
 
-    const unsigned needed = policy_fit_count_nodes(own), was_needed = policy_fit_count_nodes(old->version[BEFORE]);
-    if (needed > was_needed)
-        change_words_add(w, WORDS_ACCESS, "New values of %s need %u nodes%s instead of %u.", prefix, needed,
-                         policy_fit_separates_operators(own) ? " of at least two operators" : "", was_needed);
-    if (needed < was_needed)
-        change_words_add(w, WORDS_WEAKER, "New values of %s need %u node%s instead of %u.", prefix, needed,
-                         description_plural(needed), was_needed);
-    if (tolerance_audit_level(own) < tolerance_audit_level(old->version[BEFORE]))
-        change_words_add(w, WORDS_WEAKER, "New values of %s open with fewer cosignatures of the log entry.", prefix);
+    describe_needs(old->version[BEFORE], own, prefix, w);
     if (has_quota(&own->policy) && has_quota(&old->version[AFTER]->policy))
         change_words_add(
             w, WORDS_WEAKER,

@@ -4,6 +4,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/cli/description.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -34,6 +35,20 @@ static bool repeats_root_role(const struct document *root, enum role role)
            memcmp(a->keys, b->keys, b->count * sizeof(*b->keys)) == 0;
 }
 
+static void describe_holders(const struct document *root, enum role role, struct change_words *w)
+{
+    const struct role_keys *b = &root->root.role[role];
+    struct description head = {""};
+    description_add(&head, "", "%s (%u of %zu must sign) include", role_words[role].people, b->threshold, b->count);
+
+    const bool is_list = w->is_grouped && b->count > 1;
+    if (is_list)
+        change_words_add(w, WORDS_CHANGES, "%s:", head.text);
+    for (size_t i = 0; i < b->count; i++)
+        change_words_add(w, WORDS_CHANGES, "%s %s%s", is_list ? " " : head.text, describe_key(root, &b->keys[i]).text,
+                         is_list ? "" : ".");
+}
+
 /* The founder alone chose the keys of the founding root. Its successor is therefore described in full. */
 static void describe_first_roles(const struct document *next, struct change_words *w)
 {
@@ -44,13 +59,11 @@ static void describe_first_roles(const struct document *next, struct change_word
             continue;
         }
 
-        const struct role_keys *b = &next->root.role[role];
-        for (size_t i = 0; i < b->count; i++)
-            change_words_add(w, WORDS_CHANGES, "%s (%u of %zu must sign) include %s.", role_words[role].people,
-                             b->threshold, b->count, describe_key(next, &b->keys[i]).text);
+        describe_holders(next, role, w);
     }
 
-    if (subjects.count > 0)
+    const bool is_usual = subjects.count == ROLE_COUNT - 2 && !repeats_root_role(next, ROLE_STATUS);
+    if (subjects.count > 0 && !(w->is_grouped && is_usual))
         change_words_add(w, WORDS_CHANGES, "The administrators decide on %s.", access_names_describe(&subjects).text);
 }
 
@@ -89,11 +102,33 @@ static void describe_role(const struct document *before, const struct document *
                          "Each key counts, so do not sign if one person would have two of them.",
                          role_words[role].people, b->threshold, b->count, a->threshold, a->count);
 
+    w->gives_access |= new_count > 0;
     const bool is_enough = new_count >= b->threshold;
     if (new_count > 0 && !before->root.is_founding && !is_repeated)
         change_words_add(w, is_enough ? WORDS_WEAKER : change_words_typed(w), "%s have %zu new key%s%s.",
                          role_words[role].people, new_count, description_plural(new_count),
                          is_enough ? ", which is enough to sign without any earlier key" : "");
+}
+
+static void describe_roles(const struct document *before, const struct document *next, struct change_words *w)
+{
+    const size_t said_len = w->lines[WORDS_CHANGES].len + w->lines[WORDS_WEAKER].len;
+    describe_role(before, next, ROLE_ROOT, w);
+    const bool has_changed = w->lines[WORDS_CHANGES].len + w->lines[WORDS_WEAKER].len > said_len;
+
+    struct access_names repeating = {.count = 0};
+    for (enum role role = ROLE_ROOT + 1; role < ROLE_COUNT; role++) {
+        const bool is_repeated =
+            role != ROLE_STATUS && repeats_root_role(before, role) && repeats_root_role(next, role);
+        if (w->is_grouped && is_repeated)
+            access_names_add(&repeating, role_name(role));
+        else
+            describe_role(before, next, role, w);
+    }
+
+    if (has_changed && repeating.count > 0)
+        change_words_add(w, WORDS_CHANGES, "What changes for the root role also changes for the %s role%s.",
+                         access_names_describe(&repeating).text, description_plural(repeating.count));
 }
 
 /* A change that leaves such a role as it is weakens nothing. `network status` keeps warning of it. */
@@ -171,7 +206,9 @@ static void describe_admission(const struct root *before, const struct root *nex
     if (before->admits_enrolled_keys || !next->admits_enrolled_keys)
         return;
 
-    change_words_add(w, WORDS_CHANGES, "Enrolled workloads connect with their keys, and need no certificate.");
+    const bool is_usual = before->is_founding && next->device_ca_count == 0;
+    if (!(w->is_grouped && is_usual))
+        change_words_add(w, WORDS_CHANGES, "Enrolled workloads connect with their keys, and need no certificate.");
     if (!before->is_founding)
         change_words_add(w, WORDS_WEAKER,
                          "The inventory role alone admits a workload, even if its certificate has expired or its CA "
@@ -198,12 +235,10 @@ void describe_root(const struct document *before, const struct document *next, s
     if (!before->root.is_founding && next->root.is_founding)
         change_words_add(w, WORDS_WEAKER, "The root is marked as a founding root.");
 
-    if (before->root.is_founding && !next->root.is_founding) {
+    if (before->root.is_founding && !next->root.is_founding)
         describe_first_roles(next, w);
-    } else {
-        for (enum role role = 0; role < ROLE_COUNT; role++)
-            describe_role(before, next, role, w);
-    }
+    else
+        describe_roles(before, next, w);
 
     describe_spare_key(&before->root, &next->root, w);
     describe_auditors(before, next, w);

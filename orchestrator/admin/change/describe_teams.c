@@ -377,6 +377,7 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                                 change_key_name(c->network, &line->key),
                                 &teams,
                                 w};
+        w->gives_access |= line->role != TEAM_REMOVED;
         if (line->role == TEAM_REMOVED)
             describe_removal(&leaver, r);
         else if (!w->is_short || !root->before->root.is_founding)

@@ -242,7 +242,8 @@ static void describe_step(const struct compared *both, const struct compared_pol
     }
 }
 
-static void describe_gains(const struct compared_policy *p, const struct difference *d, struct change_words *w)
+static void describe_gains(const struct compared *both, const struct compared_policy *p, const struct difference *d,
+                           struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[AFTER], p->prefixes[AFTER]);
     const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
@@ -268,8 +269,13 @@ static void describe_gains(const struct compared_policy *p, const struct differe
         change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
                          secrets.text);
 
-    /* The signers of `add` have typed the names, and a fitted policy has those of the old one. */
-    const size_t typed_count = w->is_short ? d->gained[GAIN_NAMED].count + d->gained[GAIN_UNMEASURED].count : 0;
+    /* Any edit of a policy may admit more, unless it takes workloads out. */
+    w->gives_access |= gained_count > 0 || is_opened || (p->has_new_rules && d->lost.count == 0);
+
+    /* The signers of `add` have typed the names, and a fitted policy has those of the old one. The first change has no
+     * earlier state to weaken. */
+    const bool is_expected = w->is_short || (w->is_grouped && both->change->base_root->root.is_founding);
+    const size_t typed_count = is_expected ? d->gained[GAIN_NAMED].count + d->gained[GAIN_UNMEASURED].count : 0;
     if (gained_count > typed_count || is_opened)
         change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
     if (p->has_new_rules && policy_devices_admits_nobody(p->version[AFTER]))
@@ -386,6 +392,7 @@ static void describe_moved(const struct compared *both, const struct compared_po
 
     change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
     note_grants(p, prefixes, &d->kept, w);
+    w->gives_access = true;
 }
 
 /* The signatures that a change needs follow from its documents alone, so the list of signers lacks these owners. */
@@ -403,7 +410,7 @@ static void describe_policy_difference(const struct compared *both, struct compa
                                        const struct difference *d, struct change_words *w)
 {
     if (p->version[AFTER] != NULL) {
-        describe_gains(p, d, w);
+        describe_gains(both, p, d, w);
         describe_step(both, p, &d->enrolled, w);
     }
     if (p->version[AFTER] != NULL && p->has_new_rules)

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define ANSWER_WAIT_MS 30000u
+#define QUIET_MS 5000u /* before the user is told what the command waits for */
 #define CROWD_WAIT_MS (JOIN_ITEMS_POLL_MS_MAX + ANSWER_WAIT_MS)
 #define CROWD_MIN 16u /* so many workloads behind one address find the nodes busy, and poll less often */
 #define BATCH_MAX 64u
@@ -93,12 +94,10 @@ static int post_challenge(struct remote *r, struct search *s, uint8_t ret_expect
 static int challenge(struct remote *r, struct join_proof *p, const struct join_device_options *o, struct err *err)
 {
     struct join_workload w;
-    const struct tpm_proof_options tpm = {.roots = o->ek_roots};
+    const struct tpm_proof_options tpm = {.roots = o->ek_roots, .is_quiet = true};
     struct search s = {.network = r->network, .wanted = &p->device, .tpm = &tpm, .found = &w};
 
     TRY(secret_setup(err));
-    (void)fprintf(stderr, "enfilade: challenging the TPM of %s\n", p->device.id);
-
     join_workload_init(&w);
     enroll_file_init(&s.challenge);
     int rc = post_challenge(r, &s, p->expected, &p->why);
@@ -168,6 +167,7 @@ static int await_answers(struct remote *r, struct join_proof *proofs, size_t cou
 {
     uint64_t news_ms = clock_system_monotonic_ms();
     unsigned wait_ms = ANSWER_WAIT_MS;
+    bool has_explained = false;
     for (;;) {
         const struct answers a = read_answers(r, proofs, count);
         const uint64_t now = clock_system_monotonic_ms();
@@ -178,6 +178,11 @@ static int await_answers(struct remote *r, struct join_proof *proofs, size_t cou
             news_ms = now;
         if (a.request_count >= CROWD_MIN)
             wait_ms = CROWD_WAIT_MS;
+
+        if (!has_explained && now - news_ms >= QUIET_MS) {
+            (void)fputs("enfilade: waiting for the TPM of each new workload, where `enroll` must be running\n", stderr);
+            has_explained = true;
+        }
 
         const bool is_over = now - news_ms >= wait_ms;
         if (is_over && a.failure.code != 0)
@@ -211,7 +216,14 @@ int join_device_prove(struct remote *r, struct join_proof *proofs, size_t count,
         if (challenge_count % BATCH_MAX == 0) /* the first answers may expire before the last challenge is made */
             (void)read_answers(r, proofs, i + 1);
     }
-    return challenge_count > 0 ? await_answers(r, proofs, count, err) : 0;
+    if (challenge_count == 0)
+        return 0;
+
+    TRY(await_answers(r, proofs, count, err));
+    if (o->ek_roots.count == 0)
+        (void)fprintf(stderr, "enfilade: warning: nothing proves that %s genuine; give --ek-roots\n",
+                      challenge_count == 1 ? "this TPM is" : "these TPMs are");
+    return 0;
 }
 
 /* ---- the certificate */

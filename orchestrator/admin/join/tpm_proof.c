@@ -82,7 +82,7 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
 int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request, struct err *err)
 {
     if (o->roots.count == 0) {
-        if (!is_software_named(o))
+        if (!o->is_quiet && !is_software_named(o))
             (void)fputs("enfilade: warning: nothing proves that this TPM is genuine: name its vendor's certificates "
                         "with --ek-roots\n",
                         stderr);

@@ -15,6 +15,7 @@ struct tpm_proof_options {
     const char *tcti, *ak, *ek, *ek_cert;
     struct cli_list roots;
     bool software;
+    bool is_quiet;    /* without roots: the caller warns, once for all TPMs */
     struct tpm *kept; /* NULL, or that TPM, which the caller keeps so that it derives its keys only once */
 };
 

@@ -171,7 +171,7 @@ class Accident(unittest.TestCase):
         net.new_workload("mail-1")
         read = net.agree("add --team mail/=carol,bob --workloads mail-1 --for mail/")[0]
         self.assertEqual(section(read, "What becomes weaker"), "  Nothing.", read)
-        self.assertRegex(section(read, "Warnings"), r"\A *This change does not affect \d+ earlier warnings, which --full shows.\Z")
+        self.assertNotIn("\nWarnings\n", read)
 
         for word, hint in (("Shop/", "lower case"), ("/shop/", "begin with a slash"), ("'shop/*'", "no star")):
             self.assertIn(hint, self.refused(f"add --workloads web-1 --for {word}"))

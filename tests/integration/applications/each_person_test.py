@@ -169,7 +169,8 @@ class EachPerson(unittest.TestCase):
 
     def note_description(self, text):
         text = " ".join(text.split())
-        self.announced |= {(who, deed, policy) for who, deed, _, policy in re.findall(f"From now on, {FINDING}", text)}
+        for others, last, deed, _, policy in re.findall(rf"From now on, ((?:\w+ or )*){FINDING}", text):
+            self.announced |= {(who, deed, policy) for who in (others + last).split(" or ")}
         return text
 
     def change(self, command):
@@ -253,7 +254,7 @@ class EachPerson(unittest.TestCase):
         self.put("shop/bob")
         self.check("Carol hands it back, and keeps a backup", everything)
         with self.subTest("the former operator is not forgotten"):
-            self.assertNotIn("no longer true that carol alone can read", said)
+            self.assertNotRegex(said, r"no longer true that [\w ]*carol( or \w+)* alone can read")
             self.assertIn("The former operator of n2 (carol) still has a valid share.", self.net.do("bob", "secret show shop/db").out)
 
         self.net.do("n2", "node rotate keys", code=None)
@@ -346,8 +347,8 @@ class EachPerson(unittest.TestCase):
         command = "add --replace n3=n5 --nodes n5=bob"
         said = " ".join(self.net.do("alice", f"{command} --dry-run --full", stdin=self.net.typed_for(f"enfilade {command}")).out.split())
         self.assertIn("cannot be repaired", said)
-        self.assertNotIn("bob alone can read a secret under", said)
-        self.assertIn("From now on, alice alone can destroy", said)
+        self.assertNotRegex(said, r"bob( or \w+)* alone can read a secret under")
+        self.assertRegex(said, r"From now on, (\w+ or )*alice( or \w+)* alone can destroy")
 
     def test_each_person_gets_exactly_what_is_reported(self):
         self.begin(Applications(), grown.THREE_OPERATORS)

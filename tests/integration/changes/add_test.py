@@ -78,8 +78,9 @@ class Add(unittest.TestCase):
         self.assertEqual(terminal.ends(), 0, terminal.seen)
         print(shown)
         self.assertNotRegex(shown, HASH)
-        for words in ("add alice, bob and carol", "frank operates: add n4", f"web-1 {wording.CAN_NOW_OPEN}", "2 of alice, bob, carol; and frank"):
+        for words in ("add alice, bob and carol", "frank operates: add n4", f"web-1 {wording.CAN_NOW_OPEN}"):
             self.assertIn(words, shown)
+        self.assertIn("Still to sign: 1 of bob, carol; and frank.", terminal.seen)
 
         (w.dir / "lines").write_text(lines)
         redirected = Terminal(["/bin/sh", "-c", f"{BIN}/enfilade {FIRST} <{w.dir}/lines"], w.env_of("carol"))

@@ -104,17 +104,16 @@ class Conditions(Case):
         self.assertEqual(section(shown, "What changes")[1:], [f"Policy frank: gate: PCR 12 is now {A}"])
         self.assertEqual(section(shown, wording.WEAKER_HEADING), ["Nothing."])
 
-    def test_warnings_that_the_change_does_not_affect_take_one_line(self):
+    def test_warnings_that_the_change_does_not_cause_need_full(self):
         self.edit_policy(lambda draft: pcrs(draft["stages"][0])[0]["values"].append(A))
         old = section(self.shown("--full"), "Warnings")
         self.assertEqual(len(old), 2)
-        folded = "This change does not affect 2 earlier warnings, which --full shows."
-        self.assertEqual(section(self.shown(), "Warnings"), [folded])
+        self.assertEqual(section(self.shown(), "Warnings"), [])
 
         self.edit_policy(lambda draft: [stage.update(operators=[name]) for stage, name in zip(draft["stages"], ("alice", "bob"))])
         new = [line for line in section(self.shown("--full"), "Warnings") if line not in old]
-        self.assertNotEqual(new, [])
-        self.assertEqual(section(self.shown(), "Warnings")[:-1], new)
+        self.assertEqual(len(new), 7, "two nodes, their regions and operators, and the lack of a spare")
+        self.assertEqual(section(self.shown(), "Warnings"), ["Policy frank: no secret opens without node n1 or without node n2."])
 
     def test_each_added_workload_takes_one_line_with_its_fingerprint(self):
         counts = []

@@ -126,9 +126,10 @@ class Defaults(Case):
             self.w.describe("nodes", node)
         file["owners"].append({"holder": "carol", "prefix": "lab/"})
         self.set_for("pay-1", "pay/", "lab/")
-        said = self.w.plan("c1", "--dry-run", code=None).err
-        self.assertIn("too small for policy carol: one operator's nodes are enough", said)
-        self.assertIn("too small for policy carol: the failure of one node closes", said)
+        said = " ".join(json.loads(self.w.plan("c1", "--dry-run", "--allow-outage").out)["warnings"])
+        self.assertRegex(said, r"Policy carol: Who could open alone: operator \w+ could hold enough shares")
+        self.assertIn("the loss of one node can block it", said)
+        self.assertIn("too small for a safe policy", said)
 
     def step_7_one_node_may_fail_and_put_then_warns(self):
         self.w.kill("n2")

@@ -223,10 +223,7 @@ static int write_policy(struct planning *p, const struct file_owner *wanted, con
 
     json_auto_t *rules = policy_first_rules(&first);
     const struct policy_prefix claim = policy_prefix_claim(o->prefix);
-    TRY(plan_add_rules(p, stem, rules, &claim, err));
-    if (!is_for_keys)
-        policy_shape_warn(&first.shape, p->policies[p->policy_count - 1].document->name);
-    return 0;
+    return plan_add_rules(p, stem, rules, &claim, err);
 }
 
 static int add_first(struct planning *p, const struct file_owner *wanted, const struct root_owner *o, struct err *err)

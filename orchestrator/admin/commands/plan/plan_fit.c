@@ -36,7 +36,6 @@ static int fit(struct planning *p, const char *prefix, const struct policy_shape
 
     struct policy_prefix claim = policy_prefix_claim(prefix);
     TRY(plan_add_rules(p, prefix[0] != '\0' ? prefix : old->document->name, rules, &claim, err));
-    policy_shape_warn(best, p->policies[p->policy_count - 1].document->name);
 
     claim.is_old = true;
     return policy_draft_set_prefix(&old->document, &claim, p->now_ms, err);

@@ -314,27 +314,28 @@ void change_session_say(const struct change_session *s, const char *format, ...)
     (void)fflush(stdout);
 }
 
-static bool is_of_administrators(const struct change *c, const struct change_need *n)
+static bool is_of_administrators(const struct document *root, const struct change_need *n)
 {
-    const struct role_keys *role = &c->base_root->root.role[ROLE_ROOT];
+    const struct role_keys *role = &root->root.role[ROLE_ROOT];
     bool is_same = n->threshold == role->threshold && n->count == role->count;
     for (size_t i = 0; i < n->count; i++)
         is_same &= role_keys_include(role, n->keys[i].public);
     return is_same;
 }
 
-/* The administrators get one line for all of their roles. */
+/* The present administrators get one line for all of their roles, and so do the next ones. */
 static void write_signers(const struct change_signatures *s, struct buf *out)
 {
     buf_str(out, "\nWho must sign\n");
-    bool has_administrators = false;
+    bool has_administrators[2] = {false, false};
     for (const struct change_need *n = s->needs; n < s->needs + s->need_count; n++) {
         const char *who = str_equal(n->what, "holder") ? "owners" : n->what;
-        if (is_of_administrators(s->change, n)) {
-            if (has_administrators)
+        const bool is_new = !is_of_administrators(s->change->base_root, n);
+        if (!is_new || is_of_administrators(s->change->phases[s->change->phase_count - 1].root, n)) {
+            if (has_administrators[is_new])
                 continue;
-            has_administrators = true;
-            who = "administrators";
+            has_administrators[is_new] = true;
+            who = is_new ? "new administrators" : "administrators";
         }
 
         buf_printf(out, "  %s: ", who);
@@ -348,13 +349,6 @@ static void write_signers(const struct change_signatures *s, struct buf *out)
         }
         buf_str(out, "\n");
     }
-}
-
-static void write_missing(const struct change_signatures *s, struct buf *out)
-{
-    buf_str(out, "\nWho must still sign\n  ");
-    change_signatures_write_missing_names(s, out);
-    buf_str(out, "\n");
 }
 
 static void write_conflict(const struct pending_change *p, const struct pending_change *other, struct buf *out)
@@ -402,10 +396,8 @@ static void write_text(const struct change_session *s, struct buf *out)
         buf_str(out, CHANGE_UNKNOWN_ENDING ".\n");
 
     change_words_write(&s->words, out);
-    if (!s->words.is_short)
+    if (!s->words.is_brief || s->opened_key == NULL) /* a command that signs ends with those who are still missing */
         write_signers(&p->signatures, out);
-    else if (!change_signatures_are_complete(&p->signatures))
-        write_missing(&p->signatures, out);
 
     for (size_t i = 0; i < s->pending.count; i++)
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
@@ -481,6 +473,7 @@ int change_session_show(struct change_session *s, struct err *err)
     const struct pending_change *p = s->chosen;
     change_words_init(&s->words);
     s->words.is_brief = !s->is_full && !s->json;
+    s->words.is_grouped = s->words.is_brief;
     s->words.is_short = s->words.is_brief && s->is_compared;
     s->has_words = true;
     if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)

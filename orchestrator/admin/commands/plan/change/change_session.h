@@ -15,7 +15,8 @@
 #define CHANGE_SESSION_FULL_ROW(type, s) \
     OPTION_FLAG(type, s.is_full, "full", \
                 "Also show examples of what a policy newly admits, the lines of its text that differ, the hashes of " \
-                "workloads' keys, and the warnings that the change does not affect. --json always has these. " \
+                "workloads' keys, each warning by itself, and those that the change does not cause. " \
+                "--json always has these. " \
                 "Under \"Already in force\", it lists every owner, workload and policy.")
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */

@@ -543,8 +543,10 @@ int edit_session_run(struct edit_session *e, struct err *err)
     TRY(check_grants(e, err));
     if (!e->is_forced)
         TRY(check_harm(e, key->public, err));
-    if (e->is_dry_run)
+    if (e->is_dry_run) {
+        change_signing_say_missing(s);
         return 0;
+    }
 
     struct bytes record = BYTES_NONE;
     if (change_signatures_find(&s->chosen->signatures, key->public) != NULL)
