@@ -43,6 +43,7 @@ class Recovery(unittest.TestCase):
         w.sign("grace", OWNER)
         w.settle()
         cls.states.append(cls.listed())
+        cls.table = w.on(OWNER, "secret", "list").out
         w.on(OWNER, "recover", "export", "before")
         cls.lint = json.loads(w.on(OWNER, "policy", "lint", cls.signed_policy(), "--documents", "before", "--json").out)["remarks"]
         cls.resealed = cls.reseal("shop/old")
@@ -149,6 +150,7 @@ class Recovery(unittest.TestCase):
     def test_secrets_show_whether_they_can_be_recovered(self):
         self.assertEqual([states["shop/old"] for states in self.states], ["none", "missing", "current"])
         self.assertEqual(self.states[2], dict.fromkeys(VALUES, "current") | {"shop/never": "missing"})
+        self.assertRegex(self.table, r"none of their policy's recovery keys, so put or reseal them: shop/never, shop/old\.\n\Z")
         self.assertIn("resealed, version 2", self.resealed)
         self.assertEqual(self.opened.encode(), VALUES["shop/db"])
         self.assertRegex(self.exported, r"^shop/never: .*put or reseal it\n.*: 5\. Recovery keys can open 4 ")
