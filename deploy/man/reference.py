@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # reference: rewrites those parts of deploy/manual/reference that the sources determine.
-"""Run it after you have changed an error, a limit, a metric or an alert. The test `commands.manual` fails until you have.
+"""Run it after you have changed an error, a limit, a metric, a finding or an alert. The test `commands.manual` fails until you have.
 
 Cells that the sources do not determine, such as the remedy for an error, are kept. Write them in the page."""
 import pathlib
@@ -64,14 +64,28 @@ def alert_section(rule: dict[str, object]) -> str:
     return f"\n### {rule['alert']}\n\n*{labels['severity'].capitalize()}, {delay}.* {advice.replace('../reference/', '')}\n"
 
 
+def finding_rows() -> Rows:
+    """Returns the name, states, meaning and cure of each row of FINDING_TABLE."""
+    header = (TOP / "orchestrator/admin/commands/status/finding_names.h").read_text()
+    joined = re.sub(r'"\s*"', "", header.replace("\\\n", ""))
+    rows = []
+    for name, mildest, worst, meaning, cure in re.findall(r'X\((\w+),\s+(\w+),\s+(\w+),\s+"([^"]*)",\s+"([^"]*)"\)', joined):
+        states = ["note" if state == "OK" else state.lower() for state in dict.fromkeys((mildest, worst))]
+        rows.append([f"`{name.lower().replace('_', '-')}`", " to ".join(states), meaning, cure])
+    if len(rows) != len(re.findall(r"\bX\([A-Z]", header)):
+        raise ValueError("a row of FINDING_TABLE has another form than X(NAME, STATE, STATE, text, text)")
+    return rows
+
+
 def metrics_page(text: str) -> str:
-    """The series come from their HELP lines, and the alerts, which end the page, from alerts.yml."""
+    """The series come from their HELP lines, the findings from FINDING_TABLE, and the alerts, which end the page, from alerts.yml."""
     source = (TOP / "node/metrics/prometheus.c").read_text()
     labels = {row[0]: row[1] for row in read_table(text, "Series")}
     rows = []
     for name, literals in re.findall(r'(?:gauge|counter|family)\(\s*out,(?: "histogram",)? "(\w+)",((?:\s*"[^"]*")+)\)', source):
         rows.append([f"`{name}`", labels.get(f"`{name}`", ""), "".join(re.findall(r'"([^"]*)"', literals))])
     rules = yaml.safe_load((TOP / "deploy/monitoring/alerts.yml").read_text())["groups"][0]["rules"]
+    text = with_table(text, "Findings", finding_rows())
     before_alerts = with_table(text, "Series", rows).partition("\n### Enfilade")[0]
     return before_alerts + "".join(alert_section(rule) for rule in rules)
 

@@ -114,9 +114,14 @@ int level_check_nodes(const struct client_config *config, const struct shelf *s,
     return rc;
 }
 
+bool level_check_is_signer_old(const struct msg_signer *signer, uint64_t level)
+{
+    return signer->level < level && signer->level < LEVEL_SSHSIG; /* later levels change nothing for a signer */
+}
+
 int level_check_signer(const struct msg_signer *signer, uint64_t level, struct err *err)
 {
-    if (signer->level < level && signer->level < LEVEL_SSHSIG) /* later levels change nothing for a signer */
+    if (level_check_is_signer_old(signer, level))
         return err_set(err, ERR_VERSION,
                        "the signer %.*s still runs release 0.%llu; upgrade its host, and run `systemctl restart "
                        "enfilade-signer` there",

@@ -19,6 +19,7 @@ MUST_CHECK int level_check_nodes(const struct client_config *config, const struc
 
 /* ERR_VERSION: this signer service runs a release below that level, or cannot renew the status. */
 MUST_CHECK int level_check_signer(const struct msg_signer *signer, uint64_t level, struct err *err);
+bool level_check_is_signer_old(const struct msg_signer *signer, uint64_t level); /* the first of those causes */
 /* The same for every signer service that a node has listed at the last remote_sync. */
 MUST_CHECK int level_check_signers(const struct remote *r, unsigned level, struct err *err);
 

@@ -86,10 +86,12 @@ struct survey_expiry {
 };
 
 struct survey_finding {
+    const char *name; /* for programs; see commands/status/finding_names.h */
     enum survey_state state;
     const char *node; /* or NULL */
     const char *text; /* printable ASCII */
     const char *line; /* for people: the text, shared with equal findings; NULL if an earlier line includes it */
+    const char *subject, *cause; /* with equal causes, they share a line in the short report; subject may be NULL */
 };
 
 /* It borrows from the remote, which must not be synchronised while the survey is in use. */
@@ -104,6 +106,7 @@ struct survey {
     struct survey_node *nodes;  /* in the roster's order */
     struct impact_node *impact; /* likewise */
     size_t node_count;
+    size_t hsm_count;             /* only `network status` sets it */
     char signer[SURVEY_TEXT_MAX]; /* who has the lease at a majority, or "" */
 
     struct survey_secret *secrets; /* the worst first, and the expired ones last */

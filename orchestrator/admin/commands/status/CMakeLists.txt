@@ -14,6 +14,7 @@ target_sources(enfilade-admin PRIVATE
   survey_command.c
   survey_copies.c
   survey_dates.c
+  survey_expiries.c
   survey_findings.c
   survey_fitting.c
   survey_json.c

@@ -159,9 +159,9 @@ static void print_gaps(const struct exposure_report *x, size_t node, const char 
         (void)fprintf(out, "%s reported only its first envelopes: more may be exposed\n", name);
 }
 
-void exposure_report_print(const struct exposure_report *x, FILE *out)
+void exposure_report_print_envelopes(const struct exposure_report *x, FILE *out)
 {
-    size_t envelopes = 0, keys = 0;
+    size_t envelopes = 0;
     for (size_t i = 0; i < x->count; i++)
         envelopes += print_envelopes(x, answer_of(x, i), out);
     if (envelopes > 0)
@@ -171,15 +171,29 @@ void exposure_report_print(const struct exposure_report *x, FILE *out)
                       "publishes the result. Then run `enfilade document status --withdraw-older` with a status key, "
                       "which closes the earlier versions of all secrets\n",
                       LEVEL_BOUND);
+}
 
+void exposure_report_print_keys(const struct exposure_report *x, FILE *out)
+{
+    size_t keys = 0;
     for (size_t i = 0; i < x->count; i++)
         keys += print_keys(x, answer_of(x, i), x->names[i], out);
     if (keys > 0)
         (void)fprintf(out, "the owner key alone can allow such a key to be used under any template. On its node, run "
                            "`enfilade-tokend key` again with --weakest TEMPLATE\n");
+}
 
+void exposure_report_print_gaps(const struct exposure_report *x, FILE *out)
+{
     for (size_t i = 0; i < x->count; i++)
         print_gaps(x, i, x->names[i], out);
+}
+
+void exposure_report_print(const struct exposure_report *x, FILE *out)
+{
+    exposure_report_print_envelopes(x, out);
+    exposure_report_print_keys(x, out);
+    exposure_report_print_gaps(x, out);
 }
 
 /* ---- JSON */

@@ -22,8 +22,12 @@ void exposure_report_add(struct exposure_report *x, const char *node, struct mes
 
 /* Is a generation of this envelope exposed? */
 bool exposure_report_has(const struct exposure_report *x, struct bytes owner, struct bytes id);
-/* Prints each envelope once, each key with its node, and the remedy. Prints nothing if there are none. */
-void exposure_report_print(const struct exposure_report *x, FILE *out);
+/* These print each envelope once, or each key with its node, and then the remedy. They print nothing if there are none.
+ */
+void exposure_report_print_envelopes(const struct exposure_report *x, FILE *out);
+void exposure_report_print_keys(const struct exposure_report *x, FILE *out);
+void exposure_report_print_gaps(const struct exposure_report *x, FILE *out); /* what the nodes have not reported */
+void exposure_report_print(const struct exposure_report *x, FILE *out);      /* all three */
 /* Writes the JSON keys `exposed_envelopes`, `unprotected_keys` and `exposure_checked` of one node. */
 void exposure_report_json(const struct exposure_report *x, size_t node, struct json *j);
 

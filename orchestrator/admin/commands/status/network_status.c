@@ -170,12 +170,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct survey_options *o = arguments;
     struct client_config *c = NULL;
-    const bool all = o->all || o->key != NULL || o->html != NULL;
+    const bool all = o->all || o->full || o->key != NULL || o->html != NULL;
     (void)operands;
     if (o->watch && (o->json || o->envelopes))
         return err_set(err, ERR_USAGE, "network status: --watch cannot be combined with --json or --envelopes");
     if (o->local && all)
-        return err_set(err, ERR_USAGE, "network status: --local cannot be combined with --all, --key or --html");
+        return err_set(err, ERR_USAGE,
+                       "network status: --local cannot be combined with --all, --full, --key or --html");
 
     o->config = cli_config(o->config);
     TRY(config_load(o->config, &c, err));
@@ -197,6 +198,9 @@ static const struct command_option options[] = {
     OPTION_FLAG(
         struct survey_options, local, "local",
         "Report on the nodes of this host, with either kind of client.yaml, and print the hashes that verify a proof."),
+    OPTION_FLAG(struct survey_options, full, "full",
+                "Also show all expiry dates, each way in which one person can read or destroy a secret, and a finding "
+                "for each secret or policy that a cause affects. Implies --all."),
     OPTION_TEXT(struct survey_options, key, "key", "KEY", "Log in at the nodes with this key. Implies --all."),
     OPTION_TEXT(struct survey_options, html, "html", "FILE",
                 "Also write the report as one page that needs no other file. Implies --all."),
@@ -218,7 +222,8 @@ const struct command command_network_status = {
                    "as on a workload, the exit code is 4.",
     .notes = "The report on the whole network needs level 3. A node counts as serving if its port for workloads "
              "answers this machine and the node reports no obstacle. The report shows nodes that lag or disagree, the "
-             "status signer, pending changes, expiries, and each secret at risk with its owner. The exit code is 0 if "
+             "status signer, pending changes, near expiries, and the secrets at risk with their owners. In the JSON, "
+             "each finding has a name, which enfilade-metrics(7) explains. The exit code is 0 if "
              "its last line begins with `ok` or `warning`, and 4 for `degraded` or `outage`.\n"
              "\n"
              "In the report on this host, the exit code is 4 if a node does not answer, has no token, lacks mirrors, "

@@ -115,7 +115,7 @@ static bool can_anybody_read(const struct access_findings *all)
     return false;
 }
 
-static struct description summary_of(const struct survey *s)
+static struct description who_can(const struct survey *s)
 {
     struct description names = {""}, text = {""};
     for (size_t i = 0; i < s->access.count; i++)
@@ -137,7 +137,12 @@ static struct description summary_of(const struct survey *s)
         description_add(&text, "", "Without a valid status, it is not known who can read or destroy secrets.");
     else
         description_add(&text, "", ACCESS_NOBODY "%s.", scope);
+    return text;
+}
 
+static struct description summary_of(const struct survey *s)
+{
+    struct description text = who_can(s);
     if (has_earlier_versions(s))
         description_add(&text, " ", "Earlier versions of secrets were not examined.");
     if (s->network.root != NULL && s->network.root->root.team_line_count > 0)
@@ -155,22 +160,43 @@ static struct description unknown_operators_of(const struct survey *s)
 void survey_access_find(struct survey *s)
 {
     const struct access_finding *f = first_unintended(&s->access);
-    if (f != NULL && !s->is_development)
-        findings_add(s, SURVEY_WARNING, NULL, "%s. %s%s", access_findings_describe(f).text, f->fix,
-                     s->access.count > 1 ? ". This report lists more such ways" : "");
+    if (f == NULL || s->is_development)
+        return;
+
+    const char *fix = f->fix;
+    if (s->hsm_count == 1 && str_equal(f->way->code, "shares"))
+        fix = "Put only trial values into this network until you have grown it (manual: Grow it with two colleagues)";
+    findings_add(s, FINDING_ACCESS_SINGLE_PERSON, NULL, "%s. %s%s", access_findings_describe(f).text, fix,
+                 s->access.count > 1 ? ". There are more such ways, which --full lists" : "");
 }
 
-void survey_access_write(const struct survey *s, struct buf *out)
+/* Does the finding say that this person can read, and is there nobody else? */
+static bool has_finding_said_all(const struct access_findings *all)
+{
+    const struct access_finding *f = first_unintended(all);
+    for (size_t i = 1; i < all->count; i++)
+        if (is_first_of_person(all, i))
+            return false;
+    return f != NULL && f->way->effect == ACCESS_READS && !all->has_more;
+}
+
+void survey_access_write(const struct survey *s, bool is_full, struct buf *out)
 {
     if (s->is_development) {
-        buf_str(out, "\nThis is a development network. Whoever can read its directory can read every secret.\n");
+        buf_printf(out, "%sThis is a development network. Whoever can read its directory can read every secret.\n",
+                   is_full ? "\n" : "");
         return;
     }
 
+    if (is_full) {
+        buf_printf(out, "\n%s\n", summary_of(s).text);
+        for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++)
+            buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->fix);
+    } else if (s->access.count > 0 && !has_finding_said_all(&s->access)) {
+        buf_printf(out, "%s\n", who_can(s).text);
+    }
+
     const struct description unknown = unknown_operators_of(s);
-    buf_printf(out, "\n%s\n", summary_of(s).text);
-    for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++)
-        buf_printf(out, "  %s. %s.\n", access_findings_describe(f).text, f->fix);
     if (unknown.text[0] != '\0')
         buf_printf(out, "%s\n", unknown.text);
 }

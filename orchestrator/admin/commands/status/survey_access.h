@@ -9,7 +9,8 @@
  * Errors: those of access_open, and ERR_NOMEM. */
 MUST_CHECK int survey_access_take(struct survey *s, struct err *err);
 
-void survey_access_write(const struct survey *s, struct buf *out);
+/* Unless `is_full`, it only names the people who can do that alone. */
+void survey_access_write(const struct survey *s, bool is_full, struct buf *out);
 void survey_access_write_html(const struct survey *s, struct buf *out);
 void survey_access_write_json(const struct survey *s, struct json *j); /* the key "access" */
 void survey_access_find(struct survey *s);                             /* adds a finding if one person is enough */

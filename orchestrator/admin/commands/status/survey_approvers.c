@@ -47,8 +47,10 @@ static void check_count(const struct search *s, const struct document *policy)
     bool has_secrets = false;
     for (size_t i = 0; i < s->survey->secret_count; i++)
         has_secrets |= s->survey->secrets[i].policy == policy;
-    findings_add(s->survey, has_secrets ? SURVEY_OUTAGE : SURVEY_WARNING, NULL, "%s",
-                 approver_shortage_describe(s->root, policy, &shortage).text);
+    findings_add_with(
+        s->survey,
+        (struct finding){.name = FINDING_APPROVERS_TOO_FEW, .state = has_secrets ? SURVEY_OUTAGE : SURVEY_WARNING},
+        "%s", approver_shortage_describe(s->root, policy, &shortage).text);
 }
 
 /* ---- people who have left */
@@ -87,10 +89,10 @@ static void warn_of_approver(const struct search *s, const struct document *poli
     const char *text = buf_cstr(&urgent);
     if (text == NULL || status_revokes(s->survey->status, REVOKED_APPROVER, BYTES_OF(key->public)))
         text = "That key is revoked, so fewer people can approve";
-    findings_add(s->survey, SURVEY_WARNING, NULL,
-                 "policy %s has the approver %s, whose key was removed from the network or replaced. %s. %s",
-                 policy->name, change_key_name(policy->network, key),
-                 policy_approvers_advice(s->root, policy, key).text, text);
+    findings_add_with(
+        s->survey, (struct finding){.name = FINDING_APPROVER_LEFT, .policy = policy->name, .cause = key->name},
+        "policy %s has the approver %s, whose key was removed from the network or replaced. %s. %s", policy->name,
+        change_key_name(policy->network, key), policy_approvers_advice(s->root, policy, key).text, text);
 }
 
 struct leaver {
@@ -115,11 +117,13 @@ static void warn_if_of_leaver(void *leaver, const char *workload)
 {
     const struct leaver *k = leaver;
     if (is_of_leaver(k, workload))
-        findings_add(k->search->survey, SURVEY_WARNING, NULL,
-                     "%s can still ask for the secrets of policy %s, although the key of %s was removed or replaced. "
-                     "If that machine has left too, the administrators run `enfilade remove %s`, which closes all "
-                     "secrets for it",
-                     workload, k->policy->name, k->name, workload);
+        findings_add_with(
+            k->search->survey,
+            (struct finding){.name = FINDING_WORKLOAD_PERSON_LEFT, .policy = k->policy->name, .cause = workload},
+            "%s can still ask for the secrets of policy %s, although the key of %s was removed or replaced. "
+            "If that machine has left too, the administrators run `enfilade remove %s`, which closes all "
+            "secrets for it",
+            workload, k->policy->name, k->name, workload);
 }
 
 static void check_key(void *search, const struct note_key *key)
@@ -145,11 +149,13 @@ static void check_key(void *search, const struct note_key *key)
         if (policy->policy.approver_set_count > 0)
             (void)access_workloads_each(&s->survey->network, &policy->policy, NULL, warn_if_of_leaver, &k);
         if (policy_approvers_has_other_use(policy, key))
-            findings_add(s->survey, SURVEY_WARNING, NULL,
-                         "policy %s still trusts a key of %s that was removed from the network or replaced, for "
-                         "example for vouchers. Replace it in the policy's file (manual: A key in a policy must be "
-                         "replaced)",
-                         policy->name, k.name);
+            findings_add_with(
+                s->survey,
+                (struct finding){.name = FINDING_POLICY_KEY_REMOVED, .policy = policy->name, .cause = k.name},
+                "policy %s still trusts a key of %s that was removed from the network or replaced, for "
+                "example for vouchers. Replace it in the policy's file (manual: A key in a policy must be "
+                "replaced)",
+                policy->name, k.name);
     }
 }
 

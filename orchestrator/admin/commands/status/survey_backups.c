@@ -56,21 +56,21 @@ static bool lacks_token(const struct survey *s, const struct survey_node *n)
 }
 
 static const struct {
-    enum survey_state state;
+    enum finding_name name;
     bool (*applies)(const struct survey *s, const struct survey_node *n);
     const char *before, *after; /* the names of the nodes */
 } node_warnings[] = {
-    {SURVEY_WARNING, has_recent_fault, "the data backup of ",
+    {FINDING_DATA_BACKUP_DAMAGED, has_recent_fault, "the data backup of ",
      " is damaged or incomplete, and the last run could not repair it; read `journalctl -u enfilade-backup` there"},
-    {SURVEY_WARNING, is_dated_ahead, "the data backup of ",
+    {FINDING_DATA_BACKUP_DATED_AHEAD, is_dated_ahead, "the data backup of ",
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
-    {SURVEY_WARNING, has_unsaved_keys, "the present keys of ",
+    {FINDING_KEY_BACKUP_MISSING, has_unsaved_keys, "the present keys of ",
      " were never backed up; run `enfilade node backup DIR` there. DIR then holds keys and the PIN, so encrypt it and "
      "move it off the host (manual: Back up)"},
-    {SURVEY_OK, is_local, "the data backup of ",
+    {FINDING_DATA_BACKUP_SAME_FILE_SYSTEM, is_local, "the data backup of ",
      " is on the same file system as the store, so both would be lost together"},
-    {SURVEY_OK, lacks_token, "the key backup of ",
+    {FINDING_KEY_BACKUP_WITHOUT_HSM, lacks_token, "the key backup of ",
      " holds none of the HSM's keys, which only the vendor's tool can save"},
 };
 
@@ -98,18 +98,6 @@ static bool has_any_report(const struct survey *s)
     return false;
 }
 
-/* Below that level, the node with the timer may be of a release that reports no backups. */
-static const char *data_warning(const struct survey *s)
-{
-    const char *node = NULL;
-    const uint64_t time_ms = survey_backups_newest(s, &node);
-    if (time_ms == 0 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE)
-        return "no node that answers has backed up the data; " START_TIMER " on two hosts";
-    if (time_ms > 0 && time_ms + DAY_MS < s->now_ms)
-        return "the newest data backup is older than a day; check enfilade-backup.timer and its journal";
-    return NULL;
-}
-
 /* The second timer is easily forgotten when its host is replaced. A node that does not answer may have one. */
 static bool has_single_data_backup(const struct survey *s)
 {
@@ -119,14 +107,27 @@ static bool has_single_data_backup(const struct survey *s)
     return count == 1 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE;
 }
 
+/* Below that level, the node with the timer may be of a release that reports no backups. */
+static void find_data_backups(struct survey *s)
+{
+    const char *node = NULL;
+    const uint64_t time_ms = survey_backups_newest(s, &node);
+    if (time_ms == 0 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE)
+        findings_add(s, FINDING_DATA_BACKUP_MISSING, NULL,
+                     "no node that answers has backed up the data; " START_TIMER " on two hosts");
+    else if (time_ms > 0 && time_ms + DAY_MS < s->now_ms)
+        findings_add(s, FINDING_DATA_BACKUP_OLD, NULL,
+                     "the newest data backup is older than a day; check enfilade-backup.timer and its journal");
+    else if (has_single_data_backup(s))
+        findings_add(s, FINDING_DATA_BACKUP_SINGLE_HOST, NULL,
+                     "only one host saves the data; " START_TIMER " on a second host");
+}
+
 void survey_backups_find(struct survey *s)
 {
     if (s->is_development || !has_any_report(s))
         return;
-    if (data_warning(s) != NULL)
-        findings_add(s, SURVEY_WARNING, NULL, "%s", data_warning(s));
-    else if (has_single_data_backup(s))
-        findings_add(s, SURVEY_OK, NULL, "only one host saves the data; " START_TIMER " on a second host");
+    find_data_backups(s);
 
     for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
         struct buf line;
@@ -137,7 +138,7 @@ void survey_backups_find(struct survey *s)
 
         const char *text = buf_cstr(&line);
         if (count > 0 && text != NULL)
-            findings_add(s, node_warnings[i].state, NULL, "%s", text);
+            findings_add(s, node_warnings[i].name, NULL, "%s", text);
         buf_done(&line);
     }
 }

@@ -77,9 +77,10 @@ void survey_builds_find(struct survey *survey)
 
     collateral_builds_each(s.remote->shelf, check_factor, &s);
     if (s.err.code != 0)
-        findings_add(survey, SURVEY_WARNING, NULL, "the signed builds could not be read: %s", s.err.text);
+        findings_add_with(survey, (struct finding){.name = FINDING_REPORT_INCOMPLETE, .state = SURVEY_WARNING},
+                          "the signed builds could not be read: %s", s.err.text);
     if (s.found.count > 0)
-        findings_add(survey, SURVEY_WARNING, NULL,
+        findings_add(survey, FINDING_BUILD_PHASES_UNMEASURED, NULL,
                      "with %s, the running system gets the initramfs's secrets if that measures no boot phases. Build "
                      "and sign a new image with the present enfilade-disks, and then revoke the old versions",
                      access_names_describe(&s.found).text);

@@ -28,7 +28,7 @@ static void find_conflict(struct survey *s, const struct pending_change *p)
         if (!change_pending_are_in_conflict(other, p) || other->progress.state == CHANGE_APPLYING)
             continue;
 
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_CHANGE_CONFLICTING, NULL,
                      "the changes %s and %s conflict, so only the first that gets all its signatures is applied, and "
                      "the other must then be proposed again",
                      other->change->id, p->change->id);
@@ -42,7 +42,7 @@ static void find_delay(struct survey *s, const struct pending_change *p)
     const char *state = p->progress.state == CHANGE_APPLYING ? "it is half applied" : "it has all its signatures";
     const char *reason = p->result[0] != '\0' ? p->result : state;
     if (p->result[0] != '\0' || advice.text[0] != '\0')
-        findings_add(s, SURVEY_WARNING, NULL, "change %s is not applied yet: %s%s%s", p->change->id, reason,
+        findings_add(s, FINDING_CHANGE_NOT_APPLIED, NULL, "change %s is not applied yet: %s%s%s", p->change->id, reason,
                      advice.text[0] != '\0' ? ". " : "", advice.text);
 }
 
@@ -66,20 +66,22 @@ static void find_unfinished_replacements(struct survey *s)
         if (roster_find(s->roster, bytes_str(old)) == NULL || change_waiting_successor(&s->changes, old) != NULL)
             continue;
 
-        findings_add(s, SURVEY_WARNING, NULL, "node %s is the successor of %s, but no change is about to remove %s. %s",
-                     successor, old, old, survey_changes_unfinished_advice(old, successor).text);
+        findings_add(s, FINDING_REPLACEMENT_UNFINISHED, NULL,
+                     "node %s is the successor of %s, but no change is about to remove %s. %s", successor, old, old,
+                     survey_changes_unfinished_advice(old, successor).text);
     }
 }
 
 static void add_note(void *survey, const char *text)
 {
-    findings_add(survey, SURVEY_OK, NULL, "%s", text);
+    findings_add(survey, FINDING_CHANGE_LOST, NULL, "%s", text);
 }
 
 void survey_changes_find(struct survey *s)
 {
     if (s->changes_error.code != 0 && s->sync_error.code == 0)
-        findings_add(s, SURVEY_WARNING, NULL, "the pending changes could not be read: %s", s->changes_error.text);
+        findings_add_with(s, (struct finding){.name = FINDING_REPORT_INCOMPLETE, .state = SURVEY_WARNING},
+                          "the pending changes could not be read: %s", s->changes_error.text);
     for (size_t i = 0; i < s->changes.count; i++) {
         if (!change_pending_is_open(&s->changes.at[i]))
             continue;
@@ -89,7 +91,7 @@ void survey_changes_find(struct survey *s)
 
     if (s->waiting_record_count > 0)
         findings_add(
-            s, SURVEY_OK, NULL,
+            s, FINDING_CHANGE_OF_SECRET_WAITING, NULL,
             "%zu %s for the policy role to restore or destroy versions of a secret; see `enfilade change list`",
             s->waiting_record_count, s->waiting_record_count == 1 ? "change waits" : "changes wait");
     if (s->changes_error.code == 0)

@@ -30,7 +30,7 @@ static void find_in_silence(struct survey *s, const struct survey_node *n)
     const int code = s->remote->nodes[n - s->nodes]->err.code;
     const bool differs = !n->clocks_differ && (code == ERR_CLOCK || code == ERR_EXPIRED);
     if (differs && is_shown_by_most(s, s->now_ms))
-        findings_add(s, SURVEY_DEGRADED, n, "%s has a clock that differs from this machine's: " NODE_IS_WRONG,
+        findings_add(s, FINDING_CLOCK_DIFFERENT, n, "%s has a clock that differs from this machine's: " NODE_IS_WRONG,
                      n->entry->name);
 }
 
@@ -39,7 +39,7 @@ static void find_drift(struct survey *s, const struct survey_node *n)
 {
     const uint64_t time_ms = n->view->view.time_ms;
     if (distance_ms(time_ms, s->now_ms) > CLOCK_SKEW_MS / 2)
-        findings_add(s, SURVEY_WARNING, n,
+        findings_add(s, FINDING_CLOCK_DRIFTING, n,
                      "%s has a clock that is more than %u seconds %s this machine's, and the nodes accept %u: "
                      "synchronise both clocks",
                      n->entry->name, CLOCK_SKEW_MS / 2000u, time_ms > s->now_ms ? "ahead of" : "behind",
@@ -57,7 +57,7 @@ static void find_difference(struct survey *s, const struct survey_node *n)
     else if (is_shown_by_most(s, s->now_ms))
         advice = NODE_IS_WRONG;
 
-    findings_add(s, SURVEY_DEGRADED, n, "%s has a clock that is %" PRIu64 " minutes %s this machine's: %s",
+    findings_add(s, FINDING_CLOCK_DIFFERENT, n, "%s has a clock that is %" PRIu64 " minutes %s this machine's: %s",
                  n->entry->name, (difference_ms + MINUTE_MS / 2) / MINUTE_MS,
                  time_ms > s->now_ms ? "ahead of" : "behind", advice);
 }
@@ -68,7 +68,7 @@ void survey_clock_find(struct survey *s, const struct survey_node *n)
     if (n->view == NULL)
         find_in_silence(s, n);
     else if (n->status != NULL && health_report_counter(&n->status->status, "clock_jumped") != 0)
-        findings_add(s, SURVEY_DEGRADED, n,
+        findings_add(s, FINDING_CLOCK_JUMPED, n,
                      "%s has a clock that jumped in the last five minutes: correct it, or wait if it is right now",
                      n->entry->name);
     else if (distance_ms(n->view->view.time_ms, s->now_ms) > CLOCK_SKEW_MS)
@@ -91,7 +91,7 @@ void survey_clock_find_documents(struct survey *s)
             continue;
 
         if (e->type != DOCUMENT_POLICY || change_draft_policy_is_due(s->remote->shelf, d, s->now_ms, lifetime_of(d))) {
-            findings_add(s, SURVEY_WARNING, NULL,
+            findings_add(s, FINDING_DOCUMENT_DATED_AHEAD, NULL,
                          "a clock that was ahead has dated the %s%s%s; run `enfilade plan --renew --sign`",
                          document_type_name(e->type), e->name[0] != '\0' ? " " : "", e->name);
             return;

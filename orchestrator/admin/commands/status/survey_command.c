@@ -125,7 +125,7 @@ static int print_report(const struct survey *s, const struct survey_options *o)
     if (o->json)
         survey_json_write(s, &out);
     else
-        survey_text_write(s, o->watch ? WATCH_SECRETS : SIZE_MAX, &out);
+        survey_text_write(s, o->full, o->watch ? WATCH_SECRETS : SIZE_MAX, &out);
     buf_str(&out, o->watch ? "\n" : "");
 
     int exit_code = cli_print(&out);

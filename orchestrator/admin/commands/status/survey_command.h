@@ -6,7 +6,7 @@
 
 struct survey_options {
     const char *config, *key, *html; /* key and html may be NULL */
-    bool all, local, json, watch, envelopes;
+    bool all, full, local, json, watch, envelopes;
     struct cli_list without;
 };
 

@@ -67,7 +67,7 @@ static bool find_too_few(struct survey *s, const struct log_reports *log, bool i
     if (whole_count >= wanted)
         return false;
 
-    findings_add(s, SURVEY_WARNING, NULL,
+    findings_add(s, FINDING_LOG_COPIES_TOO_FEW, NULL,
                  "%s of %.*s %s complete on only %zu of the %zu nodes that should have a copy, and not on %s. Restore "
                  "or replace no further node until the copies have arrived. If this lasts, check those nodes' "
                  "connections and the space in their stores",

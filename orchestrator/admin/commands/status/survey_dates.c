@@ -27,12 +27,12 @@ static void add(struct dated *list, const char *kind, const char *name, uint64_t
     list->first_ms = list->count++ == 0 ? expires_ms : min_u64(list->first_ms, expires_ms);
 }
 
-static void report(struct survey *s, enum survey_state state, const struct dated *list, const char *remedy)
+static void report(struct survey *s, struct finding finding, const struct dated *list, const char *remedy)
 {
     char first[CLOCK_TEXT_LEN + 1];
     clock_text(list->first_ms, first);
     if (list->count > 0)
-        findings_add(s, state, NULL, UNCHOSEN "%s (the first is %.10s); %s", list->names, first, remedy);
+        findings_add_with(s, finding, UNCHOSEN "%s (the first is %.10s); %s", list->names, first, remedy);
 }
 
 static void find_documents(struct survey *s)
@@ -49,7 +49,8 @@ static void find_documents(struct survey *s)
         else if (!status_halts(s->status, BYTES_NONE, bytes_str(d->name)))
             add(&list, "policy ", d->name, d->expires_ms);
     }
-    report(s, SURVEY_WARNING, &list, "to remove it, sign the signer's proposal, or run `enfilade plan --renew`");
+    report(s, (struct finding){.name = FINDING_DOCUMENT_DATE_UNCHOSEN}, &list,
+           "to remove it, sign the signer's proposal, or run `enfilade plan --renew`");
 }
 
 static void find_secrets(struct survey *s)
@@ -58,7 +59,8 @@ static void find_secrets(struct survey *s)
     for (size_t i = 0; i < s->secret_count; i++)
         if (lifetime_is_old_default(s->secrets[i].envelope))
             add(&list, "secret ", s->secrets[i].name, s->secrets[i].envelope->expires_ms);
-    report(s, SURVEY_WARNING, &list, "to remove it, each owner runs `enfilade renew --keep-dates`");
+    report(s, (struct finding){.name = FINDING_SECRET_DATE_UNCHOSEN, .state = SURVEY_WARNING}, &list,
+           "to remove it, each owner runs `enfilade renew --keep-dates`");
 }
 
 /* An earlier release's reseal kept the date but not the time of issue. Such a date may also have been chosen. */
@@ -71,7 +73,8 @@ static void find_resealed(struct survey *s)
         if (is_resealed && lifetime_of(d) > LIFETIME_OLD_SECRET_MS / 2 && lifetime_of(d) < LIFETIME_OLD_SECRET_MS)
             add(&list, "the resealed secret ", s->secrets[i].name, d->expires_ms);
     }
-    report(s, SURVEY_OK, &list, "unless its owner chose that date, they put the secret again to remove it");
+    report(s, (struct finding){.name = FINDING_SECRET_DATE_UNCHOSEN}, &list,
+           "unless its owner chose that date, they put the secret again to remove it");
 }
 
 static void find_identities(struct survey *s)
@@ -83,7 +86,7 @@ static void find_identities(struct survey *s)
             to_ms < LIFETIME_ENDLESS)
             add(&list, "the identity of ", n->entry->name, to_ms);
     }
-    report(s, SURVEY_OK, &list,
+    report(s, (struct finding){.name = FINDING_NODE_IDENTITY_DATE_UNCHOSEN}, &list,
            "only programs of release 0.6 or earlier check it, so nothing needs to be done unless one will still run "
            "then. In that case, `enfilade node rotate identity` removes it. Rotate and admit one node at a time "
            "(manual: Remove the dates that nobody chose)");

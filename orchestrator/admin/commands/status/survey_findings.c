@@ -5,7 +5,6 @@
 #include "common/base/clock.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
-#include "common/documents/policy_end.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
@@ -26,6 +25,7 @@
 #include "orchestrator/admin/commands/status/survey_clock.h"
 #include "orchestrator/admin/commands/status/survey_copies.h"
 #include "orchestrator/admin/commands/status/survey_dates.h"
+#include "orchestrator/admin/commands/status/survey_expiries.h"
 #include "orchestrator/admin/commands/status/survey_keys.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
@@ -49,22 +49,6 @@
 
 #define CAUSES_MAX 8u /* of closed secrets, each with a line of its own */
 #define TEXT(b) (int)(b).len, (b).len > 0 ? (const char *)(b).p : ""
-
-const char *survey_findings_state_name(enum survey_state state)
-{
-    static const char *const names[] = {"ok", "warning", "degraded", "outage"};
-    return names[state];
-}
-
-const char *survey_findings_label(const struct survey_finding *f)
-{
-    return f->state == SURVEY_OK ? "note" : survey_findings_state_name(f->state);
-}
-
-struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e)
-{
-    return (struct expiry_item){e->type, e->name, e->version, e->expires_ms};
-}
 
 /* ---- nodes */
 
@@ -93,8 +77,9 @@ static void find_cosigning_fault(struct survey *s, const struct survey_node *n)
         const struct bytes why =
             author != n && author->mirror_count > 0 ? survey_nodes_no_cosign(author, n) : BYTES_NONE;
         if (why.len > 0) {
-            findings_add(s, state_of_cause(s, n), n, "%s does not cosign the other nodes' logs: %.*s", n->entry->name,
-                         TEXT(why));
+            findings_add_with(
+                s, (struct finding){.name = FINDING_NODE_NOT_COSIGNING, .state = state_of_cause(s, n), .node = n},
+                "%s does not cosign the other nodes' logs: %.*s", n->entry->name, TEXT(why));
             return;
         }
     }
@@ -107,20 +92,20 @@ static void find_filling_store(struct survey *s, const struct survey_node *n)
 
     const struct description warning = health_report_store_warning(&n->status->status);
     if (warning.text[0] != '\0')
-        findings_add(s, SURVEY_WARNING, n, "%s %s", n->entry->name, warning.text);
+        findings_add(s, FINDING_NODE_STORE_FILLING, n, "%s %s", n->entry->name, warning.text);
 }
 
 static void find_counts_fault(struct survey *s, const struct survey_node *n)
 {
     const uint64_t state = n->status != NULL ? health_report_counter(&n->status->status, "counts_fault") : COUNTS_OK;
     if (state == COUNTS_FULL)
-        findings_add(s, SURVEY_WARNING, n,
+        findings_add(s, FINDING_TOKEND_RECORD_FULL, n,
                      "the tokend of %s has no room to count further secrets by their ids; look for a break-in as "
                      "emergencies.md says, and enlarge its file `" COUNTS_FILE "`",
                      n->entry->name);
     else if (state != COUNTS_OK)
         findings_add(
-            s, SURVEY_WARNING, n,
+            s, FINDING_TOKEND_RECORD_FAILING, n,
             "the tokend of %s cannot count its releases; give it a place for its file `" COUNTS_FILE
             "` as `journalctl -u enfilade-tokend` there says, and restart it, also if it is of an older release",
             n->entry->name);
@@ -130,7 +115,7 @@ static void find_older_release(struct survey *s, const struct survey_node *n)
 {
     const unsigned level = s->remote->nodes[n - s->nodes]->level;
     if (shelf_root(s->remote->shelf)->root.forms == SIGNATURE_ANY_FORM && level > 0 && level < LEVEL_SSHSIG)
-        findings_add(s, SURVEY_DEGRADED, n,
+        findings_add(s, FINDING_NODE_RELEASE_OLD, n,
                      "%s runs release 0.%u, which cannot verify what hardware keys sign; upgrade it now",
                      n->entry->name, level);
 }
@@ -154,25 +139,40 @@ static struct description remedy_for(const struct survey *s, const struct survey
     return remedy;
 }
 
+static void find_state_fault(struct survey *s, const struct survey_node *n)
+{
+    static const struct {
+        enum finding_name name;
+        const char *verb;
+    } faults[] = {
+        [SURVEY_UNCONFIRMED] = {FINDING_NODE_UNCONFIRMED, "refuses some workloads"},
+        [SURVEY_UNKNOWN] = {FINDING_NODE_UNKNOWN, "answers, but did not report its state"},
+        [SURVEY_REFUSING] = {FINDING_NODE_REFUSING, "refuses every workload"},
+        [SURVEY_UNREACHABLE] = {FINDING_NODE_UNREACHABLE, "is unreachable"},
+        [SURVEY_REVOKED] = {FINDING_NODE_REVOKED, "is revoked"},
+        [SURVEY_EXCLUDED] = {FINDING_NODE_EXCLUDED, "is excluded"},
+    };
+    if (n->state == SURVEY_SERVING)
+        return;
+
+    struct finding f = {.name = faults[n->state].name, .node = n};
+    if (n->state == SURVEY_UNREACHABLE || (n->state == SURVEY_REFUSING && !lacks_only_mirrors(s, n)))
+        f.state = state_of_cause(s, n);
+
+    const bool only_stores = n->state == SURVEY_REFUSING && (n->entry->roles & NODE_HSM) == 0;
+    findings_add_with(s, f, "%s %s: %s%s", n->entry->name, only_stores ? "is not ready" : faults[n->state].verb, n->why,
+                      remedy_for(s, n).text);
+}
+
 static void find_node_faults(struct survey *s, const struct survey_node *n)
 {
-    static const char *const verbs[] = {[SURVEY_UNCONFIRMED] = "refuses some workloads",
-                                        [SURVEY_UNKNOWN] = "answers, but did not report its state",
-                                        [SURVEY_REFUSING] = "refuses every workload",
-                                        [SURVEY_UNREACHABLE] = "is unreachable",
-                                        [SURVEY_REVOKED] = "is revoked",
-                                        [SURVEY_EXCLUDED] = "is excluded"};
     const char *name = n->entry->name;
-    const bool is_cause = n->state == SURVEY_UNREACHABLE || (n->state == SURVEY_REFUSING && !lacks_only_mirrors(s, n));
-    const enum survey_state state = is_cause ? state_of_cause(s, n) : SURVEY_DEGRADED;
-    const bool only_stores = n->state == SURVEY_REFUSING && (n->entry->roles & NODE_HSM) == 0;
-    if (n->state != SURVEY_SERVING)
-        findings_add(s, n->state >= SURVEY_REVOKED ? SURVEY_WARNING : state, n, "%s %s: %s%s", name,
-                     only_stores ? "is not ready" : verbs[n->state], n->why, remedy_for(s, n).text);
-
+    find_state_fault(s, n);
     find_cosigning_fault(s, n);
     if (n->documents >= SURVEY_BEHIND)
-        findings_add(s, SURVEY_DEGRADED, n, "%s %s: it has %s", name,
+        findings_add(s,
+                     n->documents == SURVEY_BEHIND ? FINDING_NODE_DOCUMENTS_BEHIND : FINDING_NODE_DOCUMENTS_DIFFERENT,
+                     n, "%s %s: it has %s", name,
                      n->documents == SURVEY_BEHIND ? "lags behind" : "disagrees with the other nodes", n->difference);
     survey_clock_find(s, n);
     find_filling_store(s, n);
@@ -181,10 +181,10 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
 
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
-        findings_add(s, SURVEY_WARNING, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name, h->left_out_count,
-                     h->left_out_count == 1 ? "" : "s", TEXT(h->left_out.at[0].text));
+        findings_add(s, FINDING_NODE_DOCUMENTS_SKIPPED, n, "%s skipped %" PRIu64 " document%s, such as %.*s", name,
+                     h->left_out_count, h->left_out_count == 1 ? "" : "s", TEXT(h->left_out.at[0].text));
     if (h != NULL && h->set_aside.count > 0)
-        findings_add(s, SURVEY_WARNING, n,
+        findings_add(s, FINDING_SECRET_VERSIONS_SET_ASIDE, n,
                      "%s set aside what a former member of a team signed for %" PRIu64
                      " secret%s, such as %.*s. A holder runs `enfilade secret history NAME`",
                      name, h->set_aside_count, h->set_aside_count == 1 ? "" : "s", TEXT(h->set_aside.at[0].text));
@@ -209,8 +209,9 @@ static void find_link_faults(struct survey *s, const struct survey_node *n)
         struct bytes link = survey_nodes_link(n, other);
         const bool is_unusable = bytes_is(link, "frozen") || bytes_is(link, "damaged");
         if (is_unusable && other->state != SURVEY_REVOKED && !has_reported_copy) {
-            findings_add(s, SURVEY_DEGRADED, n, "the copy of the log of %s at %s is %.*s; run `enfilade audit status`",
-                         other->entry->name, n->entry->name, TEXT(link));
+            findings_add(s, bytes_is(link, "frozen") ? FINDING_LOG_COPY_FROZEN : FINDING_LOG_COPY_DAMAGED, n,
+                         "the copy of the log of %s at %s is %.*s; run `enfilade audit status`", other->entry->name,
+                         n->entry->name, TEXT(link));
             has_reported_copy = true;
         }
         if (n->state == SURVEY_SERVING && other->state == SURVEY_SERVING && lacks_link(n, other))
@@ -219,7 +220,7 @@ static void find_link_faults(struct survey *s, const struct survey_node *n)
 
     if (missing.text[0] != '\0')
         findings_add(
-            s, SURVEY_WARNING, n,
+            s, FINDING_NODE_LINK_MISSING, n,
             "%s has no connection to %s; check that the firewalls and routes between them let it reach that port",
             n->entry->name, missing.text);
 }
@@ -234,7 +235,7 @@ static void find_blocked_port(struct survey *s, const struct survey_node *n)
         const struct bytes link = survey_nodes_link(n, other);
         if (other->audit != NULL && other->state < SURVEY_UNREACHABLE &&
             (bytes_is(link, "lost") || bytes_is(link, "unseen"))) {
-            findings_add(s, SURVEY_WARNING, n,
+            findings_add(s, FINDING_NODE_LINK_MISSING, n,
                          "%s and %s both answer, but are not connected; check that the firewalls let nodes reach each "
                          "other's port for nodes, such as %s",
                          n->entry->name, other->entry->name, n->entry->gossip);
@@ -243,22 +244,31 @@ static void find_blocked_port(struct survey *s, const struct survey_node *n)
     }
 }
 
-static void find_exposures(struct survey *s)
+static void add_exposures(struct survey *s, enum finding_name name, const struct exposure_report *report,
+                          void (*print)(const struct exposure_report *x, FILE *out))
 {
-    struct exposure_report report = {.count = 0};
     char *text = NULL, *rest = NULL;
     size_t len = 0;
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        exposure_report_add(&report, n->entry->name, n->exposures);
-
     FILE *out = open_memstream(&text, &len);
     if (out == NULL)
         return;
-    exposure_report_print(&report, out);
+
+    print(report, out);
     if (fclose(out) == 0)
         for (const char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
-            findings_add(s, SURVEY_WARNING, NULL, "%s", line);
+            findings_add_with(s, (struct finding){.name = name, .state = SURVEY_WARNING}, "%s", line);
     free(text);
+}
+
+static void find_exposures(struct survey *s)
+{
+    struct exposure_report report = {.count = 0};
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
+        exposure_report_add(&report, n->entry->name, n->exposures);
+
+    add_exposures(s, FINDING_SECRET_EXPOSED, &report, exposure_report_print_envelopes);
+    add_exposures(s, FINDING_TOKEN_KEY_UNPROTECTED, &report, exposure_report_print_keys);
+    add_exposures(s, FINDING_REPORT_INCOMPLETE, &report, exposure_report_print_gaps);
 }
 
 /* ---- secrets */
@@ -304,20 +314,23 @@ static void find_closed_secrets(struct survey *s, size_t closed)
         if (count == 0)
             continue;
 
-        findings_add(s, SURVEY_OUTAGE, NULL, "%s; %s%zu secret%s cannot be opened", s->secrets[i].why, lead, count,
-                     count == 1 ? "" : "s");
+        findings_add(s, FINDING_SECRET_CLOSED, NULL, "%s; %s%zu secret%s cannot be opened", s->secrets[i].why, lead,
+                     count, count == 1 ? "" : "s");
         line_count++;
         left -= count;
     }
 
     if (left > 0)
-        findings_add(s, SURVEY_OUTAGE, NULL, "%s%zu more cannot be opened for other reasons", lead, left);
+        findings_add(s, FINDING_SECRET_CLOSED, NULL, "%s%zu more cannot be opened for other reasons", lead, left);
 }
 
 /* Returns "" unless a secret will stay weak when all nodes serve again. Nodes that are down or revoked have their own
  * findings. */
 static struct description remedy_for_weak(const struct survey *s, bool has_margin)
 {
+    if (s->hsm_count == 1 && !has_margin)
+        return (struct description){", because the network has only one HSM node (manual: Add a node)"};
+
     struct description remedy = {""};
     for (size_t i = 0; i < s->secret_count; i++) {
         const struct survey_secret *secret = &s->secrets[i];
@@ -366,35 +379,38 @@ static void find_secret_faults(struct survey *s)
         incomplete += (secret->margin > 0 || is_key) && secret->lost_count > 0;
         unverified += holders_have_unverified(&secret->envelope->envelope);
         if (secret->has_two_values)
-            findings_add(s, SURVEY_DEGRADED, NULL,
-                         "the nodes hold two different values as version %" PRIu64
-                         " of %s; its owner must store the right one again",
-                         secret->envelope->version, secret->name);
+            findings_add_with(s, (struct finding){.name = FINDING_SECRET_CONFLICTING, .subject = secret->name},
+                              "the nodes hold two different values as version %" PRIu64
+                              " of %s; its owner must store the right one again",
+                              secret->envelope->version, secret->name);
     }
 
     const char *lead = is_cut ? "at least " : "";
     find_closed_secrets(s, closed);
     if (is_cut && closed_at_nodes(s) > closed)
-        findings_add(s, SURVEY_OUTAGE, NULL,
+        findings_add(s, FINDING_SECRET_CLOSED, NULL,
                      "the current documents close %" PRIu64
                      " secrets; the nodes' diagnostic logs list them with their owners",
                      closed_at_nodes(s));
 
     if (fragile > 0)
-        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s no further node failure%s", lead, fragile,
+        findings_add(s, FINDING_SECRET_NO_SPARE, NULL, "%s%zu secret%s no further node failure%s", lead, fragile,
                      fragile == 1 ? " tolerates" : "s tolerate", remedy_for_weak(s, false).text);
     if (keys > 0)
-        findings_add(s, SURVEY_OK, NULL, "%s%zu token key%s in a single node's HSM, and %s only while that node serves",
-                     lead, keys, keys == 1 ? " is" : "s are each", keys == 1 ? "works" : "work");
+        findings_add(s, FINDING_TOKEN_KEY_SINGLE_NODE, NULL,
+                     "%s%zu token key%s in a single node's HSM, and %s only while that node serves", lead, keys,
+                     keys == 1 ? " is" : "s are each", keys == 1 ? "works" : "work");
     if (incomplete > 0)
-        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s lost a member%s", lead, incomplete,
+        findings_add(s, FINDING_SECRET_MEMBER_LOST, NULL, "%s%zu secret%s lost a member%s", lead, incomplete,
                      incomplete == 1 ? " has" : "s have", remedy_for_weak(s, true).text);
     if (unverified > 0)
-        findings_add(s, SURVEY_WARNING, NULL, "%s%zu secret%s a rebuilt share that no walk has verified yet", lead,
-                     unverified, unverified == 1 ? " has" : "s have");
+        findings_add(s, FINDING_SECRET_SHARE_UNVERIFIED, NULL,
+                     "%s%zu secret%s a rebuilt share that no walk has verified yet", lead, unverified,
+                     unverified == 1 ? " has" : "s have");
 
     if (s->secrets_error.code != 0 && s->sync_error.code == 0)
-        findings_add(s, SURVEY_DEGRADED, NULL, "the list of secrets is incomplete: %s", s->secrets_error.text);
+        findings_add_with(s, (struct finding){.name = FINDING_REPORT_INCOMPLETE, .state = SURVEY_DEGRADED},
+                          "the list of secrets is incomplete: %s", s->secrets_error.text);
 }
 
 /* ---- repairs */
@@ -428,7 +444,7 @@ static void find_waiting_repairs(struct survey *s)
 
         clock_text(c->given_ms, given);
         if (is_shown)
-            findings_add(s, SURVEY_WARNING, NULL,
+            findings_add(s, FINDING_REPAIR_WAITING, NULL,
                          "the operator of %s has consented to give shares of %s to %s, at %s. If that repair is "
                          "intended, `enfilade repair` continues it, and with --dry-run shows what is left. Otherwise "
                          "run `enfilade node consent --withdraw %s` on the host of %s",
@@ -438,7 +454,7 @@ static void find_waiting_repairs(struct survey *s)
 
     if (is_any_shown && s->status->status.level < LEVEL_SUCCESSORS)
         findings_add(
-            s, SURVEY_WARNING, NULL,
+            s, FINDING_REPAIR_LEVEL_LOW, NULL,
             "below level 4, whoever runs a repair can give one node or operator shares of two stages; raise the level "
             "first");
     remote_rosters_done(&rosters);
@@ -448,46 +464,17 @@ static void find_payload_faults(struct survey *s)
 {
     const struct survey_payloads_summary sum = survey_payloads_summarize(s);
     if (sum.lost_count > 0)
-        findings_add(s, SURVEY_OUTAGE, NULL,
+        findings_add(s, FINDING_LARGE_VALUE_UNAVAILABLE, NULL,
                      "%zu large value%s no copy on a reachable node; start any nodes that are down, or run `enfilade "
                      "node import DIR` on a node's host, where DIR has a backup of the data",
                      sum.lost_count, sum.lost_count == 1 ? " has" : "s have");
     if (sum.incomplete_count > 0)
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_LARGE_VALUE_COPY_LOST, NULL,
                      "%zu large value%s lost a copy; the nodes that should have one fetch it when they run",
                      sum.incomplete_count, sum.incomplete_count == 1 ? " has" : "s have");
 }
 
 /* ---- documents */
-
-/* Returns the secret whose envelope expires, or NULL. */
-static const struct survey_secret *secret_of(const struct survey *s, const struct expiry_item *item)
-{
-    if (!str_equal(item->type, "envelope"))
-        return NULL;
-
-    for (size_t i = 0; i < s->secret_count; i++)
-        if (str_equal(s->secrets[i].envelope->name, item->name))
-            return &s->secrets[i];
-    return NULL;
-}
-
-/* No renewal postpones a policy's end date, so it needs other advice than an expiry. */
-static void write_expiry(const struct survey *s, const struct expiry_item *item, char ret[EXPIRY_MESSAGE_MAX])
-{
-    const bool is_policy = str_equal(item->type, "policy");
-    const struct document *policy = is_policy ? shelf_policy_in_force(s->remote->shelf, bytes_str(item->name)) : NULL;
-    const bool is_end = policy != NULL && policy_end_ms(policy) == item->expires_ms;
-    const struct expiry_item worded = is_end ? expiry_item_of(policy) : *item;
-    expiry_connected_message(&worded, s->now_ms, ret);
-}
-
-/* A removed policy stays in the status as a halted one, and nobody needs to renew it. */
-static bool is_halted_policy(const struct survey *s, const struct expiry_item *item)
-{
-    return str_equal(item->type, "policy") && s->status != NULL &&
-           status_halts(s->status, BYTES_NONE, bytes_str(item->name));
-}
 
 /* A removed policy stays halted, so a policy's halt counts only while it closes a secret. */
 static const struct survey_secret *secret_closed_by(const struct survey *s, const struct halt *h)
@@ -524,7 +511,7 @@ static void find_halts(struct survey *s)
         const struct survey_secret *closed = secret_closed_by(s, h);
         change_halt_name(h, name);
         if (closed != NULL || h->network || survey_nodes_find(s, h->node) != NULL)
-            findings_add(s, SURVEY_WARNING, NULL,
+            findings_add(s, FINDING_NETWORK_HALT, NULL,
                          "once the reason for the halt has ended, the administrators lift it with `enfilade plan "
                          "--lift-halt %s --sign`%s",
                          name, advice_if_removed(s, closed).text);
@@ -540,7 +527,7 @@ static void find_unknown_versions(struct survey *s)
         if (d == NULL || d->version >= e->version)
             continue;
 
-        findings_add(s, SURVEY_OUTAGE, NULL,
+        findings_add(s, FINDING_STATUS_VERSION_UNKNOWN, NULL,
                      "the status names version %" PRIu64 " of the %s%s%s, which the nodes do not have. Either it is "
                      "still being published, or a stolen status key has made it up. In that case, replace the key. Its "
                      "new holder then runs `enfilade document status --lift-halts --lift-revocations --key KEY --out "
@@ -560,47 +547,30 @@ static void find_common_causes(struct survey *s)
 
     char loss[SURVEY_TEXT_MAX];
     if (survey_signer_describe_loss(s, loss))
-        findings_add(s, SURVEY_WARNING, NULL, "%s", loss);
+        findings_add(s, FINDING_SIGNER_EXCLUDED, NULL, "%s", loss);
 
     struct err why = {0};
     if (shelf_fresh(s->remote->shelf, s->now_ms, &why) != 0)
-        findings_add(s, SURVEY_OUTAGE, NULL, "nothing is released: %s", why.text);
+        findings_add(s, FINDING_NETWORK_DOCUMENTS_INVALID, NULL, "nothing is released: %s", why.text);
     find_unknown_versions(s);
     find_halts(s);
 }
 
 static void find_document_faults(struct survey *s)
 {
-    size_t serving = 0, hsm_count = 0;
-    for (size_t i = 0; i < s->node_count; i++) {
-        bool is_hsm = (s->nodes[i].entry->roles & NODE_HSM) != 0;
-        hsm_count += is_hsm;
-        serving += is_hsm && s->impact[i].serves;
-    }
-    if (hsm_count > 0 && serving == 0)
-        findings_add(s, SURVEY_OUTAGE, NULL, "no HSM node serves workloads");
+    size_t serving = 0;
+    for (size_t i = 0; i < s->node_count; i++)
+        serving += (s->nodes[i].entry->roles & NODE_HSM) != 0 && s->impact[i].serves;
+    if (s->hsm_count > 0 && serving == 0)
+        findings_add(s, FINDING_NETWORK_NOT_SERVING, NULL, "no HSM node serves workloads");
 
     if (s->sync_error.code != 0)
-        findings_add(s, SURVEY_DEGRADED, NULL, "nothing can be published, and this report may be out of date: %s",
-                     s->sync_error.text);
+        findings_add(s, FINDING_NETWORK_NO_MAJORITY, NULL,
+                     "nothing can be published, and this report may be out of date: %s", s->sync_error.text);
     if (s->remote->status_count > 1)
-        findings_add(s, SURVEY_DEGRADED, NULL,
+        findings_add(s, FINDING_STATUS_DIVERGED, NULL,
                      "the nodes hold %zu statuses that have diverged; the next status merges them",
                      s->remote->status_count);
-
-    for (size_t i = 0; i < s->expiry_count; i++) {
-        const struct expiry_item item = survey_findings_expiry_item(&s->expiries[i]);
-        char words[EXPIRY_MESSAGE_MAX];
-        const struct survey_secret *secret = secret_of(s, &item);
-        write_expiry(s, &item, words);
-        if (secret != NULL && secret->has_expired && secret->envelope->envelope.secret_name[0] != '\0')
-            findings_add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s, or remove it with `enfilade secret rm %s`",
-                         secret->name, secret->owner, words, secret->name);
-        else if (secret != NULL)
-            findings_add(s, SURVEY_WARNING, NULL, "%s of owner %s: %s", secret->name, secret->owner, words);
-        else if (s->expiries[i].step != EXPIRY_FAR && !is_halted_policy(s, &item))
-            findings_add(s, SURVEY_WARNING, NULL, "%s", words);
-    }
 }
 
 static const char *command_line_gap_of(const struct policy *p)
@@ -622,7 +592,9 @@ static void find_policy_gaps(struct survey *s)
         const struct document *d = shelf_policy_in_force(s->remote->shelf, bytes_str(e->name));
         const char *gap = e->type == DOCUMENT_POLICY && d != NULL ? command_line_gap_of(&d->policy) : NULL;
         if (gap != NULL)
-            findings_add(s, SURVEY_WARNING, NULL, "policy %s: %s", e->name, gap);
+            findings_add_with(
+                s, (struct finding){.name = FINDING_POLICY_COMMAND_LINE_UNCHECKED, .policy = e->name, .cause = gap},
+                "policy %s: %s", e->name, gap);
     }
 }
 
@@ -636,7 +608,8 @@ static int check_certificate(void *arg, const struct device *d)
     struct certificate_search *c = arg;
     if (join_device_lacks_certificate(&c->requests, d) &&
         revoked_check_device(c->survey->status, bytes_str(d->id), NULL) == 0)
-        findings_add(c->survey, SURVEY_WARNING, NULL, JOIN_DEVICE_UNCERTIFIED_FORMAT, d->id, d->id);
+        findings_add_with(c->survey, (struct finding){.name = FINDING_WORKLOAD_CERTIFICATE_MISSING, .subject = d->id},
+                          JOIN_DEVICE_UNCERTIFIED_FORMAT, d->id, d->id);
     return 0;
 }
 
@@ -659,7 +632,7 @@ static void find_many_requests(struct survey *s)
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         if (n->status != NULL &&
             capacity_is_low(health_report_counter(&n->status->status, "join_requests_percent"), 100))
-            findings_add(s, SURVEY_WARNING, n,
+            findings_add(s, FINDING_JOIN_LIMIT_NEAR, n,
                          "%s has a nearly full table of requests to join, so new requests evict those of the addresses "
                          "that have the most. Unless thousands of machines are joining, block those addresses, one of "
                          "which its journal names",
@@ -670,7 +643,7 @@ static void find_many_requests(struct survey *s)
 
 static void add_warning(void *survey, const char *text)
 {
-    findings_add(survey, SURVEY_WARNING, NULL, "%s", text);
+    findings_add(survey, FINDING_NETWORK_LIMIT_NEAR, NULL, "%s", text);
 }
 
 /* A record stops counting when the roster drops the former node that signed it. */
@@ -692,7 +665,7 @@ static void find_low_capacity(struct survey *s)
         worn += has_worn_repairs(s, s->secrets[i].envelope);
     if (worn > 0)
         findings_add(
-            s, SURVEY_WARNING, NULL,
+            s, FINDING_REPAIR_LIMIT_NEAR, NULL,
             "the repair records of %zu secrets are approaching a limit: their owners should put them again, or run "
             "`enfilade reseal --owner-key KEY --out DIR --all --publish` on a workload that may open them",
             worn);
@@ -701,7 +674,7 @@ static void find_low_capacity(struct survey *s)
         if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
             names_percent = health_report_owner_names_percent(&n->status->status);
     if (capacity_is_low(names_percent, 100))
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_OWNER_LIMIT_NEAR, NULL,
                      "an owner has used %" PRIu64 " %% of the secret names that one key may ever use: "
                      "reuse names, or give new secrets a prefix with another owner key",
                      names_percent);
@@ -721,6 +694,7 @@ void survey_findings_take(struct survey *s)
     find_secret_faults(s);
     find_payload_faults(s);
     find_document_faults(s);
+    survey_expiries_find(s);
     survey_clock_find_documents(s);
     survey_dates_find(s);
     for (size_t i = 0; i < s->node_count; i++) {

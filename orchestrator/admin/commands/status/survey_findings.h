@@ -6,8 +6,5 @@
 
 /* Fills the findings and the state from the rest of the survey. */
 void survey_findings_take(struct survey *s);
-const char *survey_findings_state_name(enum survey_state state);   /* "degraded" */
-const char *survey_findings_label(const struct survey_finding *f); /* its state's name, or "note" */
-struct expiry_item survey_findings_expiry_item(const struct survey_expiry *e);
 
 #endif

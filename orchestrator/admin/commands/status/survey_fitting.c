@@ -61,18 +61,18 @@ static void advise_fitting(struct survey *s, const struct prefixes *p, bool one_
         description_add(&more, "", " and of %zu more prefixes", p->left_count);
 
     if (p->count > 0)
-        findings_add(s, state_of(one_reads), NULL,
-                     "the policy of %s%s is weaker than the one that setup would write for today's nodes%s. Two "
-                     "administrators and an owner each run `enfilade add --fit %s`, which keeps the workloads and "
-                     "approvers%s",
-                     p->list.text, more.text, consequence_of(one_reads), p->list.text,
-                     best->survives_node ? "" : ". With so few nodes, new values then tolerate no node failure");
+        findings_add_with(s, (struct finding){.name = FINDING_POLICY_WEAK, .state = state_of(one_reads)},
+                          "the policy of %s%s is weaker than the one that setup would write for today's nodes%s. Two "
+                          "administrators and an owner each run `enfilade add --fit %s`, which keeps the workloads and "
+                          "approvers%s",
+                          p->list.text, more.text, consequence_of(one_reads), p->list.text,
+                          best->survives_node ? "" : ". With so few nodes, new values then tolerate no node failure");
 }
 
 static void advise_shrinking(struct survey *s, const struct prefixes *p)
 {
     if (p->count > 0)
-        findings_add(s, SURVEY_OK, NULL,
+        findings_add(s, FINDING_POLICY_NO_SPARE, NULL,
                      "the policy of %s%s needs so many of today's nodes that new values have no spare one. Two "
                      "administrators and an owner each run `enfilade add --fit %s`, after which they need fewer nodes",
                      p->list.text, p->left_count > 0 ? " and of more prefixes" : "", p->list.text);
@@ -113,10 +113,13 @@ void survey_fitting_find(struct survey *s, const struct prefix_policies *policie
         if (policy_fit_rules(own, s->roster, s->status, &best, &rules, &why) == 0)
             add_prefix(is_weaker ? &fitting[one_reads] : &outgrown, o->prefix);
         else if (is_weaker)
-            findings_add(s, state_of(one_reads), NULL,
-                         "policy %s of %s* is weaker than the one that setup would write for today's nodes%s. No "
-                         "command can fit it, because %s, so write a new one (manual: Fit a policy to the network)",
-                         own->name, o->prefix, consequence_of(one_reads), why.text);
+            findings_add_with(
+                s,
+                (struct finding){
+                    .name = FINDING_POLICY_WEAK, .state = state_of(one_reads), .policy = own->name, .cause = why.text},
+                "policy %s of %s* is weaker than the one that setup would write for today's nodes%s. No "
+                "command can fit it, because %s, so write a new one (manual: Fit a policy to the network)",
+                own->name, o->prefix, consequence_of(one_reads), why.text);
     }
 
     advise_fitting(s, &fitting[true], true, &best);

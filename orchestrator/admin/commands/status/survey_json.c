@@ -1,10 +1,10 @@
 /* survey_json: gives nodes and secrets the keys of the local report, and adds what only a survey knows. */
 #include "orchestrator/admin/commands/status/survey_json.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
-#include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -133,9 +133,10 @@ static void put_expiry(const struct survey_expiry *e, struct json *j)
 static void put_finding(const struct survey_finding *f, struct json *j)
 {
     json_open(j, NULL, '{');
-    json_text(j, "state", survey_findings_state_name(f->state));
+    json_text(j, "state", findings_state_name(f->state));
     json_text(j, "node", f->node != NULL ? f->node : "");
     json_text(j, "text", f->text);
+    json_text(j, "name", f->name);
     json_close(j, '}');
 }
 
@@ -145,7 +146,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_start(&j, out);
     json_open(&j, NULL, '{');
     json_text(&j, "network", s->remote->network);
-    json_text(&j, "state", survey_findings_state_name(s->state));
+    json_text(&j, "state", findings_state_name(s->state));
     json_number(&j, "time_ms", s->now_ms);
     json_number(&j, "network_level", shelf_level(s->remote->shelf));
     json_flag(&j, "has_majority", s->sync_error.code == 0);

@@ -24,7 +24,7 @@ void survey_keys_find(struct survey *s)
         const struct access_names missing = list_keys(s, n, SURVEY_KEY_MISSING);
         if (missing.count > 0)
             findings_add(
-                s, SURVEY_DEGRADED, n,
+                s, FINDING_TOKEN_KEY_MISSING, n,
                 "the HSM of %s lacks the key of %s. Keep all its key backups, and restore it from one that has the "
                 "key, or import the key again. If no copy is left, the owner removes the name with `enfilade "
                 "secret rm` (manual: Restore or move a node)",
@@ -32,7 +32,7 @@ void survey_keys_find(struct survey *s)
 
         const struct access_names unknown = list_keys(s, n, SURVEY_KEY_UNKNOWN);
         if (unknown.count > 0)
-            findings_add(s, SURVEY_OK, n,
+            findings_add(s, FINDING_TOKEN_KEY_UNKNOWN, n,
                          "it is unknown whether the HSM of %s has the key of %s, because that node has not listed its "
                          "keys. An earlier release never does",
                          n->entry->name, access_names_describe(&unknown).text);

@@ -27,7 +27,7 @@ static void find_missing_spare_key(struct survey *s)
     if (role->count > role->threshold || root->is_founding || s->is_development)
         return;
 
-    findings_add(s, SURVEY_WARNING, NULL,
+    findings_add(s, FINDING_ADMINISTRATORS_NO_SPARE, NULL,
                  "the root role needs %u of %zu keys, so one lost key would end all changes that it must sign: nobody "
                  "could replace a key or lift a halt any more. For a spare key, have another person connect. The "
                  "administrators then run `enfilade add --admins NAME`",
@@ -45,7 +45,7 @@ static void find_former_readers(struct survey *s)
     if (names.count == 0 || s->is_development)
         return;
 
-    findings_add(s, SURVEY_WARNING, NULL,
+    findings_add(s, FINDING_ACCESS_FORMER_OPERATORS, NULL,
                  "former operators alone could open %s%zu secret%s with the shares that their nodes had: %s. `enfilade "
                  "secret show NAME` names them. A reseal keeps the value, so an owner changes each value at its "
                  "source, and runs `enfilade secret put NAME`",
@@ -81,7 +81,7 @@ static void warn_of_operator(struct survey *s, const struct roster_node *node)
         struct description advice = {"`enfilade repair` moves its shares"};
         if (s->changes_error.code == 0 && change_waiting_successor(&s->changes, node->name) == NULL)
             advice = survey_changes_unfinished_advice(node->name, successor->entry->name);
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_NODE_OPERATOR_LEFT, NULL,
                      "the former administrator %s still operates %s, whose replacement has begun. %s", node->operator_,
                      node->name, advice.text);
         return;
@@ -93,7 +93,7 @@ static void warn_of_operator(struct survey *s, const struct roster_node *node)
         is_signer |= members_has_name(&signers->keys[i], node->name);
 
     const bool is_hsm = (node->roles & NODE_HSM) != 0;
-    findings_add(s, SURVEY_WARNING, NULL,
+    findings_add(s, FINDING_NODE_OPERATOR_LEFT, NULL,
                  "the former administrator %s still operates %s. Have a new %s join%s. The administrators then run "
                  "`enfilade add --replace %s=NEW --nodes NEW=OPERATOR%s`%s. If that person stays as its operator, %s "
                  "runs `enfilade connect INVITATION`. The administrators give its line to `enfilade add --auditors "
@@ -145,10 +145,10 @@ static int add_withdrawn(void *survey, struct document *d, struct err *err)
         description_add(&advice, "", ". If it is no longer needed, its owner runs `enfilade secret rm %s`", name);
 
     s->withdrawn_count++;
-    findings_add(s, state, NULL,
-                 "%s%s cannot be opened, because a status has withdrawn its current version %" PRIu64
-                 ". The root role undoes that with `enfilade plan --lift-withdrawal %s`%s",
-                 name, has_new_owner ? " of a former owner" : "", d->version, name, advice.text);
+    findings_add_with(s, (struct finding){.name = FINDING_SECRET_WITHDRAWN, .state = state, .subject = name},
+                      "%s%s cannot be opened, because a status has withdrawn its current version %" PRIu64
+                      ". The root role undoes that with `enfilade plan --lift-withdrawal %s`%s",
+                      name, has_new_owner ? " of a former owner" : "", d->version, name, advice.text);
     return 0;
 }
 
@@ -159,8 +159,9 @@ static void count_further_withdrawn(struct survey *s, const struct remote_envelo
         state = state_of_withdrawal(s, further[i].owner);
 
     s->withdrawn_count += count;
-    findings_add(s, state, NULL, "a status has withdrawn %zu more secret%s; see " WITHDRAWN_LIST, count,
-                 description_plural(count));
+    findings_add_with(s, (struct finding){.name = FINDING_SECRET_WITHDRAWN, .state = state},
+                      "a status has withdrawn %zu more secret%s; see " WITHDRAWN_LIST, count,
+                      description_plural(count));
 }
 
 static int find_withdrawn(struct survey *s, struct err *err)
@@ -176,8 +177,9 @@ static int find_withdrawn(struct survey *s, struct err *err)
         count_further_withdrawn(s, list.at + shown_count, list.count - shown_count);
 
     if (older_count > 0)
-        findings_add(s, SURVEY_OK, NULL, "a status has withdrawn older versions of %zu secret%s; see " WITHDRAWN_LIST,
-                     older_count, description_plural(older_count));
+        findings_add(s, FINDING_SECRET_OLDER_WITHDRAWN, NULL,
+                     "a status has withdrawn older versions of %zu secret%s; see " WITHDRAWN_LIST, older_count,
+                     description_plural(older_count));
     return 0;
 }
 
@@ -189,5 +191,6 @@ void survey_losses_find(struct survey *s)
 
     struct err why = {.code = 0};
     if (s->sync_error.code == 0 && s->secrets_error.code == 0 && find_withdrawn(s, &why) != 0)
-        findings_add(s, SURVEY_WARNING, NULL, "it is unknown whether a status has withdrawn secrets: %s", why.text);
+        findings_add_with(s, (struct finding){.name = FINDING_REPORT_INCOMPLETE, .state = SURVEY_WARNING},
+                          "it is unknown whether a status has withdrawn secrets: %s", why.text);
 }

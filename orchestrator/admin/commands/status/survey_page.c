@@ -3,9 +3,9 @@
 #include "common/documents/lifetime.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/assets.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_changes.h"
-#include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_picture.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -30,6 +30,7 @@ static void put_verdict(const struct survey *s, struct buf *out)
                "times are UTC.</p>\n<div class=\"verdict %s\"><p><b>%s</b> ",
                shelf_level(s->remote->shelf), state_class(s->state), titles[s->state]);
     survey_text_verdict(s, out);
+    buf_str(out, " This holds for connections from the machine that wrote this page.");
 
     buf_str(out, s->finding_count > 0 ? "</p><ul>\n" : "</p>");
     for (size_t i = 0; i < s->finding_count; i++) {
@@ -37,7 +38,7 @@ static void put_verdict(const struct survey *s, struct buf *out)
         if (f->line == NULL)
             continue;
         buf_printf(out, "<li><span class=\"badge %s\">%s</span><span>",
-                   f->state <= SURVEY_WARNING ? "dim" : state_class(f->state), survey_findings_label(f));
+                   f->state <= SURVEY_WARNING ? "dim" : state_class(f->state), findings_label(f));
         html_text(out, f->line);
         buf_str(out, "</span></li>\n");
     }

@@ -74,24 +74,28 @@ static void note_old_policy(const struct sharing *k, const struct document *poli
     const struct description current = list_current(k, policy, o);
     const bool one_reads = count > 0 && survey_fitting_lets_one_read(k->survey, policy);
     if (current.text[0] != '\0')
-        findings_add(k->survey, SURVEY_OK, NULL,
-                     "%s* has %zu version%s under its old policy %s, including the current value of %s. An owner "
-                     "changes each value at its source, and runs `enfilade secret put NAME`. If no single person could "
-                     "read them, an owner can move them unchanged instead (manual: Fit a policy to the network)",
-                     o->prefix, count, description_plural(count), policy->name, current.text);
+        findings_add_with(
+            k->survey, (struct finding){.name = FINDING_SECRET_UNDER_OLD_POLICY, .policy = policy->name},
+            "%s* has %zu version%s under its old policy %s, including the current value of %s. An owner "
+            "changes each value at its source, and runs `enfilade secret put NAME`. If no single person could "
+            "read them, an owner can move them unchanged instead (manual: Fit a policy to the network)",
+            o->prefix, count, description_plural(count), policy->name, current.text);
     else if (count > 0)
-        findings_add(
-            k->survey, one_reads ? SURVEY_WARNING : SURVEY_OK, NULL,
+        findings_add_with(
+            k->survey,
+            (struct finding){.name = FINDING_SECRET_OLDER_UNDER_OLD_POLICY,
+                             .state = one_reads ? SURVEY_WARNING : SURVEY_OK,
+                             .policy = policy->name},
             "%s* has %zu earlier or removed version%s under its old policy %s%s. An owner runs `enfilade secret "
             "withdraw NAME --before VERSION` for each secret, with its current version, which closes the "
             "earlier ones",
             o->prefix, count, description_plural(count), policy->name,
             one_reads ? ", which lets one person read alone" : "");
     else if (json_object_get(k->versions, policy->name) == NULL)
-        findings_add(k->survey, SURVEY_OK, NULL,
-                     "%s* has no version left under its old policy %s; the administrators run `enfilade remove "
-                     "policy/%s`",
-                     o->prefix, policy->name, policy->name);
+        findings_add_with(k->survey, (struct finding){.name = FINDING_POLICY_OLD_UNUSED, .policy = policy->name},
+                          "%s* has no version left under its old policy %s; the administrators run `enfilade remove "
+                          "policy/%s`",
+                          o->prefix, policy->name, policy->name);
 }
 
 /* ---- a policy that protects several prefixes */
@@ -120,7 +124,7 @@ static void warn_of_current(const struct sharing *k, const struct document *poli
     else
         description_add(&advice, "", "To give %s* its own policy", o->prefix);
 
-    findings_add(k->survey, SURVEY_WARNING, NULL,
+    findings_add(k->survey, FINDING_SECRET_UNDER_OTHER_PREFIX, NULL,
                  "the current value of %s is under policy %s, which belongs to %s*, so it opens for %s%severy workload "
                  "that is added for those names. %s, " SEPARATING,
                  secrets, policy->name, home, who.text, who.text[0] != '\0' ? ", and for " : "", advice.text);
@@ -151,7 +155,7 @@ static void note_sharing(const struct sharing *k, const struct document *policy,
 
     const struct description who = describe_readers(k, policy);
     if (who.text[0] != '\0')
-        findings_add(k->survey, SURVEY_OK, NULL,
+        findings_add(k->survey, FINDING_POLICY_SHARED, NULL,
                      "%s share policy %s, so %s can open secrets of each%s. If that is not intended, " SEPARATING,
                      shared.text, policy->name, who.text,
                      home != NULL ? ", if only in earlier or removed versions" : "");
@@ -169,13 +173,13 @@ static void note_unsigned(struct survey *s, const struct prefix_policies *polici
     (void)team_members(policies->root, o, TEAM_HOLDER, holders);
     const char *name = change_key_name(policies->network, holders[0]);
     if (policy_first_is_empty(p->document, policies->root, s->roster))
-        findings_add(s, SURVEY_OK, NULL,
+        findings_add(s, FINDING_POLICY_UNSIGNED, NULL,
                      "nothing can be put under %s* until its owner has signed its first policy; %s runs `enfilade add "
                      "--team %s=%s`",
                      o->prefix, name, o->prefix, name);
     else
         findings_add(
-            s, SURVEY_OK, NULL,
+            s, FINDING_POLICY_UNSIGNED, NULL,
             "nothing can be put under %s*, because its owner has not signed its first policy. That no longer fits "
             "the nodes, so two administrators and %s each run `enfilade add --team %s=%s`",
             o->prefix, name, o->prefix, name);
@@ -196,8 +200,8 @@ void survey_prefixes_find(struct survey *s)
     struct err why = {.code = 0};
     const bool is_complete = policy_prefixes_find(s->remote, &search, &why) == 0;
     if (!is_complete)
-        findings_add(s, SURVEY_OK, NULL, "it is unknown whether versions are under another prefix's policy: %s",
-                     why.text);
+        findings_add(s, FINDING_REPORT_INCOMPLETE, NULL,
+                     "it is unknown whether versions are under another prefix's policy: %s", why.text);
 
     for (const struct prefix_policy *p = policies.at; p != NULL && p < policies.at + policies.count; p++) {
         note_unsigned(s, &policies, p);

@@ -93,7 +93,7 @@ static void find_missing_links(struct survey *s, struct bytes key_name)
             description_add(&missing, ", ", "%s (%s)", n->entry->name, n->entry->addresses[0]);
 
     if (missing.text[0] != '\0')
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_SIGNER_LINK_MISSING, NULL,
                      "the signer %.*s has no connection to %s%s; check that the firewalls, routes and name servers of "
                      "its host let it reach that port",
                      PRINTF_BYTES(key_name), missing.text, is_cut_off(s, key_name) ? ", so it cannot sign" : "");
@@ -109,7 +109,7 @@ static void find_dead_standbys(struct survey *s, const struct signers *l)
     for (size_t i = 0; i < role->count; i++) {
         const struct survey_node *host = host_of(s, role->keys[i].name);
         if (host != NULL && host->state < SURVEY_UNREACHABLE && !is_listed(l, role->keys[i].name))
-            findings_add(s, SURVEY_WARNING, host,
+            findings_add(s, FINDING_SIGNER_STANDBY_ABSENT, host,
                          "no signer runs on %s, although it has a status key, so it cannot take over from the active "
                          "one; see `systemctl status enfilade-signer` there, or run `enfilade node start`",
                          host->entry->name);
@@ -127,8 +127,9 @@ void survey_signer_find(struct survey *s)
     const struct signers l = list_signers(s);
     for (size_t i = 0; i < l.count; i++) {
         struct err why = {.code = 0};
+        const bool is_old = level_check_is_signer_old(l.at[i], level);
         if (level_check_signer(l.at[i], level, &why) != 0)
-            findings_add(s, SURVEY_WARNING, NULL, "%s", why.text);
+            findings_add(s, is_old ? FINDING_SIGNER_RELEASE_OLD : FINDING_SIGNER_FAULT, NULL, "%s", why.text);
         find_missing_links(s, l.at[i]->name);
     }
     find_dead_standbys(s, &l);
@@ -147,7 +148,10 @@ void survey_signer_find_absence(struct survey *s)
                                  "emergencies/status-key.md in the manual";
     struct err why = {0};
     if (change_hardware_check_signers(&shelf_root(s->remote->shelf)->root, CHANGE_SIGNER_ADVICE, &why) != 0) {
-        findings_add(s, is_status_valid(s) ? SURVEY_WARNING : SURVEY_OUTAGE, NULL, "%s", why.text);
+        findings_add_with(s,
+                          (struct finding){.name = FINDING_SIGNER_KEYS_UNUSABLE,
+                                           .state = is_status_valid(s) ? SURVEY_WARNING : SURVEY_OUTAGE},
+                          "%s", why.text);
         return;
     }
     if (s->signer[0] != '\0')
@@ -157,17 +161,18 @@ void survey_signer_find_absence(struct survey *s)
         char end[CLOCK_TEXT_LEN + 1];
         clock_text(s->status->expires_ms, end);
         findings_add(
-            s, SURVEY_WARNING, NULL,
+            s, FINDING_SIGNER_ABSENT, NULL,
             "no status signer is active, so changes and withdrawals wait, and all secrets stop opening when the "
             "status expires at %s; %s",
             end, remedy);
     } else if (s->status != NULL) {
-        findings_add(s, SURVEY_OUTAGE, NULL, "no status signer is active, so %s; %s",
-                     shelf_status(s->remote->shelf) != NULL ? "the status has expired"
-                                                            : "the new status keys have signed no status",
-                     remedy);
+        findings_add_with(s, (struct finding){.name = FINDING_SIGNER_ABSENT, .state = SURVEY_OUTAGE},
+                          "no status signer is active, so %s; %s",
+                          shelf_status(s->remote->shelf) != NULL ? "the status has expired"
+                                                                 : "the new status keys have signed no status",
+                          remedy);
     } else {
-        findings_add(s, SURVEY_WARNING, NULL, "no status signer is active, so changes and withdrawals wait; %s",
+        findings_add(s, FINDING_SIGNER_ABSENT, NULL, "no status signer is active, so changes and withdrawals wait; %s",
                      remedy);
     }
 }
@@ -212,10 +217,12 @@ void survey_signer_write(const struct survey *s, struct buf *out)
             write_release(l.at[i]->level, out);
         }
 
-    if (s->signer[0] != '\0' && is_only_signer(s, &l))
-        buf_str(
-            out,
-            "; no standby, so all secrets stop opening within days if this signer stops. Add one (manual: The signer)");
+    if (s->signer[0] == '\0' || !is_only_signer(s, &l))
+        return;
+
+    buf_str(out, "; no standby");
+    if (s->hsm_count > 1) /* otherwise the network tolerates no failure anyway */
+        buf_str(out, ", so all secrets stop opening within days if this signer stops. Add one (manual: The signer)");
 }
 
 void survey_signer_write_json(const struct survey *s, struct json *j)

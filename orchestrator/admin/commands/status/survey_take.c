@@ -102,6 +102,8 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
     *ret = (struct survey){.remote = r};
     TRY(survey_nodes_take(ret, without, err));
     ret->is_development = spec_is_development(r->network, &ret->roster->roster);
+    for (size_t i = 0; i < ret->node_count; i++)
+        ret->hsm_count += (ret->nodes[i].entry->roles & NODE_HSM) != 0;
 
     if (has_answer(ret)) {
         survey_secrets_take(ret);

@@ -30,7 +30,7 @@ static void find_sole_owners(struct survey *s)
     }
 
     if (first != NULL)
-        findings_add(s, SURVEY_OK, NULL,
+        findings_add(s, FINDING_PREFIX_SINGLE_OWNER, NULL,
                      "these names have only one owner: %s. If that key is lost, their policy cannot change, and each "
                      "value must be put again. The administrators and that owner add a second with `enfilade add "
                      "--team %s=NAME`",
@@ -41,6 +41,7 @@ static void find_sole_owners(struct survey *s)
 
 struct name_list { /* A long list is spread over several warnings. */
     struct survey *survey;
+    enum finding_name name;
     const char *prefix, *statement, *advice;
     struct description names;
 };
@@ -48,7 +49,7 @@ struct name_list { /* A long list is spread over several warnings. */
 static void flush_names(struct name_list *l)
 {
     if (l->names.text[0] != '\0')
-        findings_add(l->survey, SURVEY_WARNING, NULL, "the names %s* have a new owner, but %s: %s. %s", l->prefix,
+        findings_add(l->survey, l->name, NULL, "the names %s* have a new owner, but %s: %s. %s", l->prefix,
                      l->statement, l->names.text, l->advice);
     l->names.text[0] = '\0';
 }
@@ -78,6 +79,7 @@ static bool find_former_secrets(struct survey *s, const struct remote_envelopes 
 {
     const struct root *root = &shelf_root(s->remote->shelf)->root;
     struct name_list missing = {s,
+                                FINDING_SECRET_OF_FORMER_OWNER,
                                 owner->prefix,
                                 "only the former owner has a value for these secrets",
                                 "The new owner runs `enfilade secret put NAME` for each, because a workload that "
@@ -112,6 +114,7 @@ static void find_former_owners(struct survey *s, const struct remote_envelopes *
             continue;
 
         struct name_list l = {s,
+                              FINDING_WORKLOAD_OPENS_FORMER_VALUES,
                               root->owners[i].prefix,
                               "these workloads still open the former owner's values",
                               "Once the new owner has put every secret, run `enfilade enroll` there, which closes the "
@@ -119,8 +122,8 @@ static void find_former_owners(struct survey *s, const struct remote_envelopes *
                               {""}};
         struct err why = {.code = 0};
         if (remote_old_workloads_each_of_former_owner(s->remote, l.prefix, add_name, &l, &why) != 0)
-            findings_add(s, SURVEY_OK, NULL, "it is unknown who opens the former owner's values of %s*: %s", l.prefix,
-                         why.text);
+            findings_add(s, FINDING_REPORT_INCOMPLETE, NULL,
+                         "it is unknown who opens the former owner's values of %s*: %s", l.prefix, why.text);
         flush_names(&l);
     }
 }
@@ -142,12 +145,13 @@ static const char *signer_of(const struct document *root, const struct document 
 static void note_deletion(struct survey *s, const struct document *record, uint64_t delete_ms, bool is_whole)
 {
     const char *name = record->record.secret_name[0] != '\0' ? record->record.secret_name : record->name;
+    const char *signer = signer_of(shelf_root(s->remote->shelf), record);
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(delete_ms, time);
-    findings_add(s, SURVEY_OK, NULL,
-                 "the nodes will delete %s%s, which %s has removed, at %s. Until then, a holder can run `enfilade "
-                 "secret restore %s`",
-                 is_whole ? "" : "versions of ", name, signer_of(shelf_root(s->remote->shelf), record), time, name);
+    findings_add_with(s, (struct finding){.name = FINDING_SECRET_DELETION_NEAR, .subject = name, .cause = signer},
+                      "the nodes will delete %s%s, which %s has removed, at %s. Until then, a holder can run `enfilade "
+                      "secret restore %s`",
+                      is_whole ? "" : "versions of ", name, signer, time, name);
 }
 
 static void find_deletions(struct survey *s, const struct remote_envelopes *all)
@@ -173,7 +177,7 @@ static void find_deletions(struct survey *s, const struct remote_envelopes *all)
     }
 
     if (omitted_count > 0)
-        findings_add(s, SURVEY_OK, NULL,
+        findings_add(s, FINDING_SECRET_DELETION_NEAR, NULL,
                      "the nodes will delete %zu more within a week; see `enfilade secret list --removed --all`",
                      omitted_count);
 }
@@ -205,5 +209,5 @@ void survey_teams_find(struct survey *s)
 
     struct err why = {.code = 0};
     if (find_all(s, &why) != 0)
-        findings_add(s, SURVEY_OK, NULL, "the removed secrets could not be listed: %s", why.text);
+        findings_add(s, FINDING_REPORT_INCOMPLETE, NULL, "the removed secrets could not be listed: %s", why.text);
 }

@@ -4,11 +4,11 @@
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/documents/lifetime.h"
+#include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_changes.h"
-#include "orchestrator/admin/commands/status/survey_findings.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -19,7 +19,6 @@
 
 #define RELEASE_WIDTH 7
 #define EXPIRIES_SHOWN 8u /* and all that are near */
-#define ALIKE_SHOWN 3u    /* more secrets than this with one owner and reason share a line */
 
 void survey_text_margin(int margin, struct buf *out)
 {
@@ -153,8 +152,13 @@ static size_t count_alike(const struct survey *s, const struct survey_secret *li
     return count;
 }
 
-static void put_secrets_at_risk(const struct survey *s, size_t line_max, struct buf *out)
+/* Unless `is_full`, the secrets with one owner and reason share a line. */
+static void put_secrets_at_risk(const struct survey *s, bool is_full, size_t line_max, struct buf *out)
 {
+    /* With one HSM node, that is true of every secret, and a finding says so. */
+    if (!is_full && s->hsm_count == 1 && s->state <= SURVEY_WARNING)
+        return;
+
     size_t count = 0, line_count = 0, shown = 0;
     for (size_t i = 0; i < s->secret_count; i++) {
         const struct survey_secret *secret = &s->secrets[i];
@@ -163,8 +167,7 @@ static void put_secrets_at_risk(const struct survey *s, size_t line_max, struct 
         buf_str(out, count == 0 ? "\nSecrets at risk:\n" : "");
         count++;
 
-        const size_t alike = count_alike(s, secret, s->secret_count);
-        const size_t other_count = alike > ALIKE_SHOWN ? alike - 1 : 0;
+        const size_t other_count = is_full ? 0 : count_alike(s, secret, s->secret_count) - 1;
         if (line_count == line_max || (other_count > 0 && count_alike(s, secret, i) > 0))
             continue;
 
@@ -187,7 +190,7 @@ void survey_text_write_secrets(const struct survey *s, struct buf *out)
         put_secret(&s->secrets[i], 0, "", out);
 }
 
-static void put_changes(const struct survey *s, struct buf *out)
+static void put_changes(const struct survey *s, bool is_full, struct buf *out)
 {
     size_t count = 0;
     for (size_t i = 0; i < s->changes.count; i++) {
@@ -202,7 +205,7 @@ static void put_changes(const struct survey *s, struct buf *out)
         buf_str(out, "\n");
     }
 
-    if (count == 0 && s->waiting_record_count == 0)
+    if (count == 0 && s->waiting_record_count == 0 && (is_full || s->changes_error.code != 0))
         buf_printf(out, "Pending changes: %s\n", s->changes_error.code != 0 ? "unknown" : "none");
 }
 
@@ -247,12 +250,12 @@ static void put_expiries(const struct survey *s, struct buf *out)
         buf_printf(out, "  and %zu later\n", omitted);
 }
 
-static void put_backup(const struct survey *s, struct buf *out)
+static void put_backup(const struct survey *s, bool is_full, struct buf *out)
 {
     const char *node = NULL;
     const uint64_t time_ms = survey_backups_newest(s, &node);
     if (time_ms == 0) {
-        buf_str(out, "No node reports a backup of the data.\n");
+        buf_str(out, is_full ? "No node reports a backup of the data.\n" : "");
         return;
     }
 
@@ -269,7 +272,7 @@ static void put_payloads(const struct survey *s, struct buf *out)
                    s->secret_total > s->secret_count ? "at least " : "", sum.count, sum.least_copy_count);
 }
 
-void survey_text_write(const struct survey *s, size_t secret_max, struct buf *out)
+void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, struct buf *out)
 {
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(s->now_ms, time);
@@ -286,20 +289,22 @@ void survey_text_write(const struct survey *s, size_t secret_max, struct buf *ou
     survey_signer_write(s, out);
     buf_str(out, "\n");
 
-    put_backup(s, out);
-    put_payloads(s, out);
-    put_changes(s, out);
+    put_backup(s, is_full, out);
+    const size_t usual_len = out->len;
+    if (is_full)
+        put_payloads(s, out);
+    else
+        survey_access_write(s, false, out);
     put_approvals(s, out);
-    put_expiries(s, out);
-    survey_access_write(s, out);
-    put_secrets_at_risk(s, secret_max, out);
+    put_changes(s, is_full, out);
+    if (is_full) {
+        put_expiries(s, out);
+        survey_access_write(s, true, out);
+    }
+    put_secrets_at_risk(s, is_full, secret_max, out);
+    findings_write(s, is_full, out);
 
-    buf_str(out, s->finding_count > 0 ? "\nFindings:\n" : "");
-    for (size_t i = 0; i < s->finding_count; i++)
-        if (s->findings[i].line != NULL)
-            buf_printf(out, "  %-8s  %s\n", survey_findings_label(&s->findings[i]), s->findings[i].line);
-
-    buf_printf(out, "\n%s: ", survey_findings_state_name(s->state));
+    buf_printf(out, "%s%s: ", out->len > usual_len ? "\n" : "", findings_state_name(s->state));
     survey_text_verdict(s, out);
-    buf_str(out, "\n");
+    buf_str(out, " This holds for connections from this machine.\n");
 }

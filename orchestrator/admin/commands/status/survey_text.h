@@ -4,8 +4,9 @@
 
 #include "orchestrator/admin/survey/survey.h"
 
-/* The whole report. It names at most `secret_max` of the secrets that are at risk. */
-void survey_text_write(const struct survey *s, size_t secret_max, struct buf *out);
+/* The report. Unless `is_full`, it leaves out what is in order. It has at most `secret_max` lines for the secrets that
+ * are at risk. */
+void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, struct buf *out);
 void survey_text_write_secrets(const struct survey *s, struct buf *out); /* one line for each, also if not at risk */
 
 /* The page uses the same words. */

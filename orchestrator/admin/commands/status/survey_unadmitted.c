@@ -68,8 +68,8 @@ static void note_policy(struct survey *s, size_t first, bool *is_unadmitted)
     if (count > 1)
         description_add(&names, " and ", "%zu more secret%s", count - 1, description_plural(count - 1));
 
-    findings_add(s, SURVEY_OK, NULL, "policy %s admits no workload to %s; %s", secret->policy->name, names.text,
-                 survey_secrets_advise_workload(s, &secret->envelope->envelope).text);
+    findings_add(s, FINDING_SECRET_NO_WORKLOAD, NULL, "policy %s admits no workload to %s; %s", secret->policy->name,
+                 names.text, survey_secrets_advise_workload(s, &secret->envelope->envelope).text);
     s->unadmitted_count += count;
 }
 

@@ -36,10 +36,18 @@ static void find_closures(struct survey *s, const struct survey_node *n)
     const struct closure_list all = survey_nodes_closures(n);
     for (size_t i = 0; i < all.count; i++) {
         const struct msg_closure *c = &all.at[i];
-        if (needs_own_finding(s, c))
-            findings_add(s, SURVEY_WARNING, n, "%s lets no workload pass %s%.*s%spolicy %.*s: %.*s", n->entry->name,
-                         c->template_name.len > 0 ? "template " : "", TEXT(c->template_name),
-                         c->template_name.len > 0 ? " of " : "", TEXT(c->policy), TEXT(c->cause));
+        if (!needs_own_finding(s, c))
+            continue;
+
+        name_text policy;
+        WORDS_COPY_BYTES(policy, c->policy);
+        struct description cause = {""};
+        description_add(&cause, "", "%.*s: %.*s", TEXT(c->template_name), TEXT(c->cause));
+        findings_add_with(
+            s, (struct finding){.name = FINDING_POLICY_CLOSED, .node = n, .policy = policy, .cause = cause.text},
+            "%s lets no workload pass %s%.*s%spolicy %.*s: %.*s", n->entry->name,
+            c->template_name.len > 0 ? "template " : "", TEXT(c->template_name), c->template_name.len > 0 ? " of " : "",
+            TEXT(c->policy), TEXT(c->cause));
     }
 }
 
@@ -108,8 +116,9 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
 {
     const struct msg_refusal *r = l->at[first];
     if (r->is_unverified != 0 && r->policy.len > 0) {
-        findings_add(s, SURVEY_WARNING, NULL, "unverified, because anybody can send one: under policy %.*s, %.*s",
-                     TEXT(r->policy), TEXT(r->cause));
+        findings_add(s, FINDING_WORKLOAD_EVIDENCE_UNVERIFIED, NULL,
+                     "unverified, because anybody can send one: under policy %.*s, %.*s", TEXT(r->policy),
+                     TEXT(r->cause));
         return;
     }
 
@@ -122,24 +131,31 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
 
     const char *verb = count == 1 ? "is" : "are";
     const struct bytes cause = shorten(r->cause);
+    name_text policy;
+    WORDS_COPY_BYTES(policy, r->policy);
+    struct description reason = who;
+    description_add(&reason, ": ", "%.*s", TEXT(cause));
+
     if (r->is_unverified != 0)
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_WORKLOAD_CERTIFICATE_REFUSED, NULL,
                      "unverified, because anybody can send a copy: the certificate of %s is refused: %.*s", who.text,
                      TEXT(r->cause));
     else if (r->policy.len == 0 && bytes_start_with(r->cause, REFUSAL_CAUSE_OLDER))
-        findings_add(s, SURVEY_WARNING, NULL,
+        findings_add(s, FINDING_WORKLOAD_RELEASE_OLD, NULL,
                      "%s cannot get a secret's current version, and may use an older one: %.*s", who.text,
                      TEXT(r->cause));
     else if (r->policy.len == 0)
-        findings_add(s, SURVEY_WARNING, NULL, "%s %s refused under every policy: %.*s", who.text, verb, TEXT(r->cause));
+        findings_add(s, FINDING_WORKLOAD_REFUSED_EVERYWHERE, NULL, "%s %s refused under every policy: %.*s", who.text,
+                     verb, TEXT(r->cause));
     else if (bytes_start_with(r->cause, REFUSAL_CAUSE_NEVER))
-        findings_add(s, SURVEY_WARNING, NULL,
-                     "%s %s only ever been refused under policy %.*s: %.*s. `enfilade audit explain --workload NAME` "
-                     "says why%s",
-                     who.text, count == 1 ? "has" : "have", TEXT(r->policy), TEXT(cause), advice_for(r->cause));
+        findings_add_with(
+            s, (struct finding){.name = FINDING_WORKLOAD_NEVER_GRANTED, .policy = policy, .cause = reason.text},
+            "%s %s only ever been refused under policy %.*s: %.*s. `enfilade audit explain --workload NAME` "
+            "says why%s",
+            who.text, count == 1 ? "has" : "have", TEXT(r->policy), TEXT(cause), advice_for(r->cause));
     else
-        findings_add(
-            s, SURVEY_WARNING, NULL,
+        findings_add_with(
+            s, (struct finding){.name = FINDING_WORKLOAD_REFUSED, .policy = policy, .cause = reason.text},
             "%s that passed policy %.*s before %s refused: %.*s. `enfilade audit explain --workload NAME` says why%s",
             who.text, TEXT(r->policy), verb, TEXT(cause), advice_for(r->cause));
 }
