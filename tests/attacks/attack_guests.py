@@ -15,6 +15,7 @@ import founded
 import logins
 import world
 from enfilade_ref import wire
+from finding_names import findings_named
 from pods import FLOOD_ADDRESSES, NODES, Pods
 
 PLACES = 64  # the default of limits.connections_per_address
@@ -145,7 +146,7 @@ class Strangers(unittest.TestCase):
 
     def findings(self):
         report = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
-        return [one for one in report["findings"] if "requests to join" in one["text"]]
+        return findings_named(report, "join-limit-near")
 
     def test_6_guests_without_evidence_stay_out_of_the_owners_queue(self):
         self.pods.slow_down_hsms(35)

@@ -9,8 +9,12 @@ ones have not helped. A signer sends the command and the lines to those whom the
 
 `Stuck` is raised if no way helps, or if a command gives the same result twice in the same state. `Harmed` is raised if a step closes a secret
 or lowers its tolerance, and neither the advice for that step nor the description that the signers have read says so. A cost counts only for its
-kind of harm, and only if its sentence names the secret, its prefix, its policy or all secrets."""
+kind of harm, and only if its sentence names the secret, its prefix, its policy or all secrets.
+
+A test that is marked with `@cures(NAME, ...)` fails unless the people have ended a finding of each name by following its advice. They never see
+those names."""
 import collections
+import functools
 import itertools
 import json
 import re
@@ -37,6 +41,7 @@ CLOSED = -1
 BACK_UP_DATA = re.search(r"(?m)^ExecStart=(.*)", (TOP / "deploy/systemd/enfilade-backup.service").read_text())[1]
 SETTLE_S = 15  # The signer reports at most every ten seconds.
 STEPS_MAX = 40
+CURED = set()  # the names of the findings that have ended after steps of their advice
 
 Step = collections.namedtuple("Step", "command sentence line")
 
@@ -47,6 +52,17 @@ class Stuck(AssertionError):
 
 class Harmed(AssertionError):
     pass
+
+
+def cures(*names):
+    def decorate(test):
+        @functools.wraps(test)
+        def checked(self):
+            CURED.clear()
+            test(self)
+            self.assertLessEqual(set(names), CURED, "the people have not cured all findings that the test names")
+        return checked
+    return decorate
 
 
 def around(found, text, separator):
@@ -149,11 +165,13 @@ class Follower:
     def choose(self, finding, words):
         """Like `clear`, for a finding that leaves a choice. The people take only the way that has these words in a command."""
         first, advice = self.begin(), self.advice(finding)
+        names = self.names_of(finding, self.administrators[0])
         ways = [way for way in ways_in(advice) if any(words in step.command for step in way)]
         if not ways or not self.take(self.administrators[0], ways[0]):
             raise self.failure(Stuck, f"no way with '{words}' works: {advice}")
         if not becomes_true(lambda: not self.findings(finding), 2 * SETTLE_S):
             raise self.failure(Stuck, f"the finding stays after the way with '{words}'")
+        CURED.update(names)
         return self.steps[first:]
 
     def clear(self, finding, reader=None):
@@ -163,9 +181,13 @@ class Follower:
 
     def clear_if_present(self, finding, reader=None):
         reader, first = reader or self.administrators[0], self.begin()
+        names = set()
         while advice := self.findings(finding, reader):
             self.remember(f"{reader} reads", advice)
+            present, step_count = self.names_of(finding, reader), len(self.steps)
             self.follow_finding(finding, reader, advice)
+            names |= present if len(self.steps) > step_count else set()
+        CURED.update(names)
         return self.steps[first:]
 
     def finish(self, who, command):
@@ -348,8 +370,12 @@ class Follower:
     def findings(self, pattern, reader=None):
         return "\n".join(line for line in self.status(reader or self.administrators[0]).splitlines() if re.search(pattern, line))
 
-    def report(self):
-        done = self.net[self.administrators[0]].run("enfilade network status --json", code=None, seconds=90)
+    def names_of(self, pattern, reader):
+        """An earlier release's findings have no names."""
+        return {row.get("name") for row in self.report(reader)["findings"] if re.search(pattern, row["text"])}
+
+    def report(self, reader=None):
+        done = self.net[reader or self.administrators[0]].run("enfilade network status --json", code=None, seconds=90)
         return collections.defaultdict(list, json.loads(done.out or "{}"))
 
     def state(self):

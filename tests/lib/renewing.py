@@ -5,10 +5,10 @@ import json
 import re
 
 import cases
+from finding_names import findings_named
 from world import until
 
 SIGNERS = ("alice", "carol")
-TOO_FEW_COPIES = "nodes that should have a copy"
 
 
 def moment(seconds):
@@ -24,7 +24,7 @@ def states(net):
 
 
 def copy_warnings(net):
-    return [row["text"] for row in status(net)["findings"] if TOO_FEW_COPIES in row["text"]]
+    return [row["text"] for row in findings_named(status(net), "log-copies-too-few")]
 
 
 def back_up(net, *hosts):

@@ -19,3 +19,5 @@ enf_test(advice.messages PYTHON messages_test.py TIMEOUT 900 PROPERTIES SKIP_RET
 enf_test(advice.outdated PYTHON outdated_test.py TIMEOUT 600)
 enf_test(advice.follower PYTHON follower_test.py)
 set_property(TEST advice.follower APPEND PROPERTY LABELS quick)
+enf_test(advice.names PYTHON names_test.py)
+set_property(TEST advice.names APPEND PROPERTY LABELS quick)

@@ -5,6 +5,7 @@ import unittest
 
 import machines
 from changing import HAS_LOST, Changing
+from follower import cures
 from setup_page import VALUE
 from world import until
 
@@ -19,6 +20,7 @@ class Apart(Changing):
         """`change apply` marks all finished changes, which the signer service does a moment later."""
         self.net.do("c1", f"change apply {change}")
 
+    @cures("change-lost")
     def test_lost_change(self):
         self.agree("add --team mail/=carol")
         self.enroll("web-2")

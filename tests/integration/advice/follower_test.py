@@ -5,14 +5,14 @@ import unittest
 from unittest import mock
 
 import follower
-from follower import CLOSED, Follower, Harmed, Stuck
+from follower import CLOSED, Follower, Harmed, Stuck, cures
 from world import Result
 
 SIGNED = "\nSigned as alice.\n"
 
 
 class Scripted:
-    """A network with one machine. `enfilade act` gives the secrets the tolerances in `effect`, and prints `output`."""
+    """A network with one machine. `enfilade act` gives the secrets the tolerances in `effect`, and prints `output`. `enfilade cure` also ends the finding."""
 
     def __init__(self, effect=None, output="", errors=None, finding=""):
         self.tolerances = {"shop/db": 2, "mail/smtp": 2}
@@ -32,12 +32,14 @@ class Scripted:
     def run(self, command, **_):
         if command == "enfilade network status --json":
             rows = [{"name": name, "policy": f"of-{name[:4]}", "generation": 2, "bears": max(bears, 0)} for name, bears in self.tolerances.items()]
-            return Result(0, json.dumps({"secrets": rows, "nodes": [{"node": "n1", "state": "serving"}]}), "", 0)
+            findings = [{"name": "node-unreachable", "text": self.finding}] * bool(self.finding)
+            return Result(0, json.dumps({"secrets": rows, "nodes": [{"node": "n1", "state": "serving"}], "findings": findings}), "", 0)
         if command == "enfilade network status":
             return Result(0, self.finding, "", 0)
         if command in self.errors:
             return Result(4, "", self.errors[command], 0)
         self.tolerances |= self.effect
+        self.finding *= command != "enfilade cure"
         return Result(0, self.output, "", 0)
 
 
@@ -107,6 +109,15 @@ class Checks(unittest.TestCase):
     def test_a_finding_that_stays(self):
         with self.assertRaisesRegex(Stuck, "the finding stays"):
             Scripted(finding="warning: a fault; run `enfilade act`").people.clear("a fault")
+
+    def test_a_test_must_cure_what_it_names(self):
+        def cure(_):
+            Scripted(finding="warning: a fault; run `enfilade cure`").people.clear("a fault")
+
+        cures("node-unreachable")(cure)(self)
+        for name, test in (("node-refusing", cure), ("node-unreachable", lambda _: None)):
+            with self.subTest(name), self.assertRaisesRegex(AssertionError, "have not cured"):
+                cures(name)(test)(self)
 
 
 if __name__ == "__main__":

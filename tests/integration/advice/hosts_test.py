@@ -8,7 +8,7 @@ from unittest import mock
 import machines
 import setup_page
 import wording
-from follower import BACK_UP_DATA, Follower, Harmed, becomes_true
+from follower import BACK_UP_DATA, Follower, Harmed, becomes_true, cures
 from status_keys import DAY_S
 from world import BIN, until
 
@@ -42,6 +42,7 @@ class Hosts(Case):
         for host in hosts:
             self.net[host].run(f"kill $(cat /run/enfilade-{program}.pid)")
 
+    @cures("node-unreachable", "node-refusing", "signer-standby-absent", "signer-absent", "network-halt")
     def test_services(self):
         net = self.net
         net["n3"].power_off()
@@ -66,6 +67,7 @@ class Hosts(Case):
             self.clear("reason for the halt")
             self.assert_recovered()
 
+    @cures("node-revoked", "secret-no-spare")
     def test_revoked_nodes(self):
         """n2 has a share and a status key, and is Bob's only node."""
         net, people = self.net, self.people
@@ -82,6 +84,7 @@ class Hosts(Case):
         self.assert_recovered()
         self.await_true(lambda: {row["name"] for row in people.report()["signers"]} == {"example.net/c2", "example.net/n5"})
 
+    @cures("repair-waiting")
     def test_removed_node(self):
         """Carol has no new host, but her other node can take the share."""
         net, people = self.net, self.people
@@ -104,6 +107,7 @@ class Hosts(Case):
         for host in ("c1", "n2"):
             self.net[host].run("mount -t tmpfs tmpfs /mnt; mkdir /mnt/enfilade")
 
+    @cures("key-backup-missing", "data-backup-missing", "data-backup-single-host", "large-value-unavailable")
     def test_backups(self):
         net, people = self.net, self.people
         people.placeholders["DIR"] = "saved"
@@ -127,6 +131,7 @@ class Hosts(Case):
         self.clear("has no copy on a reachable node")
         self.assert_recovered()
 
+    @cures("document-expiry", "secret-expiry", "secret-expired", "network-documents-invalid", "status-expiry")
     def test_expiry(self):
         net = self.net
         self.put("shop/brief", "for a month", "--expires 30d")
@@ -173,6 +178,7 @@ class Hosts(Case):
         active_count = count("c1", "signer", wording.SIGNER_ACTIVE)
         self.await_true(is_believed)
 
+    @cures("document-dated-ahead", "data-backup-dated-ahead")
     def test_clock(self):
         """All clocks are a month ahead while documents are signed and the data is saved."""
         self.kill("signer", "n2")  # `set_clocks` reads the log of c1's signer
@@ -191,6 +197,7 @@ class Hosts(Case):
 
 
 class Upgraded(Case):
+    @cures("document-date-unchosen", "secret-date-unchosen")
     def test_dates(self):
         """Release 0.6 has made the network, in which Frank owns the secret."""
         with setup_page.programs_of("0.6"):

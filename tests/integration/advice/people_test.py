@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 import machines
 import setup_page
-from follower import COST, Follower, SETTLE_S, becomes_true
+from follower import COST, Follower, SETTLE_S, becomes_true, cures
 from setup_page import NAME, VALUE
 from status_keys import DAY_S
 from world import PATIENCE, until
@@ -58,6 +58,7 @@ class People(unittest.TestCase):
     def update_kernel(self, workload):
         self.net[workload].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {'ab' * 32}")
 
+    @cures("workload-refused", "secret-no-workload", "workload-never-granted", "secret-closed")
     def test_workloads(self):
         net, people = self.net, self.people
         with self.subTest("a workload has a new kernel"):
@@ -108,6 +109,7 @@ class People(unittest.TestCase):
         self.net["c1"].run("rm -rf copies; enfilade recover export copies")
         self.net.do("c1", f"document status --withdraw $(grep -l 'name: {name}$' copies/*.note)")
 
+    @cures("secret-withdrawn", "secret-deletion-near")
     def test_secrets(self):
         net, people = self.net, self.people
         with self.subTest("a status has withdrawn a secret"):
@@ -143,6 +145,7 @@ class People(unittest.TestCase):
 
     # ---- members of teams
 
+    @cures("member-revoked", "administrators-no-spare")
     def test_members(self):
         net, people = self.net, self.people
         with self.subTest("a member was revoked by mistake"):
@@ -173,6 +176,7 @@ class People(unittest.TestCase):
             people.clear("one lost key")
         self.assert_all_open()
 
+    @cures("node-operator-left", "access-former-operators")
     def test_operators(self):
         net, people = self.net, self.people
         with self.subTest("a former administrator operates a node"):
@@ -210,6 +214,7 @@ class People(unittest.TestCase):
             self.net.do(name, f"approve yes {request}")
         self.assertEqual(opening.wait().out, VALUE)
 
+    @cures("approver-left")
     def test_approvers(self):
         net, people = self.net, self.people
         for name in ("dave", "erin", "frank"):
@@ -236,6 +241,7 @@ class People(unittest.TestCase):
             self.assert_approved_by("alice", "frank")
         self.assert_all_open()
 
+    @cures("secret-of-former-owner", "workload-opens-former-values")
     def test_new_owners(self):
         net, people = self.net, self.people
         for name in ("erin", "judy"):

@@ -7,6 +7,7 @@ import unittest
 
 import machines
 from changing import HAS_LOST, WAITS, Changing
+from follower import cures
 from world import until
 
 AS_BEFORE = "c1 n1 n2 n3 n4"
@@ -36,6 +37,7 @@ class Replacement(Changing):
 
     # ---- the new node fails
 
+    @cures("change-not-applied")
     def test_new_node_is_lost(self):
         self.begin("n2", "n5", "bob", is_signer=True)
         self.put("shop/meanwhile")
@@ -227,6 +229,7 @@ class Replacement(Changing):
         self.assertEqual(self.people.clear(WAITS), [("alice", "enfilade repair")])
         self.assert_settled("c1 n1 n3 n4 n5")
 
+    @cures("replacement-unfinished")
     def test_urgent_change(self):
         """Carol has signed the waiting roster, so the replacement ends with her key."""
         self.begin("n3", "n5", "carol")
@@ -235,7 +238,8 @@ class Replacement(Changing):
             self.type(who, "add --replace carol=dave")
         advice = self.people.advice("no change is about to remove n3").partition("To finish")[2]
         self.assertIn(advice, self.people.advice("former administrator carol still operates n3"))
-        self.people.clear("former administrator carol still operates n3")
+        self.people.clear("no change is about to remove n3")
+        self.assertEqual(self.people.findings("former administrator carol still operates n3"), "")
         self.assert_settled("c1 n1 n2 n4 n5")
 
     # ---- the old node is down while people sign

@@ -7,7 +7,7 @@ import unittest
 
 import machines
 from applications import Applications, section
-from follower import Follower
+from follower import Follower, cures
 from world import until
 
 PODS = r"s/^( *)- device_name:$/\1- own_secrets: {prefix: shop\/}\n&/"
@@ -43,6 +43,7 @@ class Accident(unittest.TestCase):
             self.assertIn("do not form pairs", self.refused(f"add {command}"))
         self.assertEqual(net.attempt("add --workloads web-2 --workloads mail-2 --for shop/ --for mail/ --dry-run").code, 0)
 
+    @cures("secret-under-other-prefix")
     def test_wrong_policy(self):
         net = self.net
         net.agree("add --team glass/=carol --team mail/=carol --approvers glass/=alice,bob,carol")
@@ -109,6 +110,7 @@ class Accident(unittest.TestCase):
         net.learn_owners("web-1")
         self.assertFalse(net.can_open("web-1", "mail/smtp"))
 
+    @cures("policy-unsigned")
     def test_owner_signs_later(self):
         net = self.net
         for name in ("erin", "frank", "heidi", "ivan"):

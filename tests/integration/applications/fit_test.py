@@ -7,7 +7,8 @@ import unittest
 import grown
 import machines
 from applications import access_in, section
-from follower import Follower
+from finding_names import findings_named
+from follower import Follower, cures
 from setup_page import NAME, VALUE
 from story import story
 from world import until
@@ -23,8 +24,8 @@ class Fitting(unittest.TestCase):
         cls.addClassCleanup(cls.net.close)
         cls.people = Follower(cls.net, NAME=NAME)
 
-    def findings(self, words):
-        return [(row["state"], row["text"]) for row in self.people.report()["findings"] if words in row["text"]]
+    def findings(self, name, words=""):
+        return [(row["state"], row["text"]) for row in findings_named(self.people.report(), name) if words in row["text"]]
 
     def shown(self, name=NAME):
         return json.loads(self.net.do("carol", f"secret show {name} --json", code=None, seconds=90).out)
@@ -43,12 +44,13 @@ class Growth(Fitting):
         net.new_workload("web-2")
         net.agree("add --writers shop/=ci --workloads web-2")
         net.put("shop/token", who="ci")
-        self.assertEqual(self.findings(WEAKER), [])
+        self.assertEqual(self.findings("policy-weak"), [])
         self.assertIn("nothing to sign", net.do("alice", "add --fit shop/").out)
 
+    @cures("policy-weak")
     def step_2_the_advice_fits_it_to_three_operators(self):
         grown.grow(self.net, grown.THREE_OPERATORS)
-        [(state, text)] = self.findings(WEAKER)
+        [(state, text)] = self.findings("policy-weak")
         self.assertEqual(state, "warning", text)
 
         self.assertEqual(self.people.clear(WEAKER), [("alice", "enfilade add --fit shop/")])
@@ -56,8 +58,8 @@ class Growth(Fitting):
         self.assertRegex(read, r"stay under policy carol, .*: .*shop/db up to version 1")
         self.assertNotIn("More workloads", read)
         self.assertIn("nothing to sign", self.net.do("alice", "add --fit shop/").out)
-        self.assertRegex(self.findings(OLD)[0][1], "has 2 versions under its old policy carol")
-        self.assertEqual(self.findings("Fit a policy to the network), rotate") + self.findings("trial values"), [])
+        self.assertRegex(self.findings("secret-under-old-policy")[0][1], "has 2 versions under its old policy carol")
+        self.assertEqual(self.findings("*", "Fit a policy to the network), rotate") + self.findings("*", "trial values"), [])
         self.assertEqual(self.net.opens("web-2").out, VALUE)
 
     def step_3_only_an_owners_put_moves_a_name(self):
@@ -96,6 +98,7 @@ class Growth(Fitting):
         self.assertIn("is halted", net.attempt("add --fit shop/").err)
         net.agree_to_plan("--lift-halt policy/shop")
 
+    @cures("policy-old-unused")
     def step_7_the_advice_ends_the_old_policy(self):
         self.people.secrets[NAME] = ("web-1", "a new value")
         self.people.follow("carol", self.people.advice("including the current value"))
@@ -103,11 +106,11 @@ class Growth(Fitting):
             self.people.placeholders |= {"NAME": name, "VERSION": str(self.shown(name)["version"])}
             self.people.follow("carol", self.people.advice("earlier or removed version"))
         self.assertEqual(self.people.clear(OLD), [("alice", "enfilade remove policy/carol")])
-        self.assertEqual(self.findings("alone"), [])
+        self.assertEqual(self.findings("*", "alone"), [])
 
     def step_8_a_fourth_operator_is_a_note(self):
         grown.grow(self.net, grown.FOURTH_OPERATOR)
-        self.assertEqual([state for state, _ in self.findings(WEAKER)], ["ok"])
+        self.assertEqual([state for state, _ in self.findings("policy-weak")], ["ok"])
         self.people.clear(WEAKER)
         self.assertIn("under policy shop-2.", self.net.put("shop/new").out)
         self.assertEqual([stage["need"] for stage in self.shown("shop/new")["stages"]], [1, 2])
@@ -142,7 +145,7 @@ class Conditions(Fitting):
         grown.grow(net, grown.THREE_OPERATORS | grown.FOURTH_OPERATOR)
 
         self.assertIn("has the key `regions`", net.attempt("add --fit shop/").err)
-        [(_, text)] = self.findings(WEAKER)
+        [(_, text)] = self.findings("policy-weak")
         self.assertNotIn("enfilade add", text)
 
     def step_2_the_approvers_and_the_quota_are_kept(self):
@@ -225,7 +228,7 @@ class Skipped(Fitting):
         net = self.net
         self.assertIn("New values of shop/, mail/ cannot be put", net.agree("remove n1 n2 --force")[0])
         self.assertIn("it needs several operators", net.do("alice", "add --fit shop/", code=2).err)
-        self.assertEqual(self.findings("--fit"), [])
+        self.assertEqual(self.findings("*", "--fit"), [])
 
 
 if __name__ == "__main__":

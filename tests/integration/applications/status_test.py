@@ -7,6 +7,7 @@ import unittest
 
 import machines
 from applications import Applications, section
+from finding_names import findings_named
 from setup_page import ROW
 from story import story
 from world import until
@@ -21,14 +22,14 @@ class Case(unittest.TestCase):
         cls.net = Applications()
         cls.addClassCleanup(cls.net.close)
 
-    def findings(self, words):
-        """Returns the state and text of the findings that have these words."""
+    def findings(self, *names, words=""):
+        """Returns the state and text of the findings that have one of these names, and these words."""
         report = json.loads(self.net.do("alice", "network status --json", code=None).out)
-        return [(row["state"], row["text"]) for row in report["findings"] if re.search(words, row["text"])]
+        return [(row["state"], row["text"]) for row in findings_named(report, *names) if re.search(words, row["text"])]
 
     def await_no_refusal(self):
         """A node learns from its peers what they have granted."""
-        until(lambda: not self.findings("refused"), 30, "no refusal is reported")
+        until(lambda: not self.findings("workload-refused*", "workload-never-granted"), 30, "no refusal is reported")
 
 
 @story
@@ -46,7 +47,7 @@ class Status(Case):
         net = self.net
         self.assertIn(ADVICE, net.put("mail/smtp", "--policy mail").err)
         self.assertIn(ADVICE, net.do("carol", "secret show mail/smtp").out)
-        self.assertEqual(self.findings("policy mail|mail/smtp"), [("ok", f"policy mail admits no workload to mail/smtp; {ADVICE} adds one")])
+        self.assertEqual(self.findings("*", words="policy mail|mail/smtp"), [("ok", f"policy mail admits no workload to mail/smtp; {ADVICE} adds one")])
 
         verdict = net.do("alice", "network status").out.splitlines()[-1]
         self.assertIn("No workload is admitted to 1 of 2 secrets.", verdict)
@@ -56,11 +57,11 @@ class Status(Case):
         net = self.net
         net.new_workload("mail-1")
         net.agree("add --workloads mail-1 --for mail/")
-        self.assertEqual(self.findings("policy mail|mail/smtp"), [])
+        self.assertEqual(self.findings("*", words="policy mail|mail/smtp"), [])
         self.assertIn("All 2 secrets can be opened", net.do("alice", "network status").out)
 
         self.assertFalse(net.can_open("mail-1", "shop/db"))
-        [(state, text)] = self.findings(NEVER)
+        [(state, text)] = self.findings("workload-never-granted")
         self.assertEqual(state, "warning")
         self.assertIn(f"(mail-1) has {NEVER} under policy carol", text)
 
@@ -74,12 +75,12 @@ class Status(Case):
         for policy, expected, words in (("carol", "warning", "mail/shared is under policy carol, which belongs to shop/*, so it opens for web-1"),
                                         ("mail", "ok", "shop/* and mail/* share policy carol, so web-1 can open")):
             net.put("mail/shared", f"--policy {policy}")
-            [(state, text)] = self.findings("Separate two prefixes")
+            [(state, text)] = self.findings("policy-shared", "secret-under-other-prefix")
             self.assertEqual(state, expected)
             self.assertIn(words, text)
 
         net.do("carol", "secret withdraw mail/shared --before 2")
-        self.assertEqual(self.findings("Separate two prefixes"), [])
+        self.assertEqual(self.findings("policy-shared", "secret-under-other-prefix"), [])
 
     def step_6_a_workload_that_was_given_a_prefix_but_never_passes_is_a_warning(self):
         net = self.net
@@ -87,7 +88,7 @@ class Status(Case):
         net.learn_owners("web-1")
         net.update_kernel("web-1")
         self.assertFalse(net.can_open("web-1", "mail/smtp"))
-        [(state, text)] = self.findings(f"{NEVER} under policy mail")
+        [(state, text)] = self.findings("workload-never-granted", words="under policy mail")
         self.assertEqual(state, "warning")
         self.assertRegex(text, r"\(web-1\).*evidence:tpm2.*plan --admit")
 

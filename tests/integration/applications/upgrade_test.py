@@ -9,6 +9,7 @@ import releases
 import setup_page
 import world
 from applications import Applications, access_in
+from finding_names import findings_named
 from setup_page import Opening, blocks_of
 from story import story
 
@@ -24,8 +25,8 @@ class Upgrade(unittest.TestCase):
         cls.addClassCleanup(cls.net.close)
 
     def sharing(self):
-        findings = json.loads(self.net.do("alice", "network status --json", code=None).out)["findings"]
-        return [row["text"] for row in findings if "Separate two prefixes" in row["text"]]
+        report = json.loads(self.net.do("alice", "network status --json", code=None).out)
+        return [row["text"] for row in findings_named(report, "policy-shared", "secret-under-other-prefix")]
 
     def old(self, who, command, **how):
         return self.net[who].run(f"{OLD} {command}", seconds=90, **how)

@@ -8,6 +8,7 @@ import cases
 import hardware_keys
 import machines
 import setup_page
+from finding_names import findings_named
 from story import story
 from world import until
 
@@ -141,7 +142,7 @@ class BreakGlass(WithApprovers):
 class Successors(WithApprovers):
     def warnings(self):
         report = json.loads(self.net.do("alice", "network status --json", code=None, seconds=90).out)
-        found = [finding for finding in report["findings"] if "removed from the network or replaced" in finding["text"]]
+        found = findings_named(report, "approver-left", "policy-key-removed")
         self.assertLessEqual({finding["state"] for finding in found}, {"warning"})
         return {finding["text"].split()[1]: finding["text"] for finding in found}
 

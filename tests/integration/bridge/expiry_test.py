@@ -50,7 +50,7 @@ class Expiry(unittest.TestCase):
     def advice(self, subject):
         """The command that `network status` gives for this expiry, or None."""
         found = re.search(rf"{subject}.*?{wording.RENEW_WITH} `enfilade ([^`]*)`",
-                          " ".join(self.owner.run("network", "status", code=None).out.split()))
+                          " ".join(self.owner.run("network", "status", "--full", code=None).out.split()))
         return found and shlex.split(found[1])
 
     def step_1_bridges_of_0_3_use_new_keys(self):

@@ -50,7 +50,7 @@ class Access(changes.Case):
         return {frozenset(group["people"]): group["way"] for group in self.said("frank", "secret", "show", name)["groups"][effect]}
 
     def step_1_nobody_can_act_alone_in_the_default_network(self):
-        self.assertIn(f"\n{NOBODY}.\n", self.w.on("frank", "network", "status").out)
+        self.assertIn(f"\n{NOBODY}.\n", self.w.on("frank", "network", "status", "--full").out)
         self.assertEqual(self.alone(), set())
         self.assertIn("no-person", [remark["code"] for remark in self.lint()])
 
@@ -133,7 +133,7 @@ class Access(changes.Case):
         w.settle()
         self.assertEqual(self.alone(), {("carol", "inventory"), ("carol", "roster")})
         self.assertEqual(self.groups("shop/db", "read"), {frozenset({"carol"}): "inventory"})
-        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol.\n", w.on("frank", "network", "status").out)
+        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol.\n", w.on("frank", "network", "status", "--full").out)
         self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, carol alone can read a secret")
 
     def step_8_the_page_has_one_picture_for_each_policy(self):

@@ -9,6 +9,7 @@ import logins
 import testnet
 import wording
 from changes import VALUE, Case
+from finding_names import findings_named
 from founded import DOMAIN, Founded
 from signed_directly import chain_of, key_of, newest, publish
 from story import story
@@ -63,7 +64,8 @@ class Capacity(Case):
     def warnings(self):
         """What `plan` and `network status` both say."""
         planned = re.findall(r"warning: (the network has .*)", self.w.on("alice", "plan", "--renew", "--dry-run").err)
-        shown = [one["text"] for one in json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)["findings"]]
+        report = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
+        shown = [one["text"] for one in findings_named(report, "network-limit-near")]
         self.assertLessEqual(set(planned), set(shown))
         return "\n".join(planned)
 

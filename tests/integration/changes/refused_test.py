@@ -19,6 +19,7 @@ import wording
 import world
 from changes import VALUE
 from enfilade_ref import note
+from finding_names import findings_named
 from founded import DOMAIN, OWNER
 from root_chain import RootChain, hash_of
 from signed_directly import key_of
@@ -56,8 +57,8 @@ class Refused(unittest.TestCase):
         self.addClassCleanup(process.kill)
         (etc / "enfilade-signer.pid").write_text(str(process.pid))
 
-    def warns(self, pattern):
-        return any(re.search(pattern, finding["text"]) for finding in kinds.status(self.w)["findings"])
+    def warns(self, name, pattern=""):
+        return any(re.search(pattern, finding["text"]) for finding in findings_named(kinds.status(self.w), name))
 
     def add_holder_in_vain(self):
         w = self.w
@@ -82,7 +83,7 @@ class Refused(unittest.TestCase):
         self.assertEqual(kinds.read_secret(w), VALUE)
 
     def step_3_the_status_names_the_old_signer_and_the_level_waits_for_it(self):
-        self.assertTrue(self.warns(f"{DOMAIN}/c1 still runs release 0.4.*systemctl restart"))
+        self.assertTrue(self.warns("signer-release-old", f"{DOMAIN}/c1 still runs release 0.4.*systemctl restart"))
         self.assertIn(f"{DOMAIN}/c1 (release 0.4)", self.w.on("carol", "network", "status", code=None).out)
         self.assertIn("release 0.4", self.w.on("c1", "document", "status", "--level", "6", code=3).err)
 
@@ -91,7 +92,7 @@ class Refused(unittest.TestCase):
         self.start_signer("c1", world.BIN)
         w.settle()
         self.assertEqual(kinds.read_secret(w), VALUE)
-        self.assertFalse(self.warns(ABOUT_SIGNER))
+        self.assertFalse(self.warns("*", ABOUT_SIGNER))
         release = w.on("c1", "--version").out.split()[1].rpartition(".")[0]
         self.assertEqual(kinds.status(w)["signers"], [{"name": f"{DOMAIN}/c1", "release": release, "is_active": True, "fault": ""}])
         with self.line(self.status_key) as line:
@@ -103,7 +104,7 @@ class Refused(unittest.TestCase):
         shifted = {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", str(world.SHIMS / "libshift.so")), "ENFILADE_SHIFT_FILE": str(clock)}
         for programs, env, fault in ((self.old, {}, "still runs release 0.5"), (world.BIN, shifted, f"{wording.SIGNER_FAULT}: .*clock")):
             self.start_signer(self.standby, programs, **env)
-            until(lambda: self.warns(f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
+            until(lambda: self.warns("signer-fault", f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
             self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
         w.kill(self.standby, ["signer"])
 
@@ -119,15 +120,15 @@ class Refused(unittest.TestCase):
         (w.etc("c1") / "status.pub").write_bytes(subprocess.check_output(["ssh-add", "-L"], env=w.env | env))
 
         self.start_signer("c1", world.BIN, "--status", "4m", key="status.pub", **env)
-        until(lambda: "active as" in w.log("c1", "signer") and not self.warns(ABOUT_SIGNER), 30, "the signer works")
+        until(lambda: "active as" in w.log("c1", "signer") and not self.warns("*", ABOUT_SIGNER), 30, "the signer works")
         subprocess.run(["ssh-add", "-q", "-D"], env=w.env | env, check=True)
         fault = f"{DOMAIN}/c1 {wording.SIGNER_FAULT}: cannot renew the status: .*agent"
-        until(lambda: w.jump(5) or self.warns(fault), 30, "the status warns")
+        until(lambda: w.jump(5) or self.warns("signer-fault", fault), 30, "the status warns")
         self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
 
         w.on("c1", "document", "status")
         self.start_signer("c1", world.BIN)
-        until(lambda: not self.warns(ABOUT_SIGNER), 30, "the warning ends")
+        until(lambda: not self.warns("*", ABOUT_SIGNER), 30, "the warning ends")
 
     def step_7_a_failed_change_can_be_cancelled(self):
         w = self.w
@@ -173,7 +174,7 @@ class Refused(unittest.TestCase):
 
     def step_8_a_good_document_is_not_stored_beside_a_refused_one(self):
         with self.line(self.status_key) as line:
-            until(lambda: not self.warns("lags behind"), 30, "n1 has the status")
+            until(lambda: not self.warns("node-documents-behind"), 30, "n1 has the status")
             before = line.versions()
             self.assertEqual(line.publish(*self.bad_step(line)), ["threshold"] * 3)
             self.assertEqual(line.versions(), before)
@@ -181,7 +182,7 @@ class Refused(unittest.TestCase):
     def step_9_anybody_elses_status_is_accepted_and_nothing_opens_under_older_documents(self):
         with self.line(key_of(self.w, "carol")) as line:
             self.assertEqual(line.publish(*self.bad_step(line)), ["ok", "threshold", "ok"])
-        until(lambda: self.warns("the roster document held is version"), 30, "the nodes refuse workloads")
+        until(lambda: self.warns("*", "the roster document held is version"), 30, "the nodes refuse workloads")
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ from cryptography import x509
 import founded
 import releases
 import world
+from finding_names import findings_named
 from world import until
 
 DAY = 86400
@@ -33,8 +34,8 @@ class Case(unittest.TestCase):
         done = self.w.on("alice", "network", "status", "--json", code=None)
         return json.loads(done.out) | {"code": done.code}
 
-    def findings(self):
-        return "\n".join(finding["text"] for finding in self.status()["findings"])
+    def findings(self, name):
+        return "\n".join(finding["text"] for finding in findings_named(self.status(), name))
 
     def newest(self, kind):
         self.w.on("alice", "change", "list")  # fills her cache
@@ -82,7 +83,7 @@ class Chosen(Case):
 
     def test_1_documents_have_no_end(self):
         self.assertEqual([self.days(kind) for kind in (*NETWORK, "policy", "status")], [None] * 4 + [3])
-        self.assertRegex(self.w.on("alice", "network", "status").out, r"Expiries:\n.* status \d+, in 3 days\n(?!  \d)")
+        self.assertRegex(self.w.on("alice", "network", "status", "--full").out, r"Expiries:\n.* status \d+, in 3 days\n(?!  \d)")
 
     def test_1_identities_have_no_end(self):
         for node in NODES:
@@ -111,7 +112,7 @@ class Chosen(Case):
         w.on("frank", "secret", "put", "shop/chosen", "--expires", "3650d", stdin=VALUE.encode())
         w.on("frank", "renew")
         self.assertLess(self.expiry_year("shop/chosen"), 9999, "a chosen date is no old default")
-        self.assertNotIn("earlier release", self.findings())
+        self.assertEqual(self.findings("*-date-unchosen"), "")
 
         w.enroll("web-2", tpm=False)
         draft = w.home("c1") / "policies/frank.yaml"
@@ -161,7 +162,7 @@ class Old(Case):
         self.assertEqual(re.findall(r"of (?:the|policy) (\w+), which does not expire", " ".join(shown.split())), list(NETWORK))
 
     def test_1_status_lists_the_dates(self):
-        found = self.findings()
+        found = self.findings("*-date-unchosen")
         self.assertRegex(found, f"the root, the roster, the inventory, policy frank .*{RENEW}")
         self.assertRegex(found, "secret shop/db .*`enfilade renew --keep-dates`")
         self.assertRegex(found, "the identity of c1, the identity of n1, .*nothing needs to be done unless .*`enfilade node rotate identity`")
@@ -210,7 +211,7 @@ class Old(Case):
     def test_8_a_version_that_expires_by_the_old_default_is_an_outage(self):
         status = self.status()
         self.assertEqual((status["state"], status["code"]), ("outage", 4), status["findings"])
-        self.assertIn("must run `enfilade renew --keep-dates`; 1 secret cannot be opened", self.findings())
+        self.assertIn("must run `enfilade renew --keep-dates`; 1 secret cannot be opened", self.findings("secret-closed"))
 
     def test_9_its_owner_cures_it(self):
         self.w.on("frank", "secret", "put", "shop/temporary", "--expires", "2d", stdin=VALUE.encode())

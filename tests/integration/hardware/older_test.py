@@ -16,6 +16,7 @@ import own_clocks
 import releases
 import shutdown
 import ssh_forms
+from finding_names import findings_named
 from story import story
 from team_nodes import TeamNodes, text_of
 from world import execute, until
@@ -51,8 +52,8 @@ def mark_an_auditor(w):
 
 
 def is_named(w):
-    findings = json.loads(w.on("alice", "network", "status", "--json", code=None).out)["findings"]
-    return any(re.search(r"web-1.*runs release 0\.8, which cannot verify", row["text"]) for row in findings)
+    report = json.loads(w.on("alice", "network", "status", "--json", code=None).out)
+    return any(re.search(r"web-1.*runs release 0\.8", row["text"]) for row in findings_named(report, "workload-release-old"))
 
 
 @story

@@ -12,6 +12,7 @@ import releases
 import renewing
 import setup_page
 import world
+from finding_names import NO_BACKUPS, findings_named
 from setup_page import VALUE, Opening
 from story import story
 from world import until
@@ -127,7 +128,8 @@ class ClosedByRelease09(unittest.TestCase):
     def step_3_status_names_the_steps_that_open_it(self):
         net = self.net
         report = json.loads(net.do("carol", "network status --json", code=4, seconds=90).out)
-        [finding] = [row for row in report["findings"] if CANNOT_SIGN in row["text"]]
+        [finding] = findings_named(report, "signer-keys-unusable")
+        self.assertIn(CANNOT_SIGN, finding["text"])
         self.assertEqual(finding["state"], "outage")
         self.assertNotIn("leave `enfilade signer` running", json.dumps(report))
         self.assertNotIn("all secrets stop opening at", net.do("carol", "network status", code=4).out)
@@ -152,7 +154,7 @@ class ClosedByRelease09(unittest.TestCase):
         net.each(("bob", "carol"), "add --only-signers n2")
         case.interrupt("bob")
         net.await_agreement("carol")
-        self.assertEqual([row["text"] for row in renewing.status(net)["findings"] if row["state"] != "ok" and "backed up" not in row["text"]], [])
+        self.assertEqual({row["name"] for row in renewing.status(net)["findings"] if row["state"] != "ok"} - NO_BACKUPS, set())
         self.assertEqual(net.opens().out, VALUE)
 
 

@@ -9,6 +9,7 @@ import unittest
 import installed
 import machines
 import setup_page
+from finding_names import findings_named
 from signing_examples import APPROVE, BUILD, PREPARE, VERIFY, at_terminal, hours_left, printed
 from story import story
 from world import until
@@ -115,12 +116,12 @@ class BuildServer(unittest.TestCase):
 
         status = self.status()
         self.assertLessEqual({("carol", "token-key"), ("carol", "erase")}, {(way["who"], way["way"]) for way in status["access"]["alone"]})
-        self.assertEqual([row["text"] for row in status["findings"] if row["state"] != "ok" and "back" not in row["text"]], [])
+        self.assertEqual([row["text"] for row in status["findings"] if row["state"] != "ok" and "-backup-" not in row["name"]], [])
         self.assertNotIn("trial values", json.dumps(status["access"]))
 
     def step_5_a_new_key_needs_a_new_backup(self):
         def is_unsaved():
-            return any(re.search(r"keys of .*n3.* were never backed up", row["text"]) for row in self.status()["findings"])
+            return any("n3" in row["text"] for row in findings_named(self.status(), "key-backup-missing"))
 
         net = self.net
         net.do("n3", "node backup before", seconds=90)

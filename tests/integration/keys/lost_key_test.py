@@ -7,6 +7,7 @@ import unittest
 import machines
 import renewing
 import setup_page
+from finding_names import findings_named
 from story import story
 from world import BIN, until
 
@@ -25,8 +26,8 @@ class LostKey(unittest.TestCase):
     def status(self):
         return json.loads(self.net.do("alice", "network status --json", code=None, seconds=90).out)
 
-    def findings(self, pattern):
-        return [(row["state"], row["node"]) for row in self.status()["findings"] if re.search(pattern, row["text"])]
+    def findings(self, name, words=""):
+        return [(row["state"], row["node"]) for row in findings_named(self.status(), name) if words in row["text"]]
 
     def shown(self):
         return self.net.do("carol", "secret show release/app", code=None, seconds=90).out
@@ -71,7 +72,7 @@ class LostKey(unittest.TestCase):
 
     def step_2_with_a_node_of_release_0_9_the_key_is_unknown(self):
         setup_page.replace_programs(self.net.programs, BIN)
-        self.assertEqual(self.findings("unknown whether the HSM of n3 has the key of release/app"), [("ok", "n3")])
+        self.assertEqual(self.findings("token-key-unknown", "release/app"), [("ok", "n3")])
         self.assertIn("unknown whether n3 has the key", self.shown())
         self.sign()
 
@@ -80,10 +81,10 @@ class LostKey(unittest.TestCase):
         with self.subTest("the restore"):
             self.assertIn("signing keys that n3 got after this backup are lost", said)
         with self.subTest("status"):
-            self.assertEqual(self.findings("HSM of n3 lacks the key of release/app"), [("degraded", "n3")])
+            self.assertEqual(self.findings("token-key-missing", "release/app"), [("degraded", "n3")])
             self.assertEqual(self.status()["state"], "outage")
         with self.subTest("no advice to back up"):
-            self.assertEqual(self.findings("n3.* never backed up"), [])
+            self.assertEqual(self.findings("key-backup-missing", "n3"), [])
         with self.subTest("secret show"):
             self.assertIn("No workload can open it now, because the HSM of n3 lacks the key", self.shown())
         with self.subTest("nobody is asked"):
@@ -117,13 +118,13 @@ class LostKey(unittest.TestCase):
 
     def step_3b_removing_the_name_ends_the_findings(self):
         self.net.do("carol", "secret rm release/app --yes", seconds=90)
-        self.assertEqual(self.findings("lacks the key"), [])
+        self.assertEqual(self.findings("token-key-missing"), [])
         self.net.do("carol", "secret restore release/app", seconds=90)
 
     def step_4_the_newer_backup_brings_the_key_back(self):
         self.restore("newer", 33)
-        self.assertEqual(self.findings("HSM of n3 (lacks|has) the key"), [])
-        self.assertEqual(self.findings("n3.* never backed up"), [("warning", "")])
+        self.assertEqual(self.findings("token-key-*", "HSM of n3"), [])
+        self.assertEqual(self.findings("key-backup-missing", "n3"), [("warning", "")])
         self.sign()
         self.assertNotIn("lacks", self.back_up("last"))
         self.assertIn("ok: 2 of 2 secrets would come back", self.net.do("n3", "node backup --check last").out)
@@ -132,8 +133,8 @@ class LostKey(unittest.TestCase):
         net = self.net
         line = net.do("n3", "node key release/next --policy release").out.strip()
         self.assertNotIn("lacks", net.do("carol", f"secret put release/next --token-key {line}").err)
-        until(lambda: not self.findings("unknown whether"), 20, "n3 lists its keys again")
-        self.assertEqual(self.findings("lacks the key"), [])
+        until(lambda: not self.findings("token-key-unknown"), 20, "n3 lists its keys again")
+        self.assertEqual(self.findings("token-key-missing"), [])
 
     def step_6_a_backup_with_an_earlier_key_of_that_name_is_outdated(self):
         self.back_up("before")

@@ -3,6 +3,7 @@ import itertools
 import re
 
 from allowed import allow
+from finding_names import findings_named
 from record import ENDINGS
 from words import FIT, names_in
 from world import until
@@ -52,7 +53,7 @@ def check_status(record, report, closed):
 
 
 def check_advised_fits(record, report):
-    advice = [row["text"] for row in report["findings"] if FIT in row["text"]]
+    advice = [row["text"] for row in findings_named(report, "policy-weak", "policy-no-spare") if FIT in row["text"]]
     advised = {prefix for text in advice for prefix in names_in(text.partition(FIT)[2]) & record.owners.keys()}
     if record.replacement or record.halted == "network":
         assert not advice, f"status advises a fit during a replacement or a halt: {advice}"

@@ -4,6 +4,7 @@ import json
 import re
 
 import setup_page
+from finding_names import findings_named
 from setup_page import VALUE
 from world import until
 
@@ -43,8 +44,8 @@ class Company(setup_page.Network):
     def status(self):
         return json.loads(self.do("alice", "network status --json", code=None, seconds=90).out)
 
-    def states_of(self, pattern):
-        return [row["state"] for row in self.status()["findings"] if re.search(pattern, row["text"])]
+    def states_of(self, name, pattern=""):
+        return [row["state"] for row in findings_named(self.status(), name) if re.search(pattern, row["text"])]
 
     def find_request(self, job, approver):
         def listed():

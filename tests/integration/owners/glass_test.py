@@ -8,7 +8,7 @@ import unittest
 import cases
 import machines
 from company import Company
-from follower import Follower
+from follower import Follower, cures
 from setup_page import VALUE
 from story import story
 from world import until
@@ -75,7 +75,7 @@ class Glass(unittest.TestCase):
     def step_4_one_approver_is_spare(self):
         self.assertNotIn("closed", self.net.do("c1", "revoke --approver erin").err)
         self.net.await_agreement("alice")
-        self.assertEqual(self.net.states_of(SHORTAGE), [])
+        self.assertEqual(self.net.states_of("*", SHORTAGE), [])
         self.assertEqual(self.net.approved(LAPTOP, SECRET, "bob", "carol"), VALUE)
 
     def step_5_too_few_approvers_are_an_outage(self):
@@ -86,16 +86,17 @@ class Glass(unittest.TestCase):
         with self.subTest("revoke names the secrets"):
             self.assertCountEqual(re.findall(r"(\S+) is now closed for (.*)", said), [(SECRET, LAPTOP), ("glass/rehearsal", LAPTOP)])
         with self.subTest("another laptop still has enough approvers"):
-            self.assertEqual(net.states_of(f"needs 2 approvals, but only 1 {SHORTAGE} {LAPTOP}\\."), ["outage"])
+            self.assertEqual(net.states_of("approvers-too-few", f"needs 2 approvals, but only 1 {SHORTAGE} {LAPTOP}\\."), ["outage"])
             self.assertRegex(self.shown(), f"But policy .* {SHORTAGE} {LAPTOP}\\.")
             self.assertNotIn("No workload can open it", self.shown())
             self.assertEqual(net.approved("laptop-erin", SECRET, "alice", "carol"), VALUE)
 
+    @cures("workload-person-left")
     def step_6_the_laptop_of_a_leaver_is_a_warning(self):
         net, finding = self.net, "laptop-erin can still ask"
         net.agree("remove erin")
         with self.subTest("the person has left"):
-            self.assertEqual(net.states_of(finding), ["warning"])
+            self.assertEqual(net.states_of("workload-person-left", finding), ["warning"])
 
         read = net.agree("remove approver/erin")
         with self.subTest("the policy has forgotten the person"):
@@ -103,6 +104,7 @@ class Glass(unittest.TestCase):
             self.people.clear(finding)
             self.assertIn("revoked", net.opens("laptop-erin", SECRET).err)
 
+    @cures("approvers-too-few")
     def step_7_without_any_requester_the_secrets_are_closed_until_the_advice_is_followed(self):
         net = self.net
         with self.subTest("status"):

@@ -6,7 +6,7 @@ import unittest
 
 import machines
 from company import Company, section
-from follower import Follower
+from follower import Follower, cures
 from setup_page import VALUE
 
 STOPS, AFTERWARDS, WHY = "What will stop working", "What to do afterwards", "Why owners must sign"
@@ -35,9 +35,10 @@ class Sole(unittest.TestCase):
         self.net.sign(*signers)
         self.assertEqual(self.net.opens("mail-1", "mail/smtp").out, VALUE)
 
+    @cures("prefix-single-owner")
     def test_second_owner(self):
         net, people = self.net, self.people
-        self.assertEqual(net.states_of(SOLE), [])
+        self.assertEqual(net.states_of("prefix-single-owner"), [])
         with self.subTest("the description says which of two owners must sign"):
             read = self.describe("add --team pay/=carol,bob")
             self.assertNotIn("the only owner", read)
@@ -48,7 +49,7 @@ class Sole(unittest.TestCase):
         with self.subTest("the description and status name a sole owner"):
             self.assertIn("carol is the only owner of mail/*", read)
             self.assertIn("An owner of mail/* must agree to the rules of policy mail", section(read, WHY))
-            self.assertEqual(net.states_of(rf"{SOLE}: mail/\* \(carol\)\."), ["ok"])
+            self.assertEqual(net.states_of("prefix-single-owner", rf"{SOLE}: mail/\* \(carol\)\."), ["ok"])
 
         with self.subTest("the replacement begins with the step that avoids the loss"):
             net.new_person("dave")
@@ -107,8 +108,8 @@ class Sole(unittest.TestCase):
         steps = people.clear(finding)
         self.assertEqual([command for _, command in steps if re.search("revoke|--replace", command)], [])
         self.assertEqual(net.approved("laptop-alice", "glass/root", "bob", "dave"), VALUE)
-        self.assertEqual(net.states_of("cannot be opened|can approve for"), ["ok"], "the former value is withdrawn")
-        self.assertEqual(net.states_of("secret rm"), [], "that would remove the new value")
+        self.assertEqual(net.states_of("*", "cannot be opened|can approve for"), ["ok"], "the former value is withdrawn")
+        self.assertEqual(net.states_of("*", "secret rm"), [], "that would remove the new value")
 
 
 if __name__ == "__main__":

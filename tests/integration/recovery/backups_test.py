@@ -107,7 +107,7 @@ class Backups(Case):
         self.w.sign("grace", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
 
     def step_1_a_backup_with_keys_holds_the_data(self):
-        self.assertIn("No node reports a backup", self.w.on("carol", "network", "status", code=None).out)
+        self.assertIn("No node reports a backup", self.w.on("carol", "network", "status", "--full", code=None).out)
         self.put("shop/db", "one")
         self.put("shop/large", LARGE)
         for node in NODES:  # two of them must fetch the large value

@@ -17,6 +17,7 @@ import releases
 import wording
 import world
 from backups_test import DAY_S, LARGE, NODES, SIGNERS, Case
+from finding_names import findings_named
 from story import story
 from world import until
 
@@ -85,8 +86,7 @@ class Damage(Case):
         return json.loads(self.w.on("carol", "network", "status", "--json", code=None).out)
 
     def warnings(self, status=None):
-        return "\n".join(one["text"] for one in (status or self.status())["findings"]
-                         if one["state"] == "warning" and re.search("backup|backed up", one["text"]))
+        return "\n".join(one["text"] for one in findings_named(status or self.status(), "*-backup-*") if one["state"] == "warning")
 
     def await_metric(self, node, line):
         def is_shown():

@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives import serialization
 import cases
 import machines
 import setup_page
+from finding_names import findings_named
 from setup_page import VALUE
 from status_keys import DAY_S, StatusKeys
 from terminal import Terminal
@@ -40,8 +41,8 @@ class Advice(unittest.TestCase):
         """Right after a jump of days, no node may have renewed its daily certificate yet."""
         return json.loads(until(lambda: self.net.do("carol", "network status --json", code=None, seconds=90).out, 20, "a node answers"))
 
-    def findings(self, pattern):
-        return [(row["state"], row["text"]) for row in self.report()["findings"] if re.search(pattern, row["text"])]
+    def findings(self, name, pattern=""):
+        return [(row["state"], row["text"]) for row in findings_named(self.report(), name) if re.search(pattern, row["text"])]
 
     def states(self):
         return {row["node"]: row["state"] for row in self.report()["nodes"]}
@@ -54,7 +55,7 @@ class Advice(unittest.TestCase):
     # ---- status
 
     def test_dead_standby(self):
-        net, absent = self.net, "no signer runs on"
+        net, absent = self.net, "signer-standby-absent"
 
         def metric():
             return re.findall(r"(?m)^enfilade_signers_absent (\d+)", net["n1"].run(METRICS).out)
@@ -79,7 +80,7 @@ class Advice(unittest.TestCase):
         until(lambda: self.states()["n3"] == "refusing", 20, "n3 has lost its HSM")
         net.pass_time(2 * DAY_S)
         until(lambda: [name for name, state in self.states().items() if state != "serving"] == ["n3"], 20, "the others have new certificates")
-        about_clock = [text for _, text in self.findings("^n3 .*clock")]
+        about_clock = [text for _, text in self.findings("*", "^n3 .*clock")]
         self.assertEqual(len(about_clock), 1, about_clock)
         self.assertRegex(about_clock[0], "HSM.*disk")
 
@@ -99,14 +100,14 @@ class Advice(unittest.TestCase):
         case.follow(2, sends="status.change")
         case.follow(3)
         self.assertNotEqual(net.opens().code, 0)
-        [(state, text)] = self.findings("names version 1000 of the root")
+        [(state, text)] = self.findings("status-version-unknown", "version 1000 of the root")
         self.assertEqual(state, "outage")
         self.assertIn("`enfilade document status --lift-halts --lift-revocations", text)
 
         case.assert_names(4, "names a version that no node has", "air-gapped.md#replace-the-status-key")
         net.hand_over(*setup_page.blocks_of("Replace the status key", "guides/air-gapped"), "status.note")
         until(lambda: net.opens().out == VALUE, 30, "the secret opens")
-        self.assertEqual(self.findings("names version"), [])
+        self.assertEqual(self.findings("status-version-unknown"), [])
         case.interrupt("bob")
 
     # ---- node reset

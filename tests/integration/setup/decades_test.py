@@ -11,6 +11,7 @@ import machines
 import releases
 import setup_page
 import world
+from finding_names import findings_named
 from setup_page import NAME, VALUE
 from world import Late, until
 
@@ -63,7 +64,7 @@ class Decades(unittest.TestCase):
         self.assertEqual({node["node"]: node["state"] for node in status["nodes"]}, {"c1": "unreachable"} | dict.fromkeys(HSM_NODES, "serving"))
         self.assertEqual((status["state"], status["signer"]), ("degraded", "example.net/n2"))
         self.assertEqual([row["type"] for row in status["expiries"] if row["expires_ms"] < 253402300799000], ["status"])
-        self.assertNotIn("earlier release", str(status["findings"]))
+        self.assertEqual(findings_named(status, "*-date-unchosen"), [])
 
     def test_running(self):
         self.start(setup_page.Network())

@@ -14,6 +14,7 @@ import hardware_keys
 import machines
 import renewing
 import setup_page
+from finding_names import findings_named
 from setup_page import NAME, VALUE, blocks_of
 from story import story
 from world import TOP, Late, until
@@ -312,7 +313,7 @@ class FirstYears(unittest.TestCase):
         net.operators["n5"], net.timers = "dave", {"c1", "n5"}
         net.back_up_keys("n5")
 
-        self.assertIn("bob", " ".join(row["text"] for row in renewing.status(net)["findings"] if "approve" in row["text"]))
+        self.assertIn("bob", " ".join(row["text"] for row in findings_named(renewing.status(net), "approver-left")))
         cases.Case(net, "leaving/approver").follow(1, 2, options={" --for glass/": ""})
         net.approvers = ("dave", "carol")
         self.check(then_days=180)
@@ -332,7 +333,7 @@ class FirstYears(unittest.TestCase):
 
         net.each(("carol",), second)
         net.given["billing-1"].add("mail/")
-        self.assertIn("was not applied", " ".join(row["text"] for row in renewing.status(net)["findings"]))
+        self.assertTrue(findings_named(renewing.status(net), "change-lost"))
         net.each(("alice", "carol"), first)
         self.check(then_days=30)
 

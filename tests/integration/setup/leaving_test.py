@@ -15,6 +15,7 @@ import hardware_keys
 import leaver
 import machines
 import wording
+from finding_names import NO_BACKUPS
 from setup_page import VALUE, blocks_of
 from world import until
 
@@ -133,8 +134,7 @@ class Leaving(unittest.TestCase):
 
         self.assert_values()
         report = until(settled_report, 20, "exactly these nodes serve, all are connected, and the signer is active")
-        faults = [finding["text"] for finding in report["findings"] if finding["state"] != "ok"]
-        self.assertEqual([text for text in faults if "backed up" not in text], [])
+        self.assertEqual([row["text"] for row in report["findings"] if row["state"] != "ok" and row["name"] not in NO_BACKUPS], [])
         self.assertEqual((report["has_majority"], {secret["bears"] for secret in report["secrets"]}), (True, {1}))
         self.net.do(self.owner, "audit verify", seconds=90)
         return report["changes"]

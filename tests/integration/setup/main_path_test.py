@@ -10,10 +10,11 @@ import cases
 import hardware_keys
 import machines
 import setup_page
+from follower import BACK_UP_DATA
 from setup_page import PAGE, VALUE, blocks_of
 from story import story
 from wording import FURTHER_TERMS, WORKLOAD_REVOKED
-from world import TOP, until
+from world import until
 
 UNCHECKED = r"apt-get|--json|--proof|\.html"  # proofs, the audit's web page and its notes on gaps use the further guides' terms
 FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts for earlier releases read these
@@ -90,8 +91,8 @@ class MainPath(unittest.TestCase):
             self.net.do("carol", command, code=None if "--without" in command else 0)
 
     def step_04_the_backups_are_made_and_tested(self):
-        net, unit = self.net, (TOP / "deploy/systemd/enfilade-backup.service").read_text()
-        net["c1"].run(re.search(r"(?m)^ExecStart=(.*)", unit)[1], seconds=90)
+        net = self.net
+        net["c1"].run(BACK_UP_DATA, seconds=90)
         until(lambda: "only one host saves the data" in net.do("alice", "network status").out, 20, "the status asks for the second timer")
         [backup] = self.blocks("Back up", "nodes")
         net.follow_block(backup.replace("RECIPIENT", re.search(rb"age1\w+", self.operator_key)[0].decode()))

@@ -8,6 +8,7 @@ import unittest
 import cases
 import machines
 import setup_page
+from finding_names import findings_named
 from setup_page import VALUE
 from world import until
 
@@ -45,7 +46,7 @@ class Obstacles(unittest.TestCase):
         def has_reported():
             report = self.report()
             self.assertIn("n3", [row["node"] for row in report["nodes"]], "n3 was removed before its shares had moved")
-            return any("is not applied yet" in row["text"] and reason in row["text"] for row in report["findings"])
+            return any(reason in row["text"] for row in findings_named(report, "change-not-applied"))
 
         until(has_reported, 15, f"the signer reports: {reason}")
 

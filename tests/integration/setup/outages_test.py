@@ -12,6 +12,7 @@ import unittest
 import machines
 import setup_page
 import wording
+from finding_names import findings_named
 from setup_page import VALUE
 from world import Late, until
 
@@ -171,8 +172,8 @@ class Outages(unittest.TestCase):
 
     def check_wrong_clocks(self, wrong_s):
         self.net.set_clock("c1", wrong_s * 90 // WRONG_S)
-        [drifting] = [finding for finding in self.report()["findings"] if "has a clock" in finding["text"]]
-        self.assertEqual((drifting["node"], drifting["state"]), ("c1", "warning"))
+        [drifting] = findings_named(self.report(), "clock-*")
+        self.assertEqual((drifting["name"], drifting["node"], drifting["state"]), ("clock-drifting", "c1", "warning"))
         self.net.set_clock("c1", 0)
 
         for host in setup_page.ADDRESSES:

@@ -3,10 +3,12 @@
 """To see it fail, leave a signer out of the page, add a command to it, or change a word in one of its outputs."""
 import json
 import re
+import subprocess
 import unittest
 
 import machines
 import setup_page
+from follower import BACK_UP_DATA
 from setup_page import PAGE
 from world import until
 
@@ -43,6 +45,7 @@ def missing_line(example, output, values):
 class Setup(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        subprocess.run("mount -t tmpfs tmpfs /mnt && mkdir /mnt/enfilade", shell=True, check=True)  # all machines inherit it
         cls.net = setup_page.Network()
         cls.first_invitation, cls.lines = cls.net.invitation, "\n".join(cls.net.rows.values()).encode()
         cls.first_status = cls.await_status()
@@ -155,6 +158,19 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.net.opens(name="shop/mail").out, "one")
         self.net.do("bob", "secret put shop/mail", stdin=b"two")
         self.assertEqual(self.net.opens(name="shop/mail").out, "two")
+
+    def test_a_healthy_status_is_short(self):
+        net = self.net
+        for host in setup_page.ADDRESSES:
+            net[host].run("enfilade node backup saved && rm -r saved")
+        for host in ("c1", "n2"):
+            net[host].run(BACK_UP_DATA, seconds=90)
+        until(lambda: "\nok: " in net.do("alice", "network status").out, 10, "the nodes report their backups")
+
+        below_table = net.do("alice", "network status").out.partition("\nn4 ")[2].splitlines()[1:]
+        self.assertLessEqual(len(below_table), 4, below_table)
+        self.assertRegex(below_table[-1], r"^ok: 5 of 5 nodes serve\. .* can be opened.* from this machine\.$")
+        self.assertRegex(net.do("alice", "network status --full").out, "(?s)Expiries:.*No single person.*Within a team")
 
     def test_the_network_can_be_checked_from_anywhere(self):
         for name in ("carol", "bob", "c1", "n2", "n3"):

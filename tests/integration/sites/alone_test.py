@@ -13,6 +13,7 @@ import internet
 import machines
 import page_output
 import setup_page
+from finding_names import findings_named
 from setup_page import NAME, ROW, VALUE
 from terminal import Terminal
 from world import TOP, Result, until
@@ -139,7 +140,7 @@ class Sites(unittest.TestCase):
         for host in ("c1", "n3"):
             report = json.loads(net.do(host, STATUS_ON_HOST).out)
             self.assertEqual({row["state"] for row in report["nodes"]}, {"serving"}, host)
-            self.assertNotIn("no connection", json.dumps(report["findings"]))
+            self.assertEqual(findings_named(report, "*-link-missing"), [])
 
         net.do("c1", "halt network")
         self.assertNotEqual(net.opens().code, 0)
@@ -266,7 +267,8 @@ class Sites(unittest.TestCase):
         self.assertLessEqual(len(net.commands), 14)
         self.assertEqual([sum(word in prompt for prompt in net.prompts) for word in ("Ctrl-D", "assphrase")], [1, 0])
         self.assertEqual([block for block in page_output.blocks(SET_UP) if not page_output.is_printed(block, net.said)], [])
-        self.assertIn("alice alone can read a secret", net.do("c1", "network status", code=None, seconds=90).out)
+        status = net.do("c1", "network status", code=None, seconds=90).out
+        self.assertEqual([status.count(words) for words in ("alice alone can read a secret", "only one HSM node", "at risk")], [1, 1, 0], status)
         with self.subTest("no message contradicts the page"):
             self.assertNotRegex(net.said, "invitation to four nodes|Put no value|does not serve it yet|cannot look up|no answer|Start over")
         self.await_end_of_founding(net)
@@ -295,7 +297,7 @@ class Sites(unittest.TestCase):
         self.assertIn("ENCRYPTED", net["alice"].run("cat .config/enfilade/key.pem").out)
         report = net.report("carol")
         self.assertEqual([row["bears"] for row in report["secrets"]], [1])
-        self.assertNotIn("alone can read", json.dumps(report["findings"]))
+        self.assertEqual(findings_named(report, "access-single-person"), [])
         self.assertEqual(report["access"]["alone"], [])
         self.assertRegex(net.printed["carol", "cat check/network.yaml"], r"(?s)name: carol.*name: n1.*name: app")
         self.assertIn("app", net.printed["carol", "enfilade add --fit shop/"])
@@ -311,7 +313,7 @@ class Sites(unittest.TestCase):
         net.do("bob", "secret restore shop/db", code=3)
         [change] = json.loads(net.do("carol", "change list --json").out)["secrets"]
         self.assertIn("no workload can open this version", change["report"])
-        status = net.do("carol", "network status", code=None, seconds=90).out
+        status = net.do("carol", "network status --full", code=None, seconds=90).out
         self.assertIn("1 change waits for the policy role", status)
         self.assertNotIn("Pending changes: none", status)
 

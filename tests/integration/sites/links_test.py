@@ -11,6 +11,7 @@ import unittest
 import internet
 import machines
 import setup_page
+from finding_names import findings_named
 from setup_page import NAME, VALUE
 from world import until
 
@@ -44,7 +45,7 @@ class Links(unittest.TestCase):
         with self.subTest("nothing promises a spare node"):
             self.assertEqual(self.promises(net), (0, 0, 0))
         with self.subTest("a link that has never worked is a warning"):
-            warnings = [row["text"] for row in report["findings"] if row["state"] == "warning" and "no connection" in row["text"]]
+            warnings = [row["text"] for row in findings_named(report, "*-link-missing") if row["state"] == "warning"]
             self.assertEqual([text.split(";")[0] for text in warnings],
                              ["n3 has no connection to n4 (10.0.0.14:7700)", "n4 has no connection to n3 (10.0.0.13:7700)"])
         with self.subTest("a description counts the link too"):
@@ -57,7 +58,7 @@ class Links(unittest.TestCase):
         net.do("n1", "node start", seconds=90)
         report = net.await_mirrors(dict.fromkeys(("n1", "n2", "n3", "n4"), 3))
         self.assertEqual(self.promises(net), (1, 1, 1))
-        self.assertNotIn("no connection", json.dumps(report["findings"]))
+        self.assertEqual(findings_named(report, "*-link-missing"), [])
 
         member, mirror = sorted(("n3", "n4"), key=lambda node: node not in net.stages()[0]["members"])
         with self.subTest("a node that has no share still counts as a mirror"):
@@ -72,8 +73,8 @@ class Links(unittest.TestCase):
 
         def await_warnings(expected):
             def has_them():
-                texts = [row["text"].split(";")[0] for row in net.report()["findings"] if row["state"] == "warning"]
-                return [text for text in texts if "no connection" in text] == expected or threading.Event().wait(1)
+                texts = [row["text"].split(";")[0] for row in findings_named(net.report(), "*-link-missing") if row["state"] == "warning"]
+                return texts == expected or threading.Event().wait(1)
             until(has_them, 90, f"status warns: {expected}")
             return next(line for line in net.do("alice", "network status", code=None).out.splitlines() if line.startswith("Status signer"))
 

@@ -12,6 +12,7 @@ from connected import Connected
 from enfilade_ref import note
 from fake_evidence import every
 import testnet
+from finding_names import findings_named
 from troubled import HSM, SECRETS, VALUES, Troubled
 import wording
 import world
@@ -72,7 +73,7 @@ class Causes(unittest.TestCase):
     def test_disks_that_are_nearly_full_are_an_outage(self):
         t = self.t
         with self.failure(*map(t.disk_low, HSM)):
-            report = t.await_report(lambda r: r["state"] == "outage" and r["text"].count("does not cosign") == 4, "nobody cosigns")
+            report = t.await_report(lambda r: r["state"] == "outage" and len(findings_named(r, "node-not-cosigning")) == 4, "nobody cosigns")
             self.assertRegex(report["findings"][0]["text"], "^n1 does not cosign .* 99 MiB")
             self.assertEqual([report["nodes"]["n1"][key] for key in ("mirrors_connected", "mirrors_cosigning")], [3, 0])
             self.await_metric("n1", "spare_nodes", -2)
@@ -174,7 +175,7 @@ class Causes(unittest.TestCase):
         with self.failure(t.issuer_rotated()):
             for _ in range(3):
                 self.assertEqual(t.opened(), {"db/first", "db/snp"})
-            report = t.await_report(lambda r: "unverified" in r["text"], "there is a hint")
+            report = t.await_report(lambda r: findings_named(r, "workload-evidence-unverified"), "there is a hint")
             self.assertEqual((report["state"], report["text"].count("unverified")), ("warning", 1))
             self.assertEqual((t.metric("n1", "unverified_refusals"), t.metric("n1", "workloads_refused")), (1, 0))
 
@@ -250,7 +251,7 @@ class Closures(unittest.TestCase):
     def assert_closed(self, name, cause):
         world.until(lambda: not self.report(name)[1], 60, f"db/{name} is closed")
         self.assertIn(f"nobody can pass policy {name}: {cause}", "\n".join(
-            one["text"] for one in self.report(name)[0]["findings"] if one["state"] == "outage"))
+            one["text"] for one in findings_named(self.report(name)[0], "secret-closed") if one["state"] == "outage"))
         self.assertIn(cause, self.owner.run("secret", "show", f"db/{name}", "--json").out)
         self.assertIn(cause, self.owner.run("secret", "put", f"db/{name}", stdin=b"value").err)
 

@@ -14,6 +14,7 @@ from connected import Connected
 from copies import ask
 import failing
 import long_logs
+from finding_names import findings_named
 from story import story
 import testnet
 from testnet import DAY
@@ -61,7 +62,7 @@ class Filling(unittest.TestCase):
 
     def warnings(self):
         report = json.loads(self.auditor.run("network", "status", "--json", code=None).out)
-        return {one["node"]: one["text"] for one in report["findings"] if one["state"] == "warning" and "has a store" in one["text"]}
+        return {one["node"]: one["text"] for one in findings_named(report, "node-store-filling") if one["state"] == "warning"}
 
     def await_warnings(self, **patterns):
         def match():

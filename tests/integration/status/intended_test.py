@@ -89,9 +89,10 @@ class Intended(unittest.TestCase):
         w = self.w
         for name in ("shop/renewed", "shop/removed"):
             w.on(OWNER, "secret", "put", name, "--policy", OWNER, "--expires", "3s", stdin=b"brief")
-        until(lambda: self.status().count("has expired at") == 2, 20, "both have expired")
-        said = self.status(code=0)
-        self.assertRegex(said, r"\nwarning: .* 2 of 5 secrets have expired\. The rest can be opened\.\n")
+        until(lambda: self.status("--full").count("has expired at") == 2, 20, "both have expired")
+        said = self.status("--full", code=0)
+        self.assertRegex(said, r"\nwarning: .* 2 of 5 secrets have expired\. The rest can be opened\. This holds [^.]*\.\n")
+        self.assertEqual(self.status().count("has expired at"), 1, "one cause has one line")
         self.status("--envelopes", code=0)
         self.assertIn("\noutage: ", self.status("--without", "n1", code=4), "they hide no other secret")
 

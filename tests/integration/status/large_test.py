@@ -8,6 +8,7 @@ import logins
 import many_envelopes
 import testnet
 from connected import Connected
+from finding_names import findings_named
 from story import story
 from world import until
 
@@ -40,14 +41,14 @@ class Large(unittest.TestCase):
         report, secret = self.report()
         self.assertEqual((secret["large"], secret["copies"], secret["at_risk"]), (True, len(self.copies()), False))
         self.assertEqual([row["large"] for row in report["secrets"] if row is not secret], [False])
-        self.assertIn("Large values: 1; fewest copies: 3\n", self.status().out)
+        self.assertIn("Large values: 1; fewest copies: 3\n", self.status("--full").out)
         self.assertIn(">3</b>copies of the scarcest large value", self.page())
 
     def step_2_the_last_copy_limits_the_margin(self):
         holder = min(set(self.copies()) - {"c1"})
         report, secret = self.report("--without", "c1", "--without", holder)
         self.assertEqual((secret["copies"], secret["bears"], secret["reason"]), (1, 0, "its large value has 1 copy"))
-        self.assertTrue(any("1 large value has lost a copy" in finding["text"] for finding in report["findings"]))
+        self.assertRegex(findings_named(report, "large-value-copy-lost")[0]["text"], "^1 large value has")
 
     def step_2_damaged_copies_do_not_count_and_are_replaced_from_an_intact_one(self):
         copies = self.copies()

@@ -6,11 +6,12 @@ import re
 import unittest
 
 import costs
+from finding_names import findings_named
 from founded import Administered, OWNER
 from world import until
 
 NO_SPARE_KEY = "so one lost key would end all changes"
-FORMER_OPERATORS = "former operators alone"
+FORMER_OPERATORS = "access-former-operators"
 REMOVED_COUNT = 40
 
 
@@ -27,8 +28,8 @@ class Losses(unittest.TestCase):
     def report(self):
         return json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
 
-    def findings(self, words):
-        return [(finding["state"], finding["text"]) for finding in self.report()["findings"] if words in finding["text"]]
+    def findings(self, name):
+        return [(finding["state"], finding["text"]) for finding in findings_named(self.report(), name)]
 
     def change(self, *options, signers=("alice", "bob")):
         self.w.plan("c1", *options)
@@ -53,7 +54,7 @@ class Losses(unittest.TestCase):
         def weaker(change):
             return [line for line in change["weaker"] if NO_SPARE_KEY in line]
 
-        self.assertEqual(self.findings(NO_SPARE_KEY), [])
+        self.assertEqual(self.findings("administrators-no-spare"), [])
         self.assertFalse(weaker(self.plan_export(lambda text: text.replace("roster: {threshold: 2", "roster: {threshold: 3"), "--dry-run")))
         self.assertTrue(weaker(self.plan_export(lambda text: text.replace("root: {threshold: 2", "root: {threshold: 3"), "--dry-run")))
 
@@ -61,10 +62,10 @@ class Losses(unittest.TestCase):
         self.assertIn("needs 2 of 2 keys", "".join(weaker(change)))
         self.w.sign("alice", "bob", change=change["id"])
         self.w.settle()
-        self.assertEqual([state for state, _ in self.findings(NO_SPARE_KEY)], ["warning"])
+        self.assertEqual([state for state, _ in self.findings("administrators-no-spare")], ["warning"])
 
         self.change()  # the file on c1 still has Carol
-        self.assertEqual(self.findings(NO_SPARE_KEY), [])
+        self.assertEqual(self.findings("administrators-no-spare"), [])
 
     # ---- withdrawals
 
@@ -86,9 +87,13 @@ class Losses(unittest.TestCase):
             self.withdraw_by_status(name)
         self.assertNotEqual(w.on("web-1", "secret", "get", "shop/hidden", code=None).code, 0)
 
-        self.assertEqual(sorted((state, text.split()[0]) for state, text in self.findings("has withdrawn")),
+        self.assertEqual(sorted((state, text.split()[0]) for state, text in self.findings("secret-*withdrawn")),
                          [("warning", "shop/hidden"), ("warning", "shop/unwanted")])
-        self.assertRegex(w.on("alice", "network", "status", code=0).out, r"\nwarning: .* A status has withdrawn 2 other secrets\.\n")
+        self.assertRegex(w.on("alice", "network", "status", code=0).out, r"\nwarning: .* A status has withdrawn 2 other secrets\. This holds [^.]*\.\n")
+        with self.subTest("the text has one line for both, unless --full is given"):
+            [line] = re.findall(".*withdrawn its current version.*", w.on("alice", "network", "status").out)
+            self.assertEqual(set(re.findall(r"shop/\w+", line)), {"shop/hidden", "shop/unwanted"})
+            self.assertEqual(w.on("alice", "network", "status", "--full").out.count("withdrawn its current version"), 2)
         self.assertIn("leaves out 2 secrets", w.on("alice", "network", "status", "--envelopes").err)
         report = self.report()
         self.assertNotIn("shop/hidden", [secret["name"] for secret in report["secrets"]])
@@ -99,15 +104,15 @@ class Losses(unittest.TestCase):
         self.assertNotIn("withdrawn_count", json.loads(w.on(OWNER, "secret", "list", "shop/db", "--json").out))
 
         # Each of the printed commands ends a warning.
-        said = str(self.findings("has withdrawn"))
+        said = str(self.findings("secret-*withdrawn"))
         w.on(OWNER, *re.search(r"`enfilade (secret rm shop/unwanted)`", said)[1].split(), "--yes")
         self.put("shop/hidden")
-        self.assertEqual([(state, "older versions of 1 secret;" in text) for state, text in self.findings("has withdrawn")], [("ok", True)])
+        self.assertEqual([(state, "older versions of 1 secret;" in text) for state, text in self.findings("secret-*withdrawn")], [("ok", True)])
 
         lift = re.search(r"`enfilade (plan --lift-withdrawal shop/hidden)`", said)[1].split()
         w.sign("alice", "bob", change=json.loads(w.on("alice", *lift, "--json").out)["id"])
         w.settle()
-        self.assertEqual(self.findings("has withdrawn"), [])
+        self.assertEqual(self.findings("secret-*withdrawn"), [])
 
     # ---- costs
 

@@ -10,12 +10,13 @@ import replicas
 import testnet
 import wording
 import world
+from finding_names import findings_named
 from story import story
 from surveyed import Surveyed
 
 
-def findings(report):
-    return "\n".join(one["text"] for one in report["findings"])
+def findings(report, name):
+    return "\n".join(one["text"] for one in findings_named(report, name))
 
 
 class Case(unittest.TestCase):
@@ -44,7 +45,7 @@ class Healthy(Case):
                 report = self.s.await_report(lambda r: r["signer"] != "", "the signer has the lease")
             finally:
                 signer.terminate()
-        self.assertNotIn("signer", findings(report))
+        self.assertNotIn("signer", findings(report, "*"))
         self.s.await_report(lambda r: r["signer"] == "", "the signer has given up the lease")
 
     def test_without_asks_what_if(self):
@@ -87,7 +88,7 @@ class Failures(Case):
             self.assertEqual(self.w.enfilade("open", "unlock").out, testnet.SECRET)
             self.assertEqual((report["code"], report["state"], report["nodes"]["n4"]["state"]), (4, "degraded", "refusing"))
             self.assertEqual({(one["bears"], one["lacks"], *one["lost"]) for one in report["secrets"]}, {(0, 0, "n4")})
-            text = self.watcher.run("network", "status", code=4).out
+            text = self.watcher.run("network", "status", "--full", code=4).out
             self.assertNotIn("cannot be opened", text)
             self.assertIn("shop/cards, owned by year.example/owner/shop, tolerates no further node failure", text)
 
@@ -111,7 +112,7 @@ class Failures(Case):
                 direct.await_everywhere(note, nodes=self.w.nodes)
             report = self.s.report()
             self.assertEqual((report["code"], report["nodes"]["c1"]["documents_state"]), (4, "behind"))
-            self.assertIn(f"c1 lags behind: it has status {version} instead of {version + 2}", findings(report))
+            self.assertIn(f"c1 lags behind: it has status {version} instead of {version + 2}", findings(report, "node-documents-behind"))
 
     def step_4_without_a_majority_it_still_reports(self):
         with self.s.unplugged("workloads", "n1", "n3", "c1"):
@@ -160,7 +161,7 @@ class Failures(Case):
         direct.publish("c1", direct.signed(replicas.revoking(text, "web-1"), "status"))
         report = self.s.report()
         self.assertIn({name for name, row in report["nodes"].items() if row["documents_state"] == "different"}, ({"c1"}, set(self.w.nodes)))
-        self.assertRegex(findings(report), r"disagrees with the other nodes: it has status \d+ with another text")
+        self.assertRegex(findings(report, "node-documents-different"), r"disagrees with the other nodes: it has status \d+ with another text")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import re
 import unittest
 
 from enfilade_ref import note
+from finding_names import findings_named
 from teams import Teamed
 from terminal import Terminal
 from world import BIN, until
@@ -26,9 +27,9 @@ class Case(unittest.TestCase):
         self.w.described = before
         return done
 
-    def warnings(self, phrase):
-        findings = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)["findings"]
-        return [row["text"] for row in findings if phrase in row["text"] and row["state"] == "warning"]
+    def warnings(self, *names):
+        report = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
+        return [row["text"] for row in findings_named(report, *names) if row["state"] == "warning"]
 
     def enroll_again(self):
         return self.w.on("web-1", "enroll", "--dir", self.w.etc("web-1"))
@@ -68,8 +69,8 @@ class NewOwners(Case):
 
         w.put("ivan", "shop/eu/db", "new")
         self.assertEqual((w.get("shop/eu/db"), w.get("shop/us")), ("former", "former"))
-        self.assertRegex("".join(self.warnings("still open the former owner's values")), r"^the names shop/eu/\* .*: web-1\. ")
-        self.assertRegex("".join(self.warnings("only the former owner has a value")), r": shop/eu/key\. ")
+        self.assertRegex("".join(self.warnings("workload-opens-former-values")), r"^the names shop/eu/\* .*: web-1\. ")
+        self.assertRegex("".join(self.warnings("secret-of-former-owner")), r": shop/eu/key\. ")
 
         config = w.etc("web-1") / "client.yaml"
         before = config.read_text()
@@ -83,7 +84,7 @@ class NewOwners(Case):
         self.assertNotIn("changes from", self.enroll_again().err)
         w.put("ivan", "shop/eu/key", "new")
         self.assertEqual(w.get("shop/eu/db"), "new")
-        self.assertEqual(self.warnings("former owner"), [])
+        self.assertEqual(self.warnings("secret-of-former-owner", "workload-opens-former-values"), [])
 
     def test_the_root_warns_in_time_and_keeps_room_for_every_removal(self):
         w = self.w
@@ -96,7 +97,7 @@ class NewOwners(Case):
         self.assertIn("list of members", w.plan("alice").err)
         w.sign("alice", "bob", "frank")
         w.settle()
-        self.assertEqual(len(self.warnings("list of members")), 1)
+        self.assertEqual("".join(self.warnings("network-limit-near")).count("list of members"), 1)
 
         def swap(described):
             described["holders"] += spare
@@ -119,16 +120,16 @@ class Takeover(Case):
 
         w.put("ivan", "shop/db", "new")
         self.assertEqual(w.get("shop/db"), "former")
-        self.assertRegex("".join(self.warnings("still open the former owner's values")), r"^the names shop/\* .*: web-1\. ")
-        self.assertRegex("".join(self.warnings("only the former owner has a value")), r": shop/key\. ")
+        self.assertRegex("".join(self.warnings("workload-opens-former-values")), r"^the names shop/\* .*: web-1\. ")
+        self.assertRegex("".join(self.warnings("secret-of-former-owner")), r": shop/key\. ")
 
         self.assertRegex(self.enroll_again().err, r"owner of the names shop/\* changes from \S*frank\S* to \S*ivan")
         w.on("web-1", "secret", "get", "shop/key", code=2)
-        self.assertEqual(len(self.warnings("only the former owner has a value")), 1)
+        self.assertEqual(len(self.warnings("secret-of-former-owner")), 1)
 
         w.put("ivan", "shop/key", "new")
         self.assertEqual((w.get("shop/db"), w.get("shop/key")), ("new", "new"))
-        self.assertEqual(self.warnings("former owner"), [])
+        self.assertEqual(self.warnings("secret-of-former-owner", "workload-opens-former-values"), [])
 
 
 class SharedKey(Case):

@@ -4,6 +4,7 @@ import json
 import re
 import unittest
 
+from finding_names import findings_named
 from teams import Teamed
 from world import until
 
@@ -82,11 +83,11 @@ class Leavers(unittest.TestCase):
         until(lambda: self.current("shop/short") == self.original, 20, "Heidi's own copy counts again")
         self.assertEqual(self.w.get("shop/short"), "first")
         self.assertNotIn("--adopt", self.w.on("heidi", "secret", "history", "shop/short").out)
-        until(lambda: not [row for row in self.status()["findings"] if "set aside" in row["text"]], 20, "no holder needs to act")
+        until(lambda: not findings_named(self.status(), "secret-versions-set-aside"), 20, "no holder needs to act")
 
     def test_status_lists_what_is_deleted_within_a_week(self):
         def deletions(status):
-            return sorted((found[1], found[2], row["state"]) for row in status["findings"]
+            return sorted((found[1], found[2], row["state"]) for row in findings_named(status, "secret-deletion-near")
                           if (found := re.search(r"will delete (.*), which (\w+) has removed", row["text"])))
 
         self.assertEqual(deletions(self.early_status), [])

@@ -7,6 +7,7 @@ import unittest
 import many_devices
 import testnet
 import wording
+from finding_names import findings_named
 from story import story
 from team_nodes import TeamNodes
 from world import until
@@ -27,7 +28,7 @@ class Revoked(unittest.TestCase):
     def findings(self):
         """Those about revoked members."""
         report = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
-        return "\n".join(one["text"] for one in report["findings"] if "member example.net/" in one["text"])
+        return "\n".join(one["text"] for one in findings_named(report, "member-revoked", "node-operator-revoked"))
 
     def assert_refused(self, who, *command):
         done = self.w.on(who, *command, "--json", stdin=b"stolen=1\n", code=3)

@@ -14,6 +14,7 @@ import adding
 import cases
 import world
 from enfilade_ref import documents, note, walk
+from finding_names import findings_named
 from founded import DOMAIN
 from story import story
 from three_people import OWNER, ThreePeople
@@ -103,7 +104,7 @@ class BreakIn(unittest.TestCase):
 
     def warnings(self):
         report = json.loads(self.w.on("alice", "network", "status", "--json", code=None).out)
-        return [(finding["state"], finding["text"]) for finding in report["findings"] if "tokend" in finding["text"]]
+        return [(finding["state"], finding["text"]) for finding in findings_named(report, "tokend-*")]
 
     def step_1_the_record_has_a_release_that_the_audit_lacks(self):
         w = self.w
