@@ -71,7 +71,7 @@ static bool has_new_values(const json_t *was, const json_t *is)
 }
 
 struct findings {
-    struct access_names unchecked, checked_less;
+    struct access_names unchecked, unchecked_revoked, checked_less;
     json_t *copied; /* the workloads whose values come from another policy, in groups that get one sentence each */
     bool has_enrolled_values, has_further_values; /* the latter for a workload that the policy named before */
 };
@@ -84,9 +84,11 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
     if (was != NULL && !w->is_short) /* each changed condition has its own line */
         return;
 
+    const struct document *status = k->network[AFTER].status;
+    const bool is_revoked = status != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(workload));
     const bool was_unchecked = was != NULL && !needs_evidence(p->version[BEFORE], workload);
     if (!was_unchecked && !needs_evidence(p->version[AFTER], workload) && could_be_checked(k, p, workload))
-        access_names_add(&found->unchecked, workload);
+        access_names_add(is_revoked ? &found->unchecked_revoked : &found->unchecked, workload);
     if (!has_new_values(was, is))
         return;
 
@@ -97,8 +99,6 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
     const char *source = describe_evidence_source(k, p, workload);
     found->has_enrolled_values |= source == NULL;
     found->has_further_values |= source == NULL && was != NULL;
-    const struct document *status = k->network[AFTER].status;
-    const bool is_revoked = status != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(workload));
     if (source == NULL)
         return;
 
@@ -146,6 +146,11 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
                          "Policy %s admits %s without checking a TPM or other evidence, so a copy of the workload's "
                          "key file is enough.",
                          policy, access_names_describe(&found.unchecked).text);
+    if (found.unchecked_revoked.count > 0)
+        change_words_add(w, WORDS_WEAKER,
+                         "Policy %s accepts %s without checking a TPM or other evidence. That has no effect, because "
+                         "the workload is removed or revoked.",
+                         policy, access_names_describe(&found.unchecked_revoked).text);
     if (found.checked_less.count > 0)
         change_words_add(w, WORDS_WEAKER, "Policy %s checks fewer PCRs of %s than of its other workloads.", policy,
                          access_names_describe(&found.checked_less).text);
