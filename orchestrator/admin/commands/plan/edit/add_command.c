@@ -199,7 +199,8 @@ static int parse_approvers(struct adding *a, const char *text, struct err *err)
     char *rest = alloc_text(&a->memory, text);
     const char *target = strsep(&rest, "=");
     if (!is_target(target))
-        return err_set(err, ERR_USAGE, "--approvers %.80s: give PREFIX=NAME,... or policy/NAME=NAME,... %s", text,
+        return err_set(err, ERR_USAGE,
+                       "--approvers %.80s: give PREFIX=NAME[:WORKLOAD],... %s. A policy is written policy/NAME", text,
                        edit_session_prefix_fault(target));
 
     do {
