@@ -35,6 +35,12 @@ def before_last_signature(address_of_n1="n1.example.net"):
     return SET_UP.split(LAST_SIGNATURE)[0].replace("n1.example.net", address_of_n1) + "```\n"
 
 
+def warnings_in(said):
+    """Returns the lines that are marked as warnings, and those of a description's two sections that warn."""
+    sections = "".join(re.findall(r"(?m)^(?:Warnings|What becomes weaker)\n((?:  .*\n)+)", said))
+    return re.findall(r"(?m)^.*warning: .*", said) + sections.splitlines()
+
+
 class Alone(internet.Network):
     """Every command runs on a terminal. `said` has what the terminals have shown, and `prompts` what they have asked."""
 
@@ -266,6 +272,8 @@ class Sites(unittest.TestCase):
         self.assertEqual(set(net.machines), {"c1", "n1"})
         self.assertLessEqual(len(net.commands), 14)
         self.assertEqual([sum(word in prompt for prompt in net.prompts) for word in ("Ctrl-D", "assphrase")], [1, 0])
+        self.assertLessEqual(len(net.said.split()), 1000, net.said)
+        self.assertLessEqual(len(warnings_in(net.said)), 9, warnings_in(net.said))
         self.assertEqual([block for block in page_output.blocks(SET_UP) if not page_output.is_printed(block, net.said)], [])
         status = net.do("c1", "network status", code=None, seconds=90).out
         self.assertEqual([status.count(words) for words in ("alice alone can read a secret", "only one HSM node", "at risk")], [1, 1, 0], status)
@@ -300,7 +308,7 @@ class Sites(unittest.TestCase):
         self.assertEqual(findings_named(report, "access-single-person"), [])
         self.assertEqual(report["access"]["alone"], [])
         self.assertRegex(net.printed["carol", "cat check/network.yaml"], r"(?s)name: carol.*name: n1.*name: app")
-        self.assertIn("app", net.printed["carol", "enfilade add --fit shop/"])
+        self.assertRegex(net.printed["carol", "enfilade add --fit shop/"], "accepts app .* removed or revoked")
         self.check_the_withdrawn_version(net)
 
     def check_the_withdrawn_version(self, net):
