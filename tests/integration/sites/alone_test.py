@@ -79,7 +79,7 @@ class Alone(internet.Network):
     def open_terminal(self, machine, step):
         print(f"{machine.name}: {step}", flush=True)
         terminal = Terminal([shutil.which("nsenter"), "--target", machine.init, "--mount", "--net", "--pid", "--uts", "bash", "-euc",
-                         "cd; " + step.replace("INVITATION", self.invitation)], self.environment | machine.environment)
+                             "cd; " + step.replace("INVITATION", self.invitation)], self.environment | machine.environment)
         settings = termios.tcgetattr(terminal.fd)
         settings[3] &= ~termios.ECHO
         termios.tcsetattr(terminal.fd, termios.TCSANOW, settings)
