@@ -213,16 +213,16 @@ static bool is_new_mirror(const struct document *before, const struct roster_nod
     return (n->roles & NODE_MIRROR) != 0 && roster_find(before, bytes_str(n->name)) == NULL;
 }
 
-/* The guard assumes that new nodes work. They cannot answer before they are added, so nobody knows that. */
-static void describe_new_mirrors(const struct document *before, const struct document *after, struct change_words *w)
+/* Adds the new mirrors to `names` if they raise a quorum, and returns how many it has added. */
+static size_t add_new_mirrors(const struct document *before, const struct document *after, struct description *names)
 {
-    struct description names = {""};
+    struct description all = *names;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t new_count = 0, count = 0;
     for (const struct roster_node *n = after->roster.nodes; n < after->roster.nodes + after->roster.count; n++) {
         if (!is_new_mirror(before, n))
             continue;
-        description_add(&names, ", ", "%s", n->name);
+        description_add(&all, ", ", "%s", n->name);
         count = roster_mirrors(after, bytes_str(n->name), mirrors);
         new_count++;
     }
@@ -231,11 +231,30 @@ static void describe_new_mirrors(const struct document *before, const struct doc
     const bool raises_quorum =
         committee_quorum(count) > committee_quorum(old_count) ||
         committee_quorum_for(AUDIT_MAJORITY, count) > committee_quorum_for(AUDIT_MAJORITY, old_count);
-    if (raises_quorum)
+    if (!raises_quorum)
+        return 0;
+    *names = all;
+    return new_count;
+}
+
+/* The guard assumes that new nodes work. They cannot answer before they are added, so nobody knows that. */
+static void describe_new_mirrors(const struct change *c, size_t phases_done, struct change_words *w)
+{
+    struct description names = {""};
+    size_t count = 0;
+    for (size_t i = phases_done; i < c->phase_count; i++) {
+        count +=
+            add_new_mirrors(change_find(c, i, DOCUMENT_ROSTER, ""), change_find(c, i + 1, DOCUMENT_ROSTER, ""), &names);
+        if (count == 0 || (w->is_grouped && i + 1 < c->phase_count))
+            continue;
+
         change_words_add(
             w, WORDS_WEAKER,
             "Until %s serve%s, all secrets may tolerate fewer node failures, because more mirrors must cosign.",
-            names.text, new_count == 1 ? "s" : "");
+            names.text, count == 1 ? "s" : "");
+        names.text[0] = '\0';
+        count = 0;
+    }
 }
 
 static void check_policies(const struct change *c, struct change_words *w)
@@ -318,8 +337,7 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
                                      .arg = &k};
     struct guard_report report;
     describe_early_removals(c, phases_done, live->shelf, w);
-    for (size_t i = phases_done; i < c->phase_count; i++)
-        describe_new_mirrors(change_find(c, i, DOCUMENT_ROSTER, ""), change_find(c, i + 1, DOCUMENT_ROSTER, ""), w);
+    describe_new_mirrors(c, phases_done, w);
     describe_replaced_servers(change_find(c, phases_done, DOCUMENT_ROSTER, ""),
                               change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), w);
     describe_list(c, w);

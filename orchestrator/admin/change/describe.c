@@ -60,9 +60,8 @@ static int add_node(const char *verb, const struct document *roster, const struc
     return 0;
 }
 
-static void describe_new_hsms(const struct change_document *d, struct change_words *w)
+static void collect_new_hsms(const struct change_document *d, json_t *nodes, struct change_words *w)
 {
-    json_auto_t *nodes = json_object();
     const struct roster *next = &d->next->roster;
     for (const struct roster_node *n = next->nodes; n < next->nodes + next->count; n++) {
         const struct roster_node *old = roster_find(d->before, bytes_str(n->name));
@@ -73,6 +72,14 @@ static void describe_new_hsms(const struct change_document *d, struct change_wor
         w->lines[WORDS_ACCESS].failed |= json_object_update(nodes, part) != 0;
         w->gives_access = true;
     }
+}
+
+static void describe_new_hsms(const struct change_document *documents, size_t count, struct change_words *w)
+{
+    json_auto_t *nodes = json_object();
+    for (size_t i = 0; i < count; i++)
+        if (documents[i].next->type == DOCUMENT_ROSTER)
+            collect_new_hsms(&documents[i], nodes, w);
 
     if (w->is_grouped && json_object_size(nodes) > 1) {
         json_auto_t *list = change_words_list(nodes, " and ");
@@ -141,8 +148,8 @@ int describe_roster(const struct change *c, const struct change_document *d, str
                          n->name);
     }
 
-    if (c == NULL || !c->base_root->root.is_founding)
-        describe_new_hsms(d, w);
+    if (c == NULL) /* a change has one sentence for all of its steps */
+        describe_new_hsms(d, 1, w);
     for (size_t i = 0; i < next->count; i++) {
         const struct roster_node *n = &next->nodes[i];
         TRY(describe_node(d, n, w, err));
@@ -492,6 +499,8 @@ int describe_change(const struct change *c, const struct shelf *live, struct rem
     w->is_short &= can_be_short(c);
     if (c->restore_since_ms != 0)
         describe_restore(c, w);
+    if (!c->base_root->root.is_founding)
+        describe_new_hsms(c->documents, c->document_count, w);
 
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
         if (c->phase_count > 1)
