@@ -1,4 +1,4 @@
-foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency everyday guard in_force keys many_roots members old_copy prompts rivals signing unseen)
+foreach(name access admit admit_fleet adopt capacity conditions defaults drift drop emergency everyday guard in_force keys many_roots members old_copy prompts rivals signing unseen weakening)
   enf_test(changes.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()
 set_property(TEST changes.everyday changes.in_force changes.unseen APPEND PROPERTY LABELS quick)
