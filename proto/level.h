@@ -61,7 +61,9 @@
  *       a root's line `# accept-sshsig`, a change's `raise-level`
  *  10   release 0.10, for connections only: Request.ending and .ended_ms, Board.ended;
  *       RequestEnding, Salt.ending, SaltsGet.with_inputs = 2;
- *       TokenPublic.signing_keys, Health.signing_keys and .lists_signing_keys
+ *       TokenPublic.signing_keys, Health.signing_keys and .lists_signing_keys;
+ *       TokenQuote, TokenRelease.quote, TokenPublicGet.only_workers = 3, the fields from tpm_check on in TokenPublic
+ * and Health
  *
  * A level never changes after its release. proto/README.md explains how to extend the next one. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -146,6 +148,7 @@
 
 #define LEVEL_ENDINGS 10u      /* of a connection: a node says how each request for approval has ended */
 #define LEVEL_SIGNING_KEYS 10u /* of a connection: a node lists the signing keys in its HSM */
+#define LEVEL_TPM_CHECK 10u    /* of a connection: a node reports the TPM check of its tokend */
 
 /* Refuses a feature below its level. Returns 0 if the network's level `present` is at least `needed`, and otherwise
  * `code`, with a text that names both levels and says how to raise the level. `feature` is a printf format for the

@@ -147,6 +147,9 @@ DEFINE(token_peer, U(token_peer, slot), S(token_peer, node, WORD_MAX), B(token_p
        B(token_peer, link_hash, HASH_MAX))
 DEFINE(token_share, B(token_share, envelope_id, ID_MAX), U(token_share, generation), B(token_share, point, POINT_MAX),
        B(token_share, sealed, SEALED_MAX), B(token_share, mlkem, 1088))
+DEFINE(token_quote, U(token_quote, attempt), B(token_quote, evidence, 16 * 1024), B(token_quote, kem_hash, HASH_MAX),
+       B(token_quote, nonce, NONCE_MAX), B(token_quote, exporter, HASH_MAX), B(token_quote, client_leaf_hash, HASH_MAX),
+       B(token_quote, server_key_hash, HASH_MAX), B(token_quote, bindings, BINDINGS_LEN_MAX))
 DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(token_release, policy_name, WORD_MAX),
        B(token_release, envelope_id, ID_MAX), U(token_release, generation), U(token_release, stage), U(token_release, slot),
        B(token_release, point, POINT_MAX), B(token_release, sealed, SEALED_MAX), B(token_release, session_key, POINT_MAX),
@@ -159,7 +162,8 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        SINCE(LEVEL_ROTATION, token_release, seal, BYTES, POINT_MAX, NULL),
        SINCE(LEVEL_ROTATION, token_release, kem, BYTES, POINT_MAX, NULL),
        SINCE(LEVEL_ROTATION, token_release, own_peers, BYTES, 16 * POINT_MAX, NULL),
-       SINCE(LEVEL_BATCH, token_release, others, LIST, OTHERS_MAX, &shape_token_share))
+       SINCE(LEVEL_BATCH, token_release, others, LIST, OTHERS_MAX, &shape_token_share),
+       SINCE(LEVEL_TPM_CHECK, token_release, quote, MESSAGE, 0, &shape_token_quote))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))
@@ -177,7 +181,9 @@ DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_
        SINCE(LEVEL_ROTATION, token_public, next_keys, BYTES, 3 * POINT_MAX, NULL),
        SINCE(LEVEL_WORKERS, token_public, workers, U64, 0, NULL),
        SINCE(LEVEL_COUNTS, token_public, counts_fault, TEXT, TEXT_MAX, NULL),
-       SINCE(LEVEL_SIGNING_KEYS, token_public, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL))
+       SINCE(LEVEL_SIGNING_KEYS, token_public, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL),
+       SINCE(LEVEL_TPM_CHECK, token_public, tpm_check, U64, 0, NULL), SINCE(LEVEL_TPM_CHECK, token_public, disagreements, U64, 0, NULL),
+       SINCE(LEVEL_TPM_CHECK, token_public, disagreed_ms, U64, 0, NULL))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),
@@ -258,7 +264,9 @@ DEFINE(health, U(health, level), U(health, network_level), L(health, peers, heal
        SINCE(LEVEL_TEAMS, health, set_aside, LIST, 64, &shape_health_line), SINCE(LEVEL_TEAMS, health, users, BYTES, 20000 * 41, NULL),
        SINCE(LEVEL_NAMES, health, copies, LIST, LOG_COPIES_MAX, &shape_log_copy),
        SINCE(LEVEL_SIGNING_KEYS, health, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL),
-       SINCE(LEVEL_SIGNING_KEYS, health, lists_signing_keys, U64, 0, NULL))
+       SINCE(LEVEL_SIGNING_KEYS, health, lists_signing_keys, U64, 0, NULL),
+       SINCE(LEVEL_TPM_CHECK, health, tpm_check, U64, 0, NULL), SINCE(LEVEL_TPM_CHECK, health, disagreements, U64, 0, NULL),
+       SINCE(LEVEL_TPM_CHECK, health, disagreed_ms, U64, 0, NULL), SINCE(LEVEL_TPM_CHECK, health, has_stale_tpm_list, U64, 0, NULL))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128),
        SINCE(LEVEL_ROTATION, margins_get, seal, BYTES, POINT_MAX, NULL))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),

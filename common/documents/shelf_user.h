@@ -13,6 +13,7 @@ enum shelf_user {
     SHELF_COMMAND = 4,    /* a command, or any other code that only reads the documents that it is given */
     SHELF_DEPOT = 8,      /* a command that loads the directories of a client.yaml, which may be an old cache */
     SHELF_WORKLOAD = 16,
+    SHELF_TPM_LIST = 32, /* the program that makes tokend's list, which must accept whatever a node has accepted */
 };
 
 /* Each row relaxes one rule for the users that it names. For all others, the strict rule applies. */
@@ -22,7 +23,7 @@ enum shelf_exemption {
 
     /* It accepts a root that undoes a removal from a team. A network that is restored from backups may lack a removal
      * that a workload has seen. */
-    SHELF_ACCEPTS_UNDONE_REMOVAL = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD,
+    SHELF_ACCEPTS_UNDONE_REMOVAL = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD | SHELF_TPM_LIST,
 
     /* It accepts a removed key's envelope while the removal's list is missing. Nothing opens without the nodes, and
      * they check again at each release. */
@@ -30,7 +31,7 @@ enum shelf_exemption {
 
     /* It does not compare the nodes' log keys across a gap in the roster's versions. A cache may be older than a change
      * that an earlier release has accepted. */
-    SHELF_SKIPS_LOG_KEYS_AFTER_GAP = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD,
+    SHELF_SKIPS_LOG_KEYS_AFTER_GAP = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD | SHELF_TPM_LIST,
 
     /* It keeps repair records that its roster does not confirm, because the right roster may arrive later. They do not
      * count until then. A node stores and forwards what it accepts. */
@@ -52,10 +53,10 @@ enum shelf_exemption {
 
     /* What it restores was verified when it was stored. So it does not verify repair records again, and takes back a
      * withdrawn envelope and an inventory's baseline that a former root role has signed. */
-    SHELF_TRUSTS_ITS_STORE = SHELF_NODE,
+    SHELF_TRUSTS_ITS_STORE = SHELF_NODE | SHELF_TPM_LIST,
 
     /* It keeps an inventory's past baseline when the root role changes, because a node that is away still needs it. */
-    SHELF_KEEPS_PAST_BASELINE = SHELF_NODE,
+    SHELF_KEEPS_PAST_BASELINE = SHELF_NODE | SHELF_TPM_LIST,
 };
 
 #endif

@@ -1,3 +1,7 @@
+# enf_tpm2_wire: the TPM's structures and their signatures. It is all that enfilade-tokend links from here.
+add_library(enf_tpm2_wire STATIC kit/raw_key.c tpm2/tpm2_wire.c)
+target_link_libraries(enf_tpm2_wire PUBLIC enf_crypto)
+
 # enf_evidence: verifies attestation evidence. Each format has its own directory.
 add_library(enf_evidence STATIC build_statement.c build_terms.c pcr_signature.c
     boot_pcrs.c chip.c claims.c reference_compare.c evidence.c explanation.c verification.c match.c piece.c reference.c
@@ -17,7 +21,7 @@ add_library(enf_evidence STATIC build_statement.c build_terms.c pcr_signature.c
     sgx/sgx.c
     snp/snp.c snp/snp_chain.c snp/snp_fetch.c snp/snp_keys.c snp/snp_report.c
     tdx/tdx.c
-    tpm2/tpm2.c tpm2/tpm2_pcrs.c tpm2/tpm2_wire.c)
+    tpm2/tpm2.c tpm2/tpm2_pcrs.c)
 # tpm2 must be listed first: see reference.h. jwt must precede ear, which reads any JWT.
 enf_rows(enf_evidence EVIDENCE_FORMATS tpm2 snp tdx sgx nitro nitrotpm cca psa jwt ear azure nvidia)
-target_link_libraries(enf_evidence PUBLIC enf_reader enf_proto PkgConfig::JANSSON PkgConfig::CBOR)
+target_link_libraries(enf_evidence PUBLIC enf_tpm2_wire enf_reader enf_proto PkgConfig::JANSSON PkgConfig::CBOR)

@@ -44,6 +44,8 @@ static void verify_piece(struct evidence_set *p, const struct evidence_format *f
         refuse(e, rc, "generated for another session, node, connection or challenge");
     else if (rc != 0) /* the workload gets the same code for every other failure */
         refuse(e, ERR_EVIDENCE, err.text);
+    else if (p->on_verified != NULL)
+        p->on_verified(p->arg, e, piece);
 }
 
 /* Limits the work that a workload can cause. A machine may have many accessories, so only their failures count. */

@@ -15,6 +15,8 @@ struct evidence_set {
     const uint8_t *bind; /* [64] the report data that binds evidence to this session */
     uint64_t now_ms;
     struct collateral collateral;
+    void (*on_verified)(void *arg, const struct appraise_evidence *e, const struct piece *piece); /* may be NULL */
+    void *arg;
 
     struct appraise_evidence at[EVIDENCE_SET_MAX];
     size_t count;

@@ -79,6 +79,14 @@ void context_bindings(struct bytes list, uint8_t ret[BIND_LEN])
     th_finish512(t, ret);
 }
 
+bool context_bindings_have(struct bytes list, const uint8_t bind[BIND_LEN])
+{
+    for (size_t at = 0; at + BIND_LEN <= list.len; at += BIND_LEN)
+        if (memcmp(list.p + at, bind, BIND_LEN) == 0)
+            return true;
+    return false;
+}
+
 void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_t ret[HASH_LEN])
 {
     struct th *t = th_begin("prev");

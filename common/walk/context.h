@@ -61,6 +61,7 @@ void context_walk_bind(const struct bind_fields *f, uint8_t ret[BIND_LEN]);
 /* TH512("bindings", each binding): the report data of a shared quote. The length of `list` is a multiple of BIND_LEN.
  */
 void context_bindings(struct bytes list, uint8_t ret[BIND_LEN]);
+bool context_bindings_have(struct bytes list, const uint8_t bind[BIND_LEN]);
 
 /* TH("prev", SHA-256(link body) of each link, by stage, then slot); no fields at stage 1. The caller sorts. */
 void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_t ret[HASH_LEN]);

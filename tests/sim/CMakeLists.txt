@@ -34,7 +34,7 @@ if(NOT SANITIZE)
 endif()
 
 # One code path: read with nm out of the archives, the node's program and the simulations.
-set(SIM_ARCHIVES enf_node enf_carrier enf_node_log enf_gossip enf_store enf_tokend enf_token enf_admission enf_factors enf_evidence enf_documents
+set(SIM_ARCHIVES enf_node enf_carrier enf_node_log enf_gossip enf_store enf_tokend enf_token enf_admission enf_factors enf_evidence enf_tpm2_wire enf_documents
                  enf_chain_parse enf_ledger enf_net enf_walk enf_crypto
                  enf_proto enf_base)
 list(TRANSFORM SIM_ARCHIVES REPLACE "(.+)" "$<TARGET_FILE:\\1>")

@@ -77,17 +77,37 @@ static struct bytes either(struct bytes a, struct bytes b)
     return a.len > 0 ? a : b;
 }
 
+static struct quote from_parts(const struct piece *p)
+{
+    return (struct quote){
+        .attest = unwrap(piece_part(p, "quote.bin")),
+        .signature = piece_part(p, "sig.bin"),
+        .public = either(piece_part(p, "ak_tpmt_public.bin"), unwrap(piece_part(p, "ak_tpm2b_public.bin"))),
+        .certificate = either(piece_part(p, "ak_cert.der"), piece_part(p, "ak_cert.pem")),
+    };
+}
+
+int tpm2_pack_evidence(const struct piece *p, struct buf *out)
+{
+    const struct bytes whole = piece_part(p, tpm2_format.bare_part);
+    if (whole.len > 0) {
+        buf_put(out, whole);
+        return buf_ok(out) ? 0 : ERR_TOO_LONG;
+    }
+
+    const struct quote quote = from_parts(p);
+    const struct message m = {
+        .type = MESSAGE_TPM_EVIDENCE,
+        .tpm_evidence = {.attest = quote.attest, .signature = quote.signature, .ak = quote.public}};
+    return message_pack(&m, out, NULL);
+}
+
 static int gather(struct verification *q, struct quote *ret)
 {
     const struct piece *p = q->piece;
     struct bytes whole = piece_part(p, tpm2_format.bare_part);
     if (whole.len == 0) {
-        *ret = (struct quote){
-            .attest = unwrap(piece_part(p, "quote.bin")),
-            .signature = piece_part(p, "sig.bin"),
-            .public = either(piece_part(p, "ak_tpmt_public.bin"), unwrap(piece_part(p, "ak_tpm2b_public.bin"))),
-            .certificate = either(piece_part(p, "ak_cert.der"), piece_part(p, "ak_cert.pem")),
-        };
+        *ret = from_parts(p);
         return 0;
     }
 

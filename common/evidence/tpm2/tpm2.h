@@ -4,12 +4,17 @@
 
 #include "common/evidence/format.h"
 #include "common/evidence/kit/field.h"
+#include "common/evidence/kit/key.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
 
 extern const struct evidence_format tpm2_format;
 
 /* Writes the quote's fields into `to`. Its extraData becomes the report data. */
 MUST_CHECK int tpm2_read_quote(struct verification *q, struct bytes data, json_t *to, struct tpm2_attest *ret);
+
+/* Appends the piece's quote, signature and key as a TpmEvidence, whichever of the two encodings the piece has. Errors:
+ * those of message_pack. */
+MUST_CHECK int tpm2_pack_evidence(const struct piece *p, struct buf *out);
 
 /* tpm2_pcrs.c: `values` holds the selected PCRs in the quote's order, or is empty if they are unknown. If they hash to
  * the quoted digest under the signature's hash, they become the claims `pcrs.BANK.INDEX`. */

@@ -13,7 +13,8 @@
 #define ENFILADE_EVIDENCE_TPM2_WIRE_H
 
 #include "common/crypto/ec.h"
-#include "common/evidence/kit/key.h"
+#include "common/crypto/hash.h"
+#include "common/evidence/kit/raw_key.h"
 
 #define TPM_GENERATED 0xff544347u /* "\xffTCG": the TPM itself made this structure */
 #define TPM_ST_ATTEST_QUOTE 0x8018

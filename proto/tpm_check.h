@@ -1,0 +1,40 @@
+/* tpm_check: the names and numbers by which tokend, the node and the commands speak of tokend's TPM check. */
+#ifndef ENFILADE_PROTO_TPM_CHECK_H
+#define ENFILADE_PROTO_TPM_CHECK_H
+
+#include <stdint.h>
+
+#define TPM_CHECK_PROGRAM "enfilade-tpm-list"
+#define TPM_CHECK_SOCKET_SUFFIX ".list" /* to the name of tokend's socket; the node hands over its documents there */
+#define TPM_CHECK_ACCEPTED "ok\n"       /* tokend's answer on that socket */
+
+/* In the directory of tokend.yaml, which belongs to root. */
+#define TPM_CHECK_MARKER "enforce-tpm-check"
+#define TPM_CHECK_DOCUMENTS "documents"
+
+/* A directory beside the file `identity` of tokend.yaml, and its files. Whoever replaces the list locks it. */
+#define TPM_CHECK_DIRECTORY "tpm-check"
+#define TPM_CHECK_LIST "list"     /* common/walk/tpm_list.h */
+#define TPM_CHECK_FLOORS "floors" /* an earlier list, whose status and inventory bind the next one */
+#define TPM_CHECK_USED "used-"    /* and a policy's name: an empty file, once a request for that policy has passed */
+#define TPM_CHECK_DISAGREEMENTS "disagreements" /* their number and the time of the last, as two big-endian u64 */
+
+#define TPM_CHECK_ASKED 3u /* as TokenPublicGet.only_workers: the answer also reports the check */
+#define TPM_CHECK_DISAGREEMENT_MS (UINT64_C(24) * 3600 * 1000) /* for how long one is reported */
+
+enum tpm_check_attempt {                    /* TokenQuote.attempt */
+                         TPM_ATTEMPT_NONE,  /* The node does not know the check. */
+                         TPM_ATTEMPT_FIRST, /* After a refusal, the node hands over its documents and asks again. */
+                         TPM_ATTEMPT_LAST,
+                         TPM_ATTEMPT_UNLISTED, /* The workload passes this stage, but can never pass another one, and so
+                                                  is not listed. */
+};
+
+enum tpm_check_mode {
+    TPM_CHECK_UNKNOWN,     /* tokend has not said it yet, or is of an earlier release */
+    TPM_CHECK_UNAVAILABLE, /* tokend lacks the program or a directory, or shares its user with the node */
+    TPM_CHECK_COUNTS,
+    TPM_CHECK_ENFORCES,
+};
+
+#endif
