@@ -105,6 +105,7 @@ pkg_check_modules(CBOR REQUIRED IMPORTED_TARGET libcbor>=0.8)
 if(NOT CLIENT_ONLY)
   pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
   pkg_check_modules(P11 REQUIRED IMPORTED_TARGET libp11)
+  pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp>=2.5)
   pkg_check_modules(P11KIT REQUIRED IMPORTED_TARGET p11-kit-1)
 elseif(NOT SUBPROJECT)
   pkg_check_modules(P11KIT IMPORTED_TARGET p11-kit-1) # without its header the workload's PKCS#11 module is left out
@@ -141,7 +142,7 @@ if(NOT CLIENT_ONLY)
   add_subdirectory(node)
   set_property(SOURCE node/operator/status_query.c node/main.c node/opening.c node/replication/serve.c node/tokend/tokend.c node/tokend/probe_report.c
                TARGET_DIRECTORY enf_node enf_tokend APPEND PROPERTY COMPILE_DEFINITIONS ${version})
-  set_target_properties(enfilade-node enfilade-tokend PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+  set_target_properties(enfilade-node enfilade-tokend enfilade-tpm-list PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 endif()
 if(EXISTS ${PROJECT_SOURCE_DIR}/deploy/CMakeLists.txt) # the container images are built without it
   add_subdirectory(deploy)

@@ -42,6 +42,7 @@ generated(man/libenfilade.3 ${CMAKE_INSTALL_MANDIR}/man3
 if(NOT CLIENT_ONLY)
   from_help(enfilade-node 8)
   from_help(enfilade-tokend 8)
+  from_help(enfilade-tpm-list 8)
   list(APPEND examples node.yaml tokend.yaml spec.yaml)
   install(FILES systemd/enfilade.tmpfiles DESTINATION lib/tmpfiles.d RENAME enfilade.conf)
   install(DIRECTORY systemd/hsm DESTINATION ${CMAKE_INSTALL_DATADIR}/enfilade)

@@ -27,7 +27,7 @@ RUN cmake -G Ninja -S /src -B /build -DCMAKE_BUILD_TYPE=Release -DTESTS=OFF -DCM
  && ninja -C /build enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-collateral enfilade-bridge \
  && strip /build/bin/enfilade*
 # The packages of the libraries that these load, as this release calls them; the software TPM's driver is loaded by its name.
-RUN cd /build/bin && ldd enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-collateral >/build/loaded \
+RUN cd /build/bin && ldd enfilade enfilade-admin enfilade-node enfilade-tokend enfilade-tpm-list enfilade-collateral >/build/loaded \
  && { sed -n 's|.* => /.*\(/[^/]*/[^/]*\) (.*|*\1|p' /build/loaded; echo '*/libtss2-tcti-swtpm.so.0'; } | sort -u | xargs dpkg -S >/build/owners \
  && cut -d: -f1 /build/owners | sort -u >/build/libraries
 
@@ -73,7 +73,7 @@ RUN apt-get update -qq \
 
 FROM run AS node
 LABEL org.enfilade.image=node
-COPY --from=build /build/bin/enfilade-node /build/bin/enfilade-tokend /usr/sbin/
+COPY --from=build /build/bin/enfilade-node /build/bin/enfilade-tokend /build/bin/enfilade-tpm-list /usr/sbin/
 COPY --from=build /build/bin/enfilade /build/bin/enfilade-admin /build/bin/enfilade-collateral /usr/bin/
 RUN ldd /usr/sbin/enfilade-* /usr/bin/enfilade* >/tmp/libraries && ! grep 'not found' /tmp/libraries
 COPY docker/enter docker/0.3/enter-0.3 /usr/libexec/enfilade/

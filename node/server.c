@@ -11,6 +11,7 @@
 #include "node/base/refusals.h"
 #include "node/base/signing_keys.h"
 #include "node/base/state_file.h"
+#include "node/base/tpm_feed.h"
 #include "node/collateral/collateral_store.h"
 #include "node/coordination/coordination.h"
 #include "node/documents/closures.h"
@@ -211,6 +212,8 @@ static void watch_token(struct server *s)
     uint64_t now_ms = s->node.clock.monotonic_ms(s->node.clock.arg);
     struct fair_queue *queue = &s->visits.queue;
     bool are_wanted = fair_queue_wants_spare_workers(queue, now_ms);
+    if (s->node.tpm_feed != NULL)
+        tpm_feed_tick(s->node.tpm_feed);
     queue->token_workers = ask_workers(s->ask);
     s->node.counts_fault = ask_counts(s->ask);
     queue->has_spare_workers = spare_workers_tick(&s->spare_workers, are_wanted, now_ms);
@@ -433,6 +436,8 @@ static void start_service(struct server *s)
     int rc = control_start(&s->loop, &context, &s->control, &err);
     if (rc == 0 && n->config->hsm) {
         rc = ask_start(&s->loop, n->config->socket, n->config->token_uid, &s->ask, &err);
+        if (rc == 0 && tpm_feed_start(&s->loop, n, s->ask, &n->tpm_feed) != 0)
+            rc = err_nomem(&err);
         if (rc == 0) {
             spare_workers_init(&s->spare_workers, &s->loop, s->ask, n->config->socket, n->config->token_uid);
             n->token = &s->spare_workers.token;

@@ -1,6 +1,7 @@
 /* stopping: shuts down listeners, sessions, metrics, control socket, gossip, log, token and threads, in this order. */
 #include "common/base/log.h"
 #include "common/base/notify.h"
+#include "node/base/tpm_feed.h"
 #include "node/operator/control.h"
 #include "node/payloads/payloads.h"
 #include "node/server_inside.h"
@@ -50,17 +51,28 @@ static void stop_ask(void *arg)
 static void stop_spare_workers(void *arg)
 {
     struct server *s = arg;
-    s->node.log = NULL; /* it freed itself */
     spare_workers_stop(&s->spare_workers, stop_ask, s);
+}
+
+static void stop_tpm_feed(void *arg)
+{
+    struct server *s = arg;
+    struct tpm_feed *feed = s->node.tpm_feed;
+    s->node.log = NULL; /* it freed itself */
+    s->node.tpm_feed = NULL;
+    if (feed != NULL)
+        tpm_feed_stop(feed, stop_spare_workers, s);
+    else
+        stop_spare_workers(s);
 }
 
 static void stop_log(void *arg)
 {
     struct server *s = arg;
     if (s->node.log != NULL)
-        node_log_stop(s->node.log, stop_spare_workers, s);
+        node_log_stop(s->node.log, stop_tpm_feed, s);
     else
-        stop_spare_workers(s);
+        stop_tpm_feed(s);
 }
 
 static void on_mesh_stopped(void *arg)

@@ -13,7 +13,7 @@ add_library(sanitizer_settings OBJECT EXCLUDE_FROM_ALL lib/sanitizer_settings.c)
 add_library(tokend_leak_check OBJECT EXCLUDE_FROM_ALL lib/tokend_leak_check.c)
 if(SANITIZE)
   foreach(target enfilade enfilade-admin enfilade-bridge enfilade-collateral enfilade-gpu-evidence enfilade-jwt enfilade-manifest enfilade-node
-                 enfilade-tokend)
+                 enfilade-tokend enfilade-tpm-list)
     target_sources(${target} PRIVATE lib/sanitizer_settings.c)
   endforeach()
 endif()

@@ -67,9 +67,10 @@ struct node {
     struct worker_pool *guest_worker; /* one thread that appraises guests, so that they never delay a device */
     struct worker_pool *store_thread; /* one thread */
 
-    struct token *token;  /* role hsm; else NULL */
-    struct node_log *log; /* role hsm; else NULL */
-    struct sync *sync;    /* node/sync; may be NULL */
+    struct token *token;       /* role hsm; else NULL */
+    struct node_log *log;      /* role hsm; else NULL */
+    struct tpm_feed *tpm_feed; /* tpm_feed.h; may be NULL */
+    struct sync *sync;         /* node/sync; may be NULL */
     /* Does that node's feed, which is connected, name the status that this node has? Set if `sync` is. */
     bool (*peer_has_same_status)(const struct sync *s, const char *peer);
     struct coordination *coordination; /* node/coordination; may be NULL */

@@ -3,6 +3,7 @@
 #include "common/documents/audit_levels.h"
 #include "common/documents/shelf_team.h"
 #include "node/base/signing_keys.h"
+#include "node/base/tpm_feed.h"
 #include "node/documents/closures.h"
 #include "node/operator/margins.h"
 #include "node/sync/sync.h"
@@ -149,4 +150,10 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
         return;
     m->copies.count = mesh_copies(mesh, ret->copies, LOG_COPIES_MAX);
     m->lists_signing_keys = signing_keys_list(p->node, &m->signing_keys);
+
+    const struct tpm_feed_report tpm = tpm_feed_report(p->node->tpm_feed);
+    m->tpm_check = tpm.check.mode;
+    m->disagreements = tpm.check.disagreements;
+    m->disagreed_ms = tpm.check.disagreed_ms;
+    m->has_stale_tpm_list = tpm.is_refused;
 }

@@ -144,6 +144,7 @@ static int make_link(struct visit *v)
     body.factors.at = met;
     body.factors.count = count;
 
+    v->link_body.len = 0; /* the token may be asked twice */
     TRY(link_make(&body, &v->link_body, &v->err));
     sha256(buf_view(&v->link_body), v->link_hash);
     return 0;
@@ -245,6 +246,7 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .templates = {ret->templates, templates_met(v, ret->templates)},
         .others = {ret->others, other_shares(v, ret->others)}};
 
+    visit_quote_add(v, r);
     if (mutant("LIE_TAGS"))
         r->link_hash = BYTES(v->sid, HASH_LEN);
     r->previous.at = ret->previous;

@@ -82,6 +82,7 @@ static void visit_free(struct visit *v)
     buf_done(&v->link_body);
     buf_done(&v->subjects);
     buf_done(&v->answer);
+    buf_done(&v->quote);
     visit_approvals_free(v->approved);
     free(v->seen);
     free(v->verdict);
@@ -222,9 +223,16 @@ static void on_token(void *arg, const struct message *reply, const struct err *e
     struct visit *v = arg;
     if (reply != NULL)
         (void)!issue_answer(v, reply); /* it leaves its error in v->err, for visit_step */
+    else if (err->code == ERR_EVIDENCE)
+        visit_quote_take_refusal(v, err);
     else
         v->err = *err;
     resume(v);
+}
+
+static void on_handed_over(void *arg)
+{
+    resume(arg);
 }
 
 static void on_written(struct log_append *a, const struct err *err)
@@ -306,6 +314,24 @@ static int await_token(struct visit *v)
     v->ticket.has_several_shares = v->secret_count > 1;
     fair_queue_wait(&v->visits->queue, &v->ticket, RESOURCE_TOKEN, clock_monotonic_ms(&v->node->clock));
     return 0;
+}
+
+/* tokend may be right, because newer documents may have arrived during the visit. */
+static int await_token_again(struct visit *v)
+{
+    TRY(judge_by_current_documents(v));
+    if (v->changed)
+        TRY(judge_chain(v));
+    return await_token(v);
+}
+
+static int await_handover(struct visit *v)
+{
+    v->state = HANDING_OVER;
+    v->handover = (struct tpm_feed_wait){.done = on_handed_over, .arg = v};
+    if (tpm_feed_await(v->node->tpm_feed, &v->handover))
+        return 0;
+    return await_token_again(v);
 }
 
 /* ERR_BUSY if the node is overloaded. */
@@ -620,8 +646,13 @@ static int check_and_advance(struct visit *v)
     case AWAITING_OLD_ENTRY: /* the grant's entry is confirmed, so late mirrors cannot waste this reissue */
         return write_entry(v, REISSUING);
 
-    case ASKING: /* the token has answered */
+    case ASKING: /* the token has answered, or its TPM check has refused the first attempt */
+        if (v->answer.len == 0)
+            return await_handover(v);
         return write_entry(v, WRITING);
+
+    case HANDING_OVER: /* tokend has had the current documents */
+        return await_token_again(v);
 
     case WRITING: /* entry, grant and quota are on the disk */
         if (judge_asks_mirrors(v))
@@ -736,6 +767,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                         .seen = seen};
     buf_init(&v->link_body, LINK_BODY_MAX);
     buf_init(&v->answer, VISIT_ANSWER_MAX);
+    buf_init(&v->quote, message_max(MESSAGE_TPM_EVIDENCE));
 
     add_to_list(v);
     *held_total(v) += held_len(v);

@@ -15,10 +15,11 @@
  *
  *   JUDGING ── APPRAISING: the Begin has brought its Attest, for a valid nonce and the node's current documents.
  *   JUDGING ── REPORTING ── Release without an answer: the Begin reports a walk that has verified a rebuilt share.
- *   LOOKING ── Pending: nothing but approvals is missing. The request is filed (node/approvals), and the visit is over.
- * Where the policy asks for mirrors, AWAITING_OLD_ENTRY comes before REISSUING: it waits for the grant's own quorum.
- * JUDGING, APPRAISING and ASKING first queue for a thread or the token. An overloaded node answers Busy before JUDGING
- * (fair_queue.h).
+ *   ASKING ── HANDING_OVER ── ASKING: tokend's TPM check has refused, and gets the node's documents before one more
+ * try. LOOKING ── Pending: nothing but approvals is missing. The request is filed (node/approvals), and the visit is
+ * over. Where the policy asks for mirrors, AWAITING_OLD_ENTRY comes before REISSUING: it waits for the grant's own
+ * quorum. JUDGING, APPRAISING and ASKING first queue for a thread or the token. An overloaded node answers Busy before
+ * JUDGING (fair_queue.h).
  *
  * The words below a state say what it waits for. When that is complete, visit_step (visit.c) chooses the next state. No
  * answer is released before its log entry is durable. If the mirrors confirm too late, the visit is refused, but the

@@ -37,14 +37,6 @@ static struct bind_fields own_fields(const struct visit *v)
     return f;
 }
 
-static bool is_listed(struct bytes list, const uint8_t bind[BIND_LEN])
-{
-    for (size_t at = 0; at < list.len; at += BIND_LEN)
-        if (memcmp(list.p + at, bind, BIND_LEN) == 0)
-            return true;
-    return false;
-}
-
 /* The report data must be this visit's binding, or the hash of a list that contains it. So evidence that was made for
  * another session, node or connection cannot be replayed here. */
 static int expected_report_data(struct visit *v, uint8_t ret[BIND_LEN])
@@ -62,12 +54,12 @@ static int expected_report_data(struct visit *v, uint8_t ret[BIND_LEN])
     uint8_t for_stage[BIND_LEN], for_walk[BIND_LEN];
     context_bindings(list, ret);
     context_bind(&f, for_stage);
-    if (is_listed(list, for_stage) || mutant("OWN_BINDING"))
+    if (context_bindings_have(list, for_stage) || mutant("OWN_BINDING"))
         return 0;
 
     /* A quote for the whole walk may be older than the answers of the earlier stages, so the policy must allow it. */
     context_walk_bind(&f, for_walk);
-    if (!is_listed(list, for_walk))
+    if (!context_bindings_have(list, for_walk))
         return err_set(&v->err, ERR_BIND,
                        "none of the shared quote's bindings is for this session, stage and connection");
     if (v->policy->policy.quotes != QUOTES_PER_WALK && !mutant("WALK_QUOTE"))
@@ -218,8 +210,12 @@ int visit_evidence_verify(struct visit *v)
 
     const struct msg_attest *a = v->attest;
     uint8_t bind[BIND_LEN];
-    struct evidence_set p = {
-        .tree = &v->stage->factors, .bind = bind, .now_ms = v->now_ms, .collateral = v->collateral};
+    struct evidence_set p = {.tree = &v->stage->factors,
+                             .bind = bind,
+                             .now_ms = v->now_ms,
+                             .collateral = v->collateral,
+                             .on_verified = visit_quote_keep,
+                             .arg = v};
     p.collateral.is_before_level_3 = v->status->status.level < LEVEL_DEVICES;
     TRY(expected_report_data(v, bind));
 

@@ -10,6 +10,7 @@
 #include "common/documents/approval.h"
 #include "common/factors/evidence_builds.h"
 #include "common/ledger/links.h"
+#include "node/base/tpm_feed.h"
 #include "node/release/evidence_summary.h"
 #include "node/release/grant.h"
 #include "node/release/quota.h"
@@ -29,6 +30,7 @@ enum visit_state {
     APPRAISING,
     LOOKING, /* only one visit for each grant can be between here and FETCHING */
     ASKING,
+    HANDING_OVER,
     AWAITING_OLD_ENTRY,
     WRITING,
     REISSUING,
@@ -92,6 +94,11 @@ struct visit {
     bool has_unknown_signer;     /* no trusted key has signed one of its tokens */
     bool is_evidence_unexamined; /* it was refused because no evidence could have helped */
     struct evidence_summary summary;
+
+    struct buf quote;               /* of the enrolled TPM, as a TpmEvidence; or empty */
+    enum tpm_check_attempt attempt; /* of the last request to the token */
+    bool has_been_refused;          /* by tokend's TPM check */
+    struct tpm_feed_wait handover;
 
     struct queue_ticket ticket;
     struct worker_job job;
@@ -187,6 +194,13 @@ MUST_CHECK int visit_approvals_store(struct visit *v, struct store_txn *t, uint6
 void visit_approvals_granted(struct visit *v);
 void visit_approvals_denied(struct visit *v);
 void visit_approvals_free(struct visit_approvals *p); /* NULL is fine */
+
+/* ---- visit_quote.c */
+
+void visit_quote_keep(void *visit, const struct appraise_evidence *e, const struct piece *piece); /* worker */
+void visit_quote_add(struct visit *v, struct msg_token_release *r);
+/* Sets either has_been_refused, after the first attempt, or the visit's error. */
+void visit_quote_take_refusal(struct visit *v, const struct err *why);
 
 /* ---- issue.c */
 

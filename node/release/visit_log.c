@@ -14,6 +14,7 @@ void visit_log_phase(struct visit *v)
         [CHALLENGED] = PHASE_ATTEST,  [APPRAISING] = PHASE_APPRAISE, [LOOKING] = PHASE_LOOKUP,
         [ASKING] = PHASE_TOKEN,       [WRITING] = PHASE_WRITE,       [REISSUING] = PHASE_WRITE,
         [CONFIRMING] = PHASE_CONFIRM, [FETCHING] = PHASE_LOOKUP,     [AWAITING_OLD_ENTRY] = PHASE_CONFIRM,
+        [HANDING_OVER] = PHASE_TOKEN,
     };
 
     uint64_t now_ms = clock_monotonic_ms(&v->node->clock);

@@ -14,7 +14,7 @@ static bool is_advancing(const struct visit *v, uint64_t now_ms)
         return false;
 
     /* In the other states, only signatures that queue for a slow token explain a long wait. */
-    return v->state == ASKING || now_ms - v->stepped_ms < token_wait_ms(token, 0);
+    return v->state == ASKING || v->state == HANDING_OVER || now_ms - v->stepped_ms < token_wait_ms(token, 0);
 }
 
 void visit_progress_tick(struct visits *all)

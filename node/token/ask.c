@@ -58,6 +58,7 @@ struct ask {
     unsigned handles, reconnect_ms;
     unsigned workers; /* of tokend; 0 if unknown */
     enum counts_state counts;
+    struct ask_tpm_check tpm_check;
     uint64_t counter, connections, deaths;
     struct pending *first; /* the oldest; seldom more than a few */
     size_t pending_count;
@@ -299,6 +300,7 @@ static void on_workers(struct link *l, const struct msg_token_public *m)
     struct ask *a = l->ask;
     a->workers = (unsigned)min_u64(m->workers, ASK_WINDOW);
     l->ask_again_ms = uv_now(a->loop) + COUNTS_PERIOD_MS;
+    a->tpm_check = (struct ask_tpm_check){m->tpm_check, m->disagreements, m->disagreed_ms};
 
     if (bytes_is(m->counts_fault, COUNTS_TEXT_OK))
         a->counts = COUNTS_OK;
@@ -367,28 +369,30 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 
 /* ---- connecting */
 
-static int connect_socket(const char *path, unsigned peer_uid, struct err *err)
+int ask_connect(const char *path, bool is_stream, unsigned peer_uid, struct err *err)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
     struct ucred who;
     socklen_t len = sizeof(who);
-    memcpy(at.sun_path, path, strlen(path) + 1);
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    WORDS_COPY(at.sun_path, path);
+    int rc = ERR_TOKEN;
+    int fd = socket(AF_UNIX, (is_stream ? SOCK_STREAM : SOCK_SEQPACKET) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return err_set(err, ERR_TOKEN, "token: %s", strerror(errno));
     if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) != 0)
-        (void)err_set(err, ERR_TOKEN, "token: %s: %s; is enfilade-tokend running?", path, strerror(errno));
+        rc = err_set(err, errno == EAGAIN ? ERR_TOKEN : ERR_NOT_FOUND, "token: %s: %s; is enfilade-tokend running?",
+                     path, strerror(errno));
     else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0 || who.uid != peer_uid)
         (void)err_set(err, ERR_TOKEN, "token: %s belongs to uid %u instead of %u", path, (unsigned)who.uid, peer_uid);
     else
         return fd;
     (void)close(fd);
-    return ERR_TOKEN;
+    return rc;
 }
 
 static int link_open(struct ask *a, const char *path, uint64_t leaf_id, struct link **ret, struct err *err)
 {
-    int fd = connect_socket(path, a->peer_uid, err);
+    int fd = ask_connect(path, false, a->peer_uid, err);
     if (fd < 0)
         return ERR_TOKEN;
     struct link *l = calloc(1, sizeof(*l));
@@ -436,6 +440,7 @@ static void connect_main(struct ask *a)
         return;
     a->window_count = 0;
     a->workers = 0;
+    a->tpm_check.mode = TPM_CHECK_UNKNOWN;
     a->expired_since_ms = 0; /* no answer to those requests can come any more */
     if (link_open(a, a->path, 0, &a->link, &err) != 0)
         retry_later(a);
@@ -601,7 +606,7 @@ unsigned ask_workers(struct ask *a)
 
     struct pending p = {.id = ++a->counter};
     const struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET,
-                              .token_public_get = {.id = p.id, .only_workers = COUNTS_ASKED}};
+                              .token_public_get = {.id = p.id, .only_workers = TPM_CHECK_ASKED}};
     buf_init(&p.record, RECORD_MAX);
     l->has_asked_workers = record_pack(&m, &p.record, NULL) == 0 && send_record(l, &p);
     buf_done(&p.record);
@@ -609,6 +614,17 @@ unsigned ask_workers(struct ask *a)
     if (l->has_asked_workers)
         a->window[a->window_count++] = p.id;
     return a->workers;
+}
+
+void ask_workers_again(struct ask *a)
+{
+    if (a->link != NULL && a->link->ask_again_ms != 0)
+        a->link->ask_again_ms = uv_now(a->loop);
+}
+
+struct ask_tpm_check ask_tpm_check(const struct ask *a)
+{
+    return a->tpm_check;
 }
 
 enum counts_state ask_counts(const struct ask *a)

@@ -53,13 +53,13 @@ static int bind_at(int fd, const struct sockaddr_un *at, uid_t node, gid_t group
     return 0;
 }
 
-static int make_socket(const char *path, struct sockaddr_un *ret_at, int *ret_fd, struct err *err)
+static int make_socket(const char *path, int type, struct sockaddr_un *ret_at, int *ret_fd, struct err *err)
 {
     *ret_at = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof(ret_at->sun_path))
         return err_set(err, ERR_CONFIG, "socket: %s is too long", path);
     memcpy(ret_at->sun_path, path, strlen(path) + 1);
-    *ret_fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    *ret_fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     return *ret_fd >= 0 ? 0 : err_set(err, ERR_IO, "socket: %s", strerror(errno));
 }
 
@@ -67,19 +67,19 @@ int door_clear(const char *path, struct err *err)
 {
     struct sockaddr_un at;
     int fd = -1;
-    TRY(make_socket(path, &at, &fd, err));
+    TRY(make_socket(path, SOCK_SEQPACKET, &at, &fd, err));
     int rc = remove_dead(fd, &at, err);
     (void)close(fd);
     return rc;
 }
 
-int door_open(const char *path, uid_t node, int *ret_fd, struct err *err)
+static int open_of_type(const char *path, int type, uid_t node, int *ret_fd, struct err *err)
 {
     struct sockaddr_un at;
     gid_t group = 0;
     int fd = -1;
     TRY(check_folder(path, &group, err));
-    TRY(make_socket(path, &at, &fd, err));
+    TRY(make_socket(path, type, &at, &fd, err));
     int rc = remove_dead(fd, &at, err);
     if (rc == 0)
         rc = bind_at(fd, &at, node, group, err);
@@ -90,13 +90,23 @@ int door_open(const char *path, uid_t node, int *ret_fd, struct err *err)
     return rc;
 }
 
+int door_open(const char *path, uid_t node, int *ret_fd, struct err *err)
+{
+    return open_of_type(path, SOCK_SEQPACKET, node, ret_fd, err);
+}
+
+int door_open_stream(const char *path, uid_t node, int *ret_fd, struct err *err)
+{
+    return open_of_type(path, SOCK_STREAM, node, ret_fd, err);
+}
+
 int door_signal(const char *path, int number, struct err *err)
 {
     struct sockaddr_un at;
     struct ucred listener = {.pid = 0};
     socklen_t len = sizeof(listener);
     int fd = -1, rc = 0;
-    TRY(make_socket(path, &at, &fd, err));
+    TRY(make_socket(path, SOCK_SEQPACKET, &at, &fd, err));
     if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) != 0) {
         if (errno != ENOENT && errno != ECONNREFUSED)
             rc = err_set(err, ERR_IO, "socket: %s: %s", path, strerror(errno));

@@ -9,6 +9,8 @@
  * else; a dead socket is replaced, a living one refused. Mode 0600 when `node` is our own uid, else 0660 with the
  * folder's group. ERR_CONFIG (folder), ERR_USAGE (another tokend runs), ERR_IO. */
 MUST_CHECK int door_open(const char *path, uid_t node, int *ret_fd, struct err *err);
+MUST_CHECK int door_open_stream(const char *path, uid_t node, int *ret_fd,
+                                struct err *err); /* the same with a stream */
 
 /* Removes a dead socket at path. ERR_USAGE (another tokend runs), ERR_CONFIG, ERR_IO. */
 MUST_CHECK int door_clear(const char *path, struct err *err);

@@ -13,6 +13,8 @@
 #include "node/tokend/pkcs11.h"
 #include "node/tokend/serve.h"
 #include "node/tokend/softhsm.h"
+#include "node/tokend/tpm_files.h"
+#include "node/tokend/tpm_update.h"
 #include "proto/frame.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -30,16 +32,17 @@
 
 #define SIDE MASTER_CONNECTIONS_MAX /* the index of the side door's one connection */
 #define CONNECTIONS (SIDE + 1)
-#define CHILDREN_MAX (CONNECTIONS * TOKEND_WORKERS_MAX + MASTER_LEAVES_MAX)
+#define CHILDREN_MAX (CONNECTIONS * TOKEND_WORKERS_MAX + MASTER_LEAVES_MAX + 1)
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 5000
 #define STOP_MS 2000 /* plus the time of the self-test, which makes more calls than closing the sessions does */
 #define PROBE_PAUSE_MS 1000
 #define LEAF_CHILD (-1)
+#define LIST_CHILD (-2) /* at most one */
 
 struct child {
     pid_t pid;      /* 0: free */
-    int connection; /* index, or LEAF_CHILD */
+    int connection; /* index, or LEAF_CHILD or LIST_CHILD */
     bool ready;
 };
 
@@ -56,7 +59,8 @@ struct master {
     const struct tokend_config *config;
     int signals, ready[2];          /* signalfd; children write their pid when they serve */
     int door, leaf_door, side_door; /* the last -1: there are no spare workers */
-    char leaf_path[TOKEND_PATH_MAX + 8], side_path[TOKEND_PATH_MAX + 8];
+    int list_door;                  /* -1: the TPM check cannot make a list */
+    char leaf_path[TOKEND_PATH_MAX + 8], side_path[TOKEND_PATH_MAX + 8], list_path[TOKEND_PATH_MAX + 8];
     struct connection connection[CONNECTIONS];
     struct child child[CHILDREN_MAX];
     uint64_t self_test_ms;
@@ -111,6 +115,8 @@ static int spawn(struct master *m, int connection, int fd)
     pid_t self = getpid(), pid = child != NULL ? fork() : -1;
     if (pid == 0) {
         settle(self, fd, m->ready[1]);
+        if (connection == LIST_CHILD)
+            _exit(tpm_update_serve(m->config, 3));
         _exit(connection == LEAF_CHILD ? serve_leaf(m->config, 3) : work(m->config, &m->connection[connection]));
     }
     if (pid < 0) {
@@ -182,7 +188,7 @@ static void reap(struct master *m)
         struct child gone = *child;
         softhsm_drop(m->config, pid); /* one that was killed while it logged in */
         *child = (struct child){0};
-        if (gone.connection != LEAF_CHILD)
+        if (gone.connection >= 0)
             on_worker_gone(m, &gone, status);
     }
 }
@@ -194,7 +200,7 @@ static void on_ready(struct master *m)
     pid_t pid;
     while (read(m->ready[0], &pid, sizeof(pid)) == (ssize_t)sizeof(pid)) {
         struct child *child = pid > 0 ? find_child(m, pid) : NULL;
-        if (child == NULL || child->connection == LEAF_CHILD)
+        if (child == NULL || child->connection < 0)
             continue;
         child->ready = true;
         m->connection[child->connection].backoff_ms = 0;
@@ -206,7 +212,7 @@ static void replace_workers(const struct master *m)
 {
     log_info("the keys have changed: replacing the workers");
     for (size_t i = 0; i < CHILDREN_MAX; i++)
-        if (m->child[i].pid != 0 && m->child[i].connection != LEAF_CHILD)
+        if (m->child[i].pid != 0 && m->child[i].connection >= 0)
             (void)kill(m->child[i].pid, SIGTERM);
 }
 
@@ -247,12 +253,13 @@ static void on_door(struct master *m, int door, int i, unsigned workers)
     log_info("%s", i == SIDE ? "the node requested the spare workers" : "the node connected");
 }
 
-static void on_leaf_door(struct master *m)
+/* `kind` is LEAF_CHILD or LIST_CHILD, which answer one request each. */
+static void on_request_door(struct master *m, int door, int kind)
 {
     struct err err = {0};
-    int fd, rc = door_accept(m->leaf_door, m->config->uid, &fd, &err);
+    int fd, rc = door_accept(door, m->config->uid, &fd, &err);
     if (rc == 0) {
-        (void)spawn(m, LEAF_CHILD, fd);
+        (void)spawn(m, kind, fd);
         (void)close(fd);
     } else if (rc != ERR_BUSY) {
         log_warn("%s", err.text);
@@ -278,6 +285,7 @@ enum {
     AT_DOOR,
     AT_SIDE_DOOR,
     AT_LEAF_DOOR,
+    AT_LIST_DOOR,
     AT_CONNECTION,
     AT_COUNT = AT_CONNECTION + CONNECTIONS
 };
@@ -290,6 +298,7 @@ static void fill(const struct master *m, struct pollfd at[AT_COUNT])
     at[AT_SIDE_DOOR] = (struct pollfd){is_free(m, SIDE) ? m->side_door : -1, POLLIN, 0};
     at[AT_LEAF_DOOR] =
         (struct pollfd){count_children(m, LEAF_CHILD) < MASTER_LEAVES_MAX ? m->leaf_door : -1, POLLIN, 0};
+    at[AT_LIST_DOOR] = (struct pollfd){count_children(m, LIST_CHILD) == 0 ? m->list_door : -1, POLLIN, 0};
     for (int i = 0; i < CONNECTIONS; i++)
         at[AT_CONNECTION + i] =
             (struct pollfd){m->connection[i].fd, (short)(POLLRDHUP | (m->connection[i].owes_died ? POLLOUT : 0)), 0};
@@ -316,7 +325,9 @@ static void turn(struct master *m)
     if (at[AT_SIDE_DOOR].revents != 0)
         on_door(m, m->side_door, SIDE, m->config->spare_workers);
     if (at[AT_LEAF_DOOR].revents != 0)
-        on_leaf_door(m);
+        on_request_door(m, m->leaf_door, LEAF_CHILD);
+    if (at[AT_LIST_DOOR].revents != 0)
+        on_request_door(m, m->list_door, LIST_CHILD);
     for (int i = 0; i < CONNECTIONS; i++)
         spawn_missing(m, i);
 }
@@ -421,7 +432,8 @@ static int start(struct master *m, struct err *err)
 {
     for (int i = 0; i < CONNECTIONS; i++)
         m->connection[i].fd = -1;
-    m->side_door = -1;
+    m->side_door = m->list_door = -1;
+    (void)snprintf(m->list_path, sizeof(m->list_path), "%s" TPM_CHECK_SOCKET_SUFFIX, m->config->socket);
     (void)snprintf(m->leaf_path, sizeof(m->leaf_path), "%s" ASK_LEAF_SUFFIX, m->config->socket);
     (void)snprintf(m->side_path, sizeof(m->side_path), "%s" ASK_SPARE_SUFFIX, m->config->socket);
     if (open_signals(m) != 0)
@@ -429,6 +441,9 @@ static int start(struct master *m, struct err *err)
     TRY(door_open(m->leaf_path, m->config->uid, &m->leaf_door, err));
     if (m->config->spare_workers > 0)
         TRY(door_open(m->side_path, m->config->uid, &m->side_door, err));
+    if (tpm_files_start(
+            m->config)) /* before the main door, because a node that connects there then looks for this one */
+        TRY(door_open_stream(m->list_path, m->config->uid, &m->list_door, err));
     return door_open(m->config->socket, m->config->uid, &m->door, err);
 }
 
@@ -437,6 +452,7 @@ static void stop(struct master *m)
     (void)unlink(m->config->socket);
     (void)unlink(m->leaf_path);
     (void)unlink(m->side_path);
+    (void)unlink(m->list_path);
     for (size_t i = 0; i < CHILDREN_MAX; i++)
         if (m->child[i].pid != 0)
             (void)kill(m->child[i].pid, SIGTERM);

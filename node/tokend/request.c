@@ -215,17 +215,26 @@ static int take_shares(const struct msg_token_release *m, const struct chain *ch
     return 0;
 }
 
-static int take_session(const struct msg_token_release *m, const struct request_self *self, struct release *r,
-                        struct err *err)
+int request_sid(const struct msg_token_release *m, const struct request_self *self, uint8_t ret[HASH_LEN],
+                struct err *err)
 {
     struct sid_fields sid = {.network = self->network};
-    ec_point_spki_hash(r->session_key, sid.eid);
+    uint8_t session_key[EC_POINT_LEN];
+    TRY(take(m->session_key, session_key, EC_POINT_LEN, "the session key", err));
+    ec_point_spki_hash(session_key, sid.eid);
     TRY(take(m->client_key_hash, sid.client_key_hash, HASH_LEN, "client_key_hash", err));
     TRY(take(m->client_nonce, sid.client_nonce, NONCE_LEN, "client_nonce", err));
     sha256(m->chain, sid.chain_hash);
+    context_sid(&sid, ret);
+    return 0;
+}
+
+static int take_session(const struct msg_token_release *m, const struct request_self *self, struct release *r,
+                        struct err *err)
+{
     r->session =
         (struct session_fields){.profile = self->profile, .node = self->node, .stage = m->stage, .slot = m->slot};
-    context_sid(&sid, r->session.sid);
+    TRY(request_sid(m, self, r->session.sid, err));
     ec_point_spki_hash(r->uses_next_kem ? self->next_kem : self->kem, r->session.kem_hash);
     return take(m->prevhash, r->session.prevhash, HASH_LEN, "prevhash", err);
 }

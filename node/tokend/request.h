@@ -57,6 +57,10 @@ struct request_self { /* who this tokend is */
 MUST_CHECK int request_check(const struct msg_token_release *m, const struct request_self *self, struct release *ret,
                              struct err *err);
 
+/* Computes the session id, without parsing the chain. ERR_FORMAT. */
+MUST_CHECK int request_sid(const struct msg_token_release *m, const struct request_self *self, uint8_t ret[HASH_LEN],
+                           struct err *err);
+
 /* What the mirror key signs for this request, made from its fields (common/ledger/cosign.h). ERR_FORMAT (a field has
  * not its length or range, the origin is not "<network>/<node>/log"), ERR_NETWORK (another network's log), ERR_IDENTITY
  * (this node's own log: a node never cosigns itself), ERR_NOMEM. */

@@ -11,6 +11,8 @@
 #include "node/tokend/release.h"
 #include "node/tokend/sessions.h"
 #include "node/tokend/softhsm.h"
+#include "node/tokend/tpm_check.h"
+#include "node/tokend/tpm_files.h"
 #include "node/tokend/transfer.h"
 #include "node/tokend/watchdog.h"
 #include "proto/counts_state.h"
@@ -163,6 +165,7 @@ static int on_release(struct server *s, const struct message *m, struct message 
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
+    TRY(tpm_check_release(&m->token_release, &self, err));
     TRY(request_check(&m->token_release, &self, &r, err));
     while (vault_sweep_one(&s->vault)) /* the token holds the objects of only one release for each worker */
         continue;
@@ -255,6 +258,8 @@ static int on_public(struct server *s, const struct message *m, struct message *
         reply->token_public = (struct msg_token_public){.workers = s->config->workers};
         if (m->token_public_get.only_workers >= COUNTS_ASKED)
             reply->token_public.counts_fault = bytes_str(counts_fault());
+        if (m->token_public_get.only_workers >= TPM_CHECK_ASKED)
+            tpm_files_report(&reply->token_public);
         return 0;
     }
 

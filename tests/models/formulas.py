@@ -85,6 +85,8 @@ LOCAL = {
     "quota-place": STORE,
     "quota-copied": STORE,
     "join-state": CACHE,
+    "tpm-feed": "tells the node whether tokend has had its current documents",
+    "key-fingerprint": "tells operators whether an HSM still has a key; no release depends on it",
     "list-cache": "chooses the file in which a list of secrets is cached",
     "enroll-answer": "answers a TPM credential challenge; enfilade computes it at both ends, and devices.py takes enrolment as given",
     "collateral-record": "a checksum in the node's own store",

@@ -1,0 +1,257 @@
+/* tpm_feed: compares what tokend was last given with what the shelf has now. */
+#include "node/base/tpm_feed.h"
+#include "common/base/duration.h"
+#include "common/base/log.h"
+#include "common/base/minmax.h"
+#include "common/documents/shelf_bundle.h"
+#include "common/documents/shelf_revision.h"
+#include "node/token/handover.h"
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define RETRY_MIN_MS 1000u
+#define RETRY_MAX_MS (5 * MINUTE_MS)
+#define REFUSAL_PAUSE_MS 1000u /* Refusals cause at most one handover of the same documents in this time. */
+
+struct version { /* of everything whose change makes a handover due */
+    uint64_t tokend_restarts, socket_ns;
+    uint8_t documents[HASH_LEN];
+};
+
+struct feed {
+    struct tpm_feed table; /* first, so that it has the same address */
+    uv_loop_t *loop;
+    struct node *node;
+    struct ask *ask;
+    char path[PATH_MAX];
+
+    uint64_t revision;           /* of the shelf, when `documents` was computed */
+    uint8_t documents[HASH_LEN]; /* a hash of those that a bundle would have */
+
+    struct handover *running; /* or NULL */
+    struct version begun;     /* of the last handover that was tried */
+    bool is_wanted;
+    uint8_t inventory[HASH_LEN]; /* which tokend has got, unless a handover has failed since */
+    unsigned failure_count;      /* in a row */
+    uint64_t ended_ms;           /* monotonic */
+
+    struct tpm_feed_wait *waits;
+    void (*stopped)(void *arg); /* set while it stops */
+    void *stopped_arg;
+};
+
+static uint64_t monotonic_ms(const struct feed *f)
+{
+    return clock_monotonic_ms(&f->node->clock);
+}
+
+/* ---- what is due */
+
+static void add_hash(struct th *t, const struct document *d)
+{
+    th_add(t, d != NULL ? BYTES_OF(d->hash) : BYTES_NONE);
+}
+
+/* The shelf's revision also changes when an old policy is loaded for a visit, which is no news for tokend. */
+static void hash_documents(const struct shelf *s, uint8_t ret[HASH_LEN])
+{
+    const struct document *status = shelf_status(s);
+    struct th *t = th_begin("tpm-feed");
+    add_hash(t, shelf_root(s));
+    add_hash(t, shelf_roster(s));
+    add_hash(t, shelf_inventory(s));
+    add_hash(t, status);
+
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        add_hash(t, shelf_policy_of_entry(s, &status->status.documents[i]));
+    th_finish(t, ret);
+}
+
+static struct version current_version(struct feed *f)
+{
+    const uint64_t revision = shelf_revision(f->node->shelf);
+    if (revision != f->revision)
+        hash_documents(f->node->shelf, f->documents);
+    f->revision = revision;
+
+    struct stat s;
+    struct version v = {.tokend_restarts = ask_figures(f->ask).tokend_restarts};
+    if (stat(f->path, &s) == 0)
+        v.socket_ns = (uint64_t)s.st_mtim.tv_sec * 1000000000U + (uint64_t)s.st_mtim.tv_nsec;
+    memcpy(v.documents, f->documents, HASH_LEN);
+    return v;
+}
+
+static bool is_same_tokend(const struct version *a, const struct version *b)
+{
+    return a->tokend_restarts == b->tokend_restarts && a->socket_ns == b->socket_ns;
+}
+
+static bool is_retry_due(const struct feed *f)
+{
+    const uint64_t pause_ms = min_u64((uint64_t)RETRY_MIN_MS << min_u64(f->failure_count, 20) >> 1, RETRY_MAX_MS);
+    return f->failure_count > 0 && monotonic_ms(f) - f->ended_ms >= pause_ms;
+}
+
+/* ---- one handover */
+
+static void end_waits(struct feed *f, uint64_t until_ms)
+{
+    struct tpm_feed_wait *ended = NULL;
+    for (struct tpm_feed_wait **at = &f->waits, *w; (w = *at) != NULL;) {
+        if (w->until_ms > until_ms) {
+            at = &w->next;
+            continue;
+        }
+        *at = w->next;
+        w->next = ended;
+        ended = w;
+    }
+
+    for (struct tpm_feed_wait *w; (w = ended) != NULL;) {
+        ended = w->next;
+        w->done(w->arg);
+    }
+}
+
+static void note_result(struct feed *f, bool is_accepted)
+{
+    f->ended_ms = monotonic_ms(f);
+    f->failure_count = is_accepted ? 0 : f->failure_count + 1;
+    if (f->failure_count == 2)
+        log_warn("tokend does not accept the documents for its TPM check; its own log says why");
+}
+
+static void begin_if_due(struct feed *f, bool is_forced);
+static void finish_stopping(struct feed *f);
+
+static void on_handed_over(void *arg, bool is_accepted)
+{
+    struct feed *f = arg;
+    f->running = NULL;
+    if (f->stopped != NULL) {
+        finish_stopping(f);
+        return;
+    }
+
+    note_result(f, is_accepted);
+    ask_workers_again(f->ask); /* root may have changed the mode */
+    begin_if_due(f, false);
+    if (f->running == NULL)
+        end_waits(f, UINT64_MAX);
+}
+
+/* The inventory can be far larger than all other documents, and changes less often. */
+static void send_documents(struct feed *f, bool is_known_to_tokend)
+{
+    const struct shelf *s = f->node->shelf;
+    const bool has_inventory = is_known_to_tokend && hash_equal(f->inventory, shelf_inventory(s)->hash);
+    memcpy(f->inventory, shelf_inventory(s)->hash, HASH_LEN);
+
+    struct buf bundle;
+    buf_init(&bundle, SHELF_BUNDLE_MAX);
+    shelf_bundle_write(s, !has_inventory, &bundle);
+    handover_send(f->running, bundle);
+}
+
+static void begin_if_due(struct feed *f, bool is_forced)
+{
+    if (f->running != NULL || f->stopped != NULL)
+        return;
+
+    const struct version now = current_version(f);
+    const bool is_same = is_same_tokend(&now, &f->begun);
+    const bool is_due = is_forced || !is_same || !hash_equal(now.documents, f->begun.documents) || is_retry_due(f);
+    if (!is_due || shelf_fresh(f->node->shelf, node_believed_ms(f->node), NULL) != 0)
+        return;
+
+    f->begun = now;
+    const int rc = handover_open(f->loop, f->path, f->node->config->token_uid, on_handed_over, f, &f->running);
+    f->is_wanted = rc != ERR_NOT_FOUND;
+    if (rc == 0)
+        send_documents(f, is_same && !is_forced && f->failure_count == 0);
+    else
+        note_result(f, !f->is_wanted);
+}
+
+/* ---- the table */
+
+static bool on_is_wanted(struct tpm_feed *table)
+{
+    struct feed *f = (struct feed *)table;
+    if (ask_figures(f->ask).tokend_restarts != f->begun.tokend_restarts || !f->is_wanted)
+        begin_if_due(f, false);
+    return f->is_wanted;
+}
+
+static bool on_await(struct tpm_feed *table, struct tpm_feed_wait *w)
+{
+    struct feed *f = (struct feed *)table;
+    begin_if_due(f, monotonic_ms(f) - f->ended_ms >= REFUSAL_PAUSE_MS);
+    if (f->running == NULL || f->stopped != NULL)
+        return false;
+
+    w->until_ms = monotonic_ms(f) + TPM_FEED_WAIT_MS;
+    w->next = f->waits;
+    f->waits = w;
+    return true;
+}
+
+/* A tokend that enforces without its socket for the documents cannot keep its list current either. */
+static struct tpm_feed_report on_report(const struct tpm_feed *table)
+{
+    const struct feed *f = (const struct feed *)table;
+    const struct ask_tpm_check check = ask_tpm_check(f->ask);
+    const bool is_cut_off = check.mode == TPM_CHECK_ENFORCES && f->ended_ms != 0 && !f->is_wanted;
+    return (struct tpm_feed_report){check, .is_refused = f->failure_count >= 2 || is_cut_off};
+}
+
+/* ---- starting and stopping */
+
+int tpm_feed_start(uv_loop_t *loop, struct node *n, struct ask *a, struct tpm_feed **ret)
+{
+    struct feed *f = calloc(1, sizeof(*f));
+    if (f == NULL)
+        return ERR_NOMEM;
+
+    f->table = (struct tpm_feed){on_is_wanted, on_await, on_report};
+    f->loop = loop;
+    f->node = n;
+    f->ask = a;
+    f->revision = shelf_revision(n->shelf);
+    hash_documents(n->shelf, f->documents);
+    (void)snprintf(f->path, sizeof(f->path), "%s" TPM_CHECK_SOCKET_SUFFIX, n->config->socket);
+    *ret = &f->table;
+    return 0;
+}
+
+void tpm_feed_tick(struct tpm_feed *table)
+{
+    struct feed *f = (struct feed *)table;
+    begin_if_due(f, false);
+    end_waits(f, monotonic_ms(f));
+}
+
+static void finish_stopping(struct feed *f)
+{
+    void (*stopped)(void *arg) = f->stopped;
+    void *arg = f->stopped_arg;
+    free(f);
+    stopped(arg);
+}
+
+void tpm_feed_stop(struct tpm_feed *table, void (*stopped)(void *arg), void *arg)
+{
+    struct feed *f = (struct feed *)table;
+    f->stopped = stopped;
+    f->stopped_arg = arg;
+    end_waits(f, UINT64_MAX);
+
+    if (f->running != NULL)
+        handover_cancel(f->running);
+    else
+        finish_stopping(f);
+}

@@ -1,0 +1,78 @@
+/* main: enfilade-tpm-list, which turns the node's documents on its standard input into tokend's list. */
+#include "common/base/io.h"
+#include "common/base/log.h"
+#include "common/documents/shelf_bundle.h"
+#include "common/walk/tpm_list.h"
+#include "node/tpm_list/confine.h"
+#include "node/tpm_list/inputs.h"
+#include "node/tpm_list/list_write.h"
+#include "proto/tpm_check.h"
+#include <stdio.h>
+#include <unistd.h>
+
+static const char usage[] =
+    "usage: " TPM_CHECK_PROGRAM " NETWORK NODE TIME DIRECTORY DOCUMENTS\n"
+    "       " TPM_CHECK_PROGRAM " --test DOCUMENTS | --help\n"
+    "\n"
+    "enfilade-tokend runs this program to list the TPMs that each policy admits. You do not need to run it yourself:\n"
+    "use `enfilade node tpm-check`.\n"
+    "\n"
+    "The program reads tokend's last list from DIRECTORY, or else the host's DOCUMENTS. It then confines itself, "
+    "reads\n"
+    "the node's documents from standard input, and writes the new list to standard output. TIME is the number of\n"
+    "milliseconds since 1970.\n"
+    "\n"
+    "  --test  Only test whether the program can read DOCUMENTS and confine itself.\n"
+    "\n"
+    "Exit codes: 0 success, 2 wrong usage or permissions, 4 the program cannot confine itself. Others: the documents\n"
+    "were refused.\n";
+
+enum { NETWORK = 1, NODE, TIME, DIRECTORY, DOCUMENTS, ARGUMENT_COUNT };
+
+/* The process ends afterwards, so nothing is freed. */
+static int make_list(char **argv, struct err *err)
+{
+    static struct buf handed, out;
+    static struct shelf *shelf;
+    struct list_inputs in = {.network = argv[NETWORK]};
+    TRY(text_u64(argv[TIME], "TIME", 0, UINT64_MAX, &in.now_ms, err));
+    TRY(inputs_read(argv[DIRECTORY], argv[DOCUMENTS], &in, err));
+    TRY(confine(err));
+
+    buf_init(&handed, SHELF_BUNDLE_MAX);
+    if (io_read_all(STDIN_FILENO, &handed) != 0 || !buf_ok(&handed))
+        return err_set(err, ERR_IO, "the node's documents cannot be read, or are too long");
+    in.handed = buf_view(&handed);
+    TRY(list_state_build(&in, &shelf, err));
+
+    buf_init(&out, TPM_LIST_FILE_MAX);
+    TRY(list_write(shelf, argv[NODE], in.now_ms, &out, err));
+    if (io_write_all(STDOUT_FILENO, buf_view(&out)) != 0)
+        return err_errno(err, ERR_IO, "the list cannot be written");
+    return 0;
+}
+
+static int test(const char *documents, struct err *err)
+{
+    TRY(inputs_read_documents(documents, err));
+    return confine(err);
+}
+
+int main(int argc, char **argv)
+{
+    const bool is_test = argc == 3 && str_equal(argv[1], "--test");
+    const bool is_help = argc == 2 && (str_equal(argv[1], "--help") || str_equal(argv[1], "-h"));
+    if (!is_test && argc != ARGUMENT_COUNT) {
+        (void)fputs(usage, is_help ? stdout : stderr);
+        return is_help ? EXIT_DONE : EXIT_USAGE;
+    }
+
+    struct err err = {0};
+    log_setup("tpm-list", false, LOG_LEVEL_INFO);
+    const int rc = is_test ? test(argv[2], &err) : make_list(argv, &err);
+    if (rc != 0)
+        log_warn("%s%s (%s)", is_test ? "" : "the list was not replaced: ", err.text, err_name(rc));
+
+    /* A confined process could not run the libraries' exit handlers. */
+    _exit(rc == 0 ? EXIT_DONE : (int)err_exit(rc));
+}
