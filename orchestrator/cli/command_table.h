@@ -127,6 +127,8 @@ ADMIN(command_node_key, "node key", TOPIC_NODES, HIDDEN,
     "Generate or import a key in this node's HSM, with which workloads sign or decrypt")
 ADMIN(command_node_consent, "node consent", TOPIC_NODES, HIDDEN,
     "Allow this node's token to pass shares to a successor")
+ADMIN(command_node_tpm_check, "node tpm-check", TOPIC_NODES, HIDDEN,
+    "Show, enforce or reset tokend's own check of the workloads' TPMs")
 ADMIN(command_node_move, "node move", TOPIC_NODES, HIDDEN,
     "Stop the node permanently on this host, and save it with its store")
 ADMIN(command_node_attest, "node attest", TOPIC_NODES, HIDDEN,

@@ -13,6 +13,8 @@ IS_ORDERLY = "ENFILADE_SANITIZE" in os.environ or "ENFILADE_COVERAGE" in os.envi
 LIMIT_S = 120
 CRASH_SIGNALS = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "SIGTRAP")
 has_damaged_store = False  # A test sets this when it overwrites a store on purpose.
+expects_disagreements = False  # A test sets this when it makes tokend's TPM check refuse a request or the node's documents.
+DISAGREEMENT = "the TPM check disagrees with the node.*|tokend does not accept the documents.*"
 
 
 def end(process):
@@ -83,11 +85,12 @@ def stop_daemons(directory):
 
 def report_logged_crashes(directory):
     """Passes on the crashes that tests/measure may not see. It sees a worker's only with the kernel's process events, and a node turns
-    a crash inside LMDB into an exit code."""
+    a crash inside LMDB into an exit code. A disagreement of the TPM check counts as a crash, because the network works in spite of it too."""
     expected = os.environ.get("ENFILADE_EXPECTED_CRASH", "").split(",")
     numbers = "|".join(str(int(signal.Signals[name])) for name in CRASH_SIGNALS if name not in expected)
     logs = [pathlib.Path(parent, name) for parent, _, names in os.walk(directory) for name in names if name.endswith(("tokend.log", "node.log"))]
     crash = rf"worker \d+ died \(signal (?:{numbers})\)" + ("" if has_damaged_store else f"|{wording.STORE_CRASHED}")
+    crash += "" if expects_disagreements else f"|{DISAGREEMENT}"
     lines = [line for log in logs for line in re.findall(crash, log.read_text(errors="replace"))]
     if lines and "ENFILADE_REPORTS" in os.environ:
         pathlib.Path(os.environ["ENFILADE_REPORTS"], f"logged.{os.urandom(4).hex()}").write_text("\n".join(lines))

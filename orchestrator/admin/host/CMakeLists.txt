@@ -7,5 +7,6 @@ target_sources(enf_admin PRIVATE
   host_keys.c
   host_supervised.c
   host_tokens.c
+  host_tpm_check.c
   user.c
 )

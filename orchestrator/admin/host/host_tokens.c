@@ -2,8 +2,10 @@
 #include "orchestrator/admin/host/host_tokens.h"
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
+#include "common/base/prefix.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/cli/json.h"
 #include "proto/key_places.h"
 #include <errno.h>
 #include <unistd.h>
@@ -29,6 +31,29 @@ static int ask(const struct host *h, const char *verb, const char *option, struc
 int host_tokens_list(const struct host *h, struct buf *ret_places, struct err *err)
 {
     return ask(h, "list", "--fingerprints", ret_places, err);
+}
+
+void host_tokens_successors(const struct host *h, struct buf *ret)
+{
+    CLEANUP(buf_done) struct buf answer = {0};
+    struct json_value *all = NULL;
+    buf_init(ret, KEY_PLACES_MAX);
+    if (ask(h, "consent", "--json", &answer, &(struct err){0}) != 0)
+        return;
+    if (json_parse(buf_view(&answer), "enfilade-tokend", &all, &(struct err){0}) != 0)
+        return;
+
+    const struct json_value *consents = json_get(all, "consents");
+    for (size_t i = 0; json_at(consents, i) != NULL; i++) {
+        if (!bytes_is(json_view(json_get(json_at(consents, i), "state")), "valid"))
+            continue;
+
+        const struct bytes party = json_view(json_get(json_at(consents, i), "successor"));
+        const uint8_t *end = bytes_find(party, "=");
+        buf_printable(ret, BYTES(party.p, end != NULL ? (size_t)(end - party.p) : party.len));
+        buf_str(ret, "\n");
+    }
+    json_release(all);
 }
 
 int host_tokens_add_log_token(const struct host *h, struct err *err)

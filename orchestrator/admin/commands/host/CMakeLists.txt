@@ -27,6 +27,8 @@ target_sources(enfilade-admin PRIVATE
   rotate.c
   rotate_keys.c
   start.c
+  tpm_check.c
+  tpm_check_report.c
   vouch.c
 )
 target_sources(enfilade PRIVATE device_check.c device_evidence.c) # workloads run these

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/join_request.h"
 #include <string.h>
 
@@ -123,7 +124,12 @@ static int consent_run(struct host *h, struct err *err)
     user_command_add_flag(&c, "--json", o->json);
 
     TRY(host_keys_prepare(h, err));
-    return user_run(&h->token_user, &c, err);
+    TRY(user_run(&h->token_user, &c, err));
+
+    if (o->consent.show)
+        node_command_progress(o, "%s %s the TPM check", h->name,
+                              host_tpm_check_enforces(h) ? "enforces" : "does not enforce");
+    return 0;
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -132,9 +138,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_FLAG(
-        struct node_command, consent.show, "show",
-        "Print this node's NAME=KEY_HASH, which the other operators need. It is not the fingerprint in network.yaml."),
+    OPTION_FLAG(struct node_command, consent.show, "show",
+                "Print this node's NAME=KEY_HASH, which the other operators need, and whether its host enforces the "
+                "TPM check. The hash is not the fingerprint in network.yaml."),
     OPTION_TEXT(struct node_command, replace, "replace", "NAME",
                 "Consent to the replacement of this node. An earlier consent for it ends."),
     OPTION_TEXT(struct node_command, consent.successor, "successor", "PARTY",

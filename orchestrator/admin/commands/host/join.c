@@ -8,6 +8,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/host_names.h"
 #include "orchestrator/admin/join/join_defaults.h"
 
@@ -153,6 +154,8 @@ static int join_run(struct host *h, struct err *err)
     if (h->command->post_quantum)
         TRY(post_quantum_add_key(h, err));
 
+    if (!host_has(h, "node.yaml"))
+        TRY(host_tpm_check_begin(h, err));
     TRY(host_save_entry(h, err));
     TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
     return start_or_write_entry(h, err);

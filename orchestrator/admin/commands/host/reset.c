@@ -13,6 +13,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/key/terminal.h"
 #include <dirent.h>
 #include <fnmatch.h>
@@ -253,6 +254,10 @@ static int delete_token(const struct host *h, const struct host_token *t, struct
         describe_hsm(h, remains);
         TRY(user_write(u, path_in(h->vault.text, KEY_PLACES_RESET_FILE).text, bytes_str(h->name), err));
     }
+
+    struct host_tpm_check check;
+    TRY(host_tpm_check_locate(h, &check, err));
+    TRY(host_tpm_check_delete(&check, err));
 
     TRY(delete_matching(u, &h->run, "tokend.sock*", err)); /* with the workers' copies of the tokens */
     TRY(delete_matching(u, &h->vault, TOKEND_FILES, err));

@@ -14,6 +14,7 @@
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/commands/host/restore_node.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/fork_guard.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/loader/backup_directory.h"
@@ -275,6 +276,14 @@ static int end_import(void *state, struct err *err)
     return file_sync_folder(file.text, err);
 }
 
+/* A survivor's tokend may have seen documents that the restored network lacks. */
+static int forget_tpm_list(const struct host *h, struct err *err)
+{
+    struct host_tpm_check check;
+    TRY(host_tpm_check_locate(h, &check, err));
+    return host_tpm_check_restart_list(&check, false, err);
+}
+
 int restore_host_apply(struct host *h, const char *backups, const struct change_signatures *s, struct err *err)
 {
     struct new_store store = {h->state.text, s->change->documents[CHANGE_RESTORE_ROOT].next->version};
@@ -286,6 +295,8 @@ int restore_host_apply(struct host *h, const char *backups, const struct change_
     if (!has_new_store)
         TRY(user_call(&h->node_user, replace_store, &store, err));
     TRY(host_network_take(h, err));
+    if (h->is_hsm)
+        TRY(forget_tpm_list(h, err));
 
     TRY(host_config_write_operator(h, err));
     TRY(host_units_start(h, false, err));

@@ -19,6 +19,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/fork_guard.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "proto/counts_state.h"
@@ -391,7 +392,8 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
             "backup has them. Keep all its backups until `enfilade network status` names no missing key\n",
             h->name);
     TRY(put_counts(h, from, with_store, err));
-    return put_token(h, from, err);
+    TRY(put_token(h, from, err));
+    return host_tpm_check_begin(h, err);
 }
 
 static int put_node(struct host *h, const char *from, struct err *err)

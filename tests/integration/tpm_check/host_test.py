@@ -1,0 +1,143 @@
+#!/usr/bin/python3
+# host_test: an operator's use of the TPM check on setup.md's network, after a join and after an upgrade.
+import json
+import unittest
+
+import machines
+import renewing
+import setup_page
+import shutdown
+import tpm_checks
+from story import story
+from tpm_checks import DIRECTORY, MARKER, NODES
+from world import BIN, until
+
+
+class Case(unittest.TestCase):
+    def modes(self, nodes=NODES):
+        return {tpm_checks.state(self.net, node)["enforces"] for node in nodes}
+
+    def disagreements(self):
+        return sum(tpm_checks.state(self.net, node)["disagreements"] for node in NODES)
+
+    def assert_opens(self, workload="web-1"):
+        opened = self.net.opens(workload)
+        self.assertEqual((opened.code, opened.out), (0, setup_page.VALUE), opened.err)
+
+    def policy(self):
+        policy, = tpm_checks.admitted(self.net, "n1")
+        return policy
+
+
+@story
+class Joined(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = setup_page.Network()
+        cls.addClassCleanup(cls.net.close)
+
+    def step_1_a_join_enforces_from_the_first_request(self):
+        self.assertEqual(self.modes(), {True})
+        joined = next(result for what, result in self.net.transcript if what.startswith("n1: enfilade node join"))
+        self.assertIn("`enfilade node tpm-check off` undoes that", joined.err)
+        self.assertIn("n1 enforces the TPM check", self.net.do("n1", "node consent --show").err)
+
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
+        self.assertTrue(any(tpm_checks.state(self.net, node)["policies"][0]["used"] for node in NODES))
+        self.assertRegex(self.net.do("n1", "node tpm-check").out, rf"(?m)^{self.policy()} +web-1$")
+
+    def step_2_the_root_is_the_one_of_an_invitation(self):
+        self.net.do("alice", "invite")
+        self.assertEqual(tpm_checks.state(self.net, "n1")["root"]["hash"], self.net.invitation.rpartition("/")[2])
+
+    def step_3_neither_service_can_switch_it_off(self):
+        for user in ("enfilade-node", "enfilade-tokend"):
+            for attempt in (f"rm -f {MARKER}", "enfilade node tpm-check off"):
+                self.assertNotEqual(self.net["n1"].run(f"setpriv --reuid {user} --regid enfilade --clear-groups {attempt}", code=None).code, 0)
+        self.assertEqual(self.modes(["n1"]), {True})
+
+    def step_4_a_new_workload_opens_at_once_and_a_revoked_one_leaves_the_list(self):
+        self.net.add_second_workload()
+        self.assert_opens("web-2")
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1", "web-2"]})
+
+        self.net.do("c1", "revoke web-2")
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
+        self.assertEqual(self.disagreements(), 0)
+
+    def step_5_a_repeated_join_keeps_the_mode(self):
+        tpm_checks.switch(self.net, "off", ["n1"])
+        join = next(what for what, _ in self.net.transcript if what.startswith("n1: enfilade node join"))
+        self.net["n1"].run(join.removeprefix("n1: "), seconds=90)
+        self.assertEqual(self.modes(["n1"]), {False})
+        self.assertIn("n1 does not enforce the TPM check", self.net.do("n1", "node consent --show").err)
+
+    def step_6_switching_on_needs_a_list(self):
+        self.net.do("n1", "node stop")
+        self.assertIn("the check stays off", self.net.do("n1", "node tpm-check on", code=4, seconds=60).err)
+        self.assertEqual(self.modes(["n1"]), {False})
+
+        renewing.restart(self.net, "n1")
+        self.assertIn("Compare that hash", self.net.do("n1", "node tpm-check on", seconds=60).out)
+        self.assertFalse(json.loads(self.net.do("n1", "node tpm-check on --json").out)["changed"])
+
+    def step_7_a_damaged_list_is_never_taken_for_no_list(self):
+        shutdown.expects_disagreements = True
+        for node in NODES:
+            self.net[node].run(f"truncate --size 100 {DIRECTORY}/list")
+        self.assertNotEqual(self.net.opens().code, 0)
+        self.assertIn("run `enfilade node tpm-check reset`", self.net.do("n1", "node tpm-check").out)
+        self.assertGreater(self.disagreements(), 0)
+
+    def step_8_a_reset_needs_no_network_and_keeps_enforcing(self):
+        self.net.partition("n1")
+        tpm_checks.switch(self.net, "reset", ["n1"])
+        self.net.partition()
+        tpm_checks.switch(self.net, "reset", NODES[1:])
+
+        self.assertEqual(self.modes(), {True})
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
+        until(lambda: self.net.opens().code == 0, 60, "the secret opens again")
+
+    def step_9_a_reset_of_the_node_deletes_the_state_and_the_marker(self):
+        self.net.do("n4", "node reset n4", seconds=90)
+        self.net["n4"].run(f"test ! -e {MARKER} && test ! -e {DIRECTORY}")
+
+
+@story
+class Upgraded(Case):
+    @classmethod
+    def setUpClass(cls):
+        with setup_page.programs_of("0.9"):
+            cls.net = setup_page.Network(setup_page.page_of("0.9"))
+        cls.addClassCleanup(cls.net.close)
+
+    def install(self, programs):
+        setup_page.replace_programs(self.net.programs, programs)
+        with setup_page.Opening(self.net):
+            renewing.restart(self.net, *NODES)
+
+    def step_1_an_upgraded_host_only_counts(self):
+        self.install(BIN)
+        self.assertEqual(self.modes(), {False})
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
+        self.net.add_second_workload()
+        self.assert_opens("web-2")
+        self.assertEqual(self.disagreements(), 0)
+
+    def step_2_it_is_switched_on_while_workloads_open(self):
+        with setup_page.Opening(self.net):
+            tpm_checks.switch(self.net, "on")
+        self.assertEqual((self.modes(), self.disagreements()), ({True}, 0))
+
+    def step_3_back_to_0_9_and_forward_again(self):
+        self.install(setup_page.releases.programs("0.9"))
+        self.net.do("c1", "revoke web-2")
+        self.install(BIN)
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
+        self.assertEqual((self.modes(), self.disagreements()), ({True}, 0))
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
