@@ -59,6 +59,10 @@ class EarlierSigner(unittest.TestCase):
         net.agree("add --workloads web-2 --for shop/")
         self.assertTrue(net.can_open("web-2", "shop/db"))
 
+    def step_4_release_0_9_signs_approvers_with_the_default_wait(self):
+        self.net.agree("add --team release/=carol,bob --signing-keys --approvers release/=alice,bob,carol --workloads web-1 --for release/",
+                       ("carol", "bob"))
+
 
 if __name__ == "__main__":
     machines.isolate()

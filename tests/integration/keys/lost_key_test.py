@@ -2,9 +2,11 @@
 # lost_key_test: restores a node of setup.md's network from a backup that is older than its signing key, and follows the advice that it gets.
 import json
 import re
+import shutil
 import unittest
 
 import machines
+import releases
 import renewing
 import setup_page
 from finding_names import findings_named
@@ -76,6 +78,16 @@ class LostKey(unittest.TestCase):
         self.assertIn("unknown whether n3 has the key", self.shown())
         self.sign()
 
+    def step_2a_with_a_tokend_of_release_0_9_the_key_is_unknown(self):
+        net, tokend = self.net, self.net.programs / "sbin/enfilade-tokend"
+        tokend.unlink()
+        shutil.copy(releases.programs("0.9") / tokend.name, tokend)
+        renewing.restart(net, "n3")
+        setup_page.replace_programs(net.programs, BIN)
+        self.sign()
+        self.assertEqual(self.findings("token-key-unknown", "release/app"), [("ok", "n3")])
+        self.assertEqual(self.findings("token-key-missing"), [])
+
     def step_3_after_the_older_backup_everything_names_the_loss(self):
         said = self.restore("older", 23)
         with self.subTest("the restore"):
@@ -97,7 +109,7 @@ class LostKey(unittest.TestCase):
                 report = json.loads(self.net.do("carol", "audit report --secret release/app --json", code=None, seconds=90).out)
                 return [row["outcome"] for row in report if row["outcome"] != "changed"]
             until(lambda: "refused" in rows(), 30, "the refusal is logged")
-            self.assertEqual(sorted(rows()), ["granted", "refused"])
+            self.assertEqual(sorted(rows()), ["granted", "granted", "refused"])
         with self.subTest("a new backup"):
             self.assertIn("lacks the key of release/app", self.back_up("latest"))
         with self.subTest("its check"):

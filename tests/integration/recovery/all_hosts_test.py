@@ -73,6 +73,7 @@ class AllHosts(unittest.TestCase):
         for name, job in case.running.items():
             self.assertIn(re.search(r"fingerprint +(\w+)", job.output())[1], planned, "the administrators can compare it")
             self.assertEqual(net[name].run("pgrep -c enfilade-node", code=None).out, "0\n", "no node runs before the root role has signed")
+            self.assertEqual(f"signing keys that {name} got after this backup are lost" in job.output(), name != "c1")
         case.follow(5)
         for job in case.running.values():
             net.notice(job.wait(seconds=90))
