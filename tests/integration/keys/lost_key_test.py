@@ -119,9 +119,9 @@ class LostKey(unittest.TestCase):
 
     def step_3a_another_key_under_the_same_name_does_not_hide_the_loss(self):
         self.net.do("n3", "node key release/app --policy release")
-        until(lambda: not self.findings("unknown whether"), 20, "n3 lists its keys again")
+        until(lambda: not self.findings("token-key-unknown"), 20, "n3 lists its keys again")
         with self.subTest("status"):
-            self.assertEqual(self.findings("HSM of n3 lacks the key of release/app"), [("degraded", "n3")])
+            self.assertEqual(self.findings("token-key-missing", "release/app"), [("degraded", "n3")])
         with self.subTest("nobody is asked"):
             self.assertIn("its HSM lacks the key", self.net["web-1"].run(SIGN + " --wait-for-approval 3s", code=None).err)
         with self.subTest("a new backup"):
