@@ -3,6 +3,7 @@
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "common/base/mutant.h"
 #include "common/documents/shelf_bundle.h"
 #include "common/documents/shelf_revision.h"
 #include "node/token/handover.h"
@@ -159,7 +160,7 @@ static void send_documents(struct feed *f, bool is_known_to_tokend)
 
 static void begin_if_due(struct feed *f, bool is_forced)
 {
-    if (f->running != NULL || f->stopped != NULL)
+    if (f->running != NULL || f->stopped != NULL || mutant("LIE_DOCUMENTS"))
         return;
 
     const struct version now = current_version(f);

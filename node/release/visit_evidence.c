@@ -177,6 +177,11 @@ static int evaluate_factors(struct visit *v, struct appraise_facts f, const stru
 
     bool needs_approvals = approvals_in(&v->stage->factors) != NULL;
     int rc = appraise(&v->stage->factors, &f, v->verdict);
+    if (mutant("LIE_FACTORS")) {
+        for (size_t i = 0; i < v->verdict->count; i++)
+            v->verdict->leaf[i].met = true;
+        return v->verdict->code = 0;
+    }
 
     /* Evaluate again as if everybody approved, so that approvers are asked only if their approval would suffice. */
     f.all_approve = rc == 0 && needs_approvals && v->verdict->code != 0;

@@ -81,9 +81,12 @@ int tpm_quote_check(const struct tpm_list *list, const struct msg_token_release 
         return err_set(err, ERR_DEVICE, "the policy does not admit that attestation key");
 
     struct tpm2_attest attest;
-    struct bind_fields fields;
     TRY(verify_signature(e, err));
-    TRY(tpm2_attest_parse(e->attest, &attest, err));
+    const int rc = tpm2_attest_parse(e->attest, &attest, err);
+    if (rc != 0 && !mutant("TPM_CHECK_STRUCTURE"))
+        return rc;
+
+    struct bind_fields fields;
     TRY(take_fields(m, self, &fields, err));
     if (!is_bound(&fields, m->quote.bindings, attest.extra_data))
         return err_set(err, ERR_BIND, "the quote was made for another walk, node or stage");

@@ -53,11 +53,14 @@ static void restore(struct building *b, struct bytes note)
 
 static bool is_trusted(const struct text *t)
 {
+    const bool is_root = t->claim.type == DOCUMENT_ROOT;
     if (t->origin == ORIGIN_FLOORS)
-        return t->claim.type == DOCUMENT_ROOT ? mutant("TPM_LIST_OLD_ROOT") : !mutant("TPM_LIST_FLOORS");
+        return is_root ? mutant("TPM_LIST_OLD_ROOT") : !mutant("TPM_LIST_FLOORS");
     if (t->origin == ORIGIN_NODE)
-        return t->claim.type == DOCUMENT_ROOT && mutant("TPM_LIST_FIRST_USE");
-    return t->claim.type == DOCUMENT_ROOT || !mutant("TPM_LIST_FORGETS");
+        return is_root && mutant("TPM_LIST_FIRST_USE");
+    if (is_root)
+        return !mutant("TPM_LIST_FIRST_USE") && !mutant("TPM_LIST_OLD_ROOT");
+    return !mutant("TPM_LIST_FORGETS");
 }
 
 static int restore_trusted(struct building *b, struct err *err)

@@ -9,6 +9,13 @@ if(BUILDS) # these need the mutants that tests/run builds
   # Without the defence ORDER, an attack crashes the node.
   enf_test(attack.mutants PYTHON attack_mutants.py UNSANITIZED LABELS attack TIMEOUT 900 ENV ${env} ENFILADE_EXPECTED_CRASH=SIGSEGV)
 
+  set(on_machines UNSANITIZED LABELS attack TIMEOUT 600 ENV ${env} PROPERTIES SKIP_RETURN_CODE 77)
+  enf_test(attack.tpm.quotes PYTHON attack_tpm_quotes.py ARGS Quotes ${on_machines})
+  enf_test(attack.tpm.no_factors PYTHON attack_tpm_quotes.py ARGS NoFactors ${on_machines})
+  enf_test(attack.tpm.removals PYTHON attack_tpm_list.py ARGS Removals ${on_machines})
+  enf_test(attack.tpm.first_root PYTHON attack_tpm_list.py ARGS FirstRoot ${on_machines})
+  enf_test(attack.tpm.program PYTHON attack_tpm_program.py ${on_machines})
+
   # One test for each group of mutant_cases.py.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS mutant_cases.py)
   file(READ mutant_cases.py cases)

@@ -21,7 +21,7 @@ from attack_table import in_sources
 # These leave sessions behind that a stopping node waits for, or documents that it should not have: they come last, the worst at the end.
 LAST = ("ORDER", "POINT", "SLOT_ZERO", "QUOTA_RACE", "CURRENT", "FRESH", "HALTS", "REVOKED_NODE", "ROLLBACK", "THRESHOLD")
 AT_START = ("ANY_CERT", "NO_CERT", "TLS12")  # n1, which these attack, makes its TLS context once
-PROGRAMS = ("enfilade", "enfilade-admin", "enfilade-node", "enfilade-tokend")
+PROGRAMS = ("enfilade", "enfilade-admin", "enfilade-node", "enfilade-tokend", "enfilade-tpm-list")
 # Names of mutants that the programs have as words of their own (names of errors, mostly).
 WORDS = {"BIND", "CHAIN", "COMMITMENT", "ONCE", "ORDER", "PLACE", "POINT", "QUORUM", "SHARE", "THRESHOLD"}
 
