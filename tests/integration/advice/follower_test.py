@@ -12,7 +12,8 @@ SIGNED = "\nSigned as alice.\n"
 
 
 class Scripted:
-    """A network with one machine. `enfilade act` gives the secrets the tolerances in `effect`, and prints `output`. `enfilade cure` also ends the finding."""
+    """A network with one machine. `enfilade act` gives the secrets the tolerances in `effect`, and prints `output`.
+    `enfilade cure` also ends the finding."""
 
     def __init__(self, effect=None, output="", errors=None, finding=""):
         self.tolerances = {"shop/db": 2, "mail/smtp": 2}

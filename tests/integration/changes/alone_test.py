@@ -301,7 +301,8 @@ class Alone(unittest.TestCase):
             until(lambda: w.on("carol", "network", "status", code=None).code == 0, 30, f"the hosts of {operator} serve")
 
     def step_4_the_status_says_so(self):
-        self.assertIn(f"\n{NOBODY}. Earlier versions of secrets were not examined.\n", self.w.on("paula", "network", "status", "--full", code=None).out)
+        self.assertIn(f"\n{NOBODY}. Earlier versions of secrets were not examined.\n",
+                      self.w.on("paula", "network", "status", "--full", code=None).out)
 
     def step_5_control_with_the_other_signatures_the_new_policy_admits_the_workload(self):
         self.w.fetch()

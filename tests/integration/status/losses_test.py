@@ -89,7 +89,8 @@ class Losses(unittest.TestCase):
 
         self.assertEqual(sorted((state, text.split()[0]) for state, text in self.findings("secret-*withdrawn")),
                          [("warning", "shop/hidden"), ("warning", "shop/unwanted")])
-        self.assertRegex(w.on("alice", "network", "status", code=0).out, r"\nwarning: .* A status has withdrawn 2 other secrets\. This holds [^.]*\.\n")
+        self.assertRegex(w.on("alice", "network", "status", code=0).out,
+                         r"\nwarning: .* A status has withdrawn 2 other secrets\. This holds [^.]*\.\n")
         with self.subTest("the text has one line for both, unless --full is given"):
             [line] = re.findall(".*withdrawn its current version.*", w.on("alice", "network", "status").out)
             self.assertEqual(set(re.findall(r"shop/\w+", line)), {"shop/hidden", "shop/unwanted"})
