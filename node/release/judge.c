@@ -226,7 +226,7 @@ static int check_in_force(struct visit *v)
 
     if (v->peer.is_guest)
         return check_guest(v);
-    if (needs_certificate && !mutant("DEVICE_CA"))
+    if (needs_certificate && !mutant("DEVICE_ISSUER"))
         TRY(check_device_ca(v));
     return check_device_revoked(v);
 }

@@ -101,7 +101,7 @@ def certificate_under_a_device(a):
     closed(shaken, a, certificate=sprawling, key=large, tune=padded)
 
 
-@attack("48", "DEVICE_CA")
+@attack("48", "DEVICE_ISSUER")
 def node_as_a_client(a):
     """A leaf that a configuration server's identity issued may fetch documents (nodes do) and passes no door, not even when its
     key is an enrolled device's."""
