@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-# weakening_test: whatever the JSON lists as weaker, as access or about secrets is in the text that each signer reads, and all signers read the same warnings.
-"""A kind is a format string that the sources add to the section for weakenings or for access. Each must occur in a case here, or be listed in OTHER_KINDS."""
+# weakening_test: each signer reads whatever the JSON lists as weaker, as access or about secrets, and all read the same warnings.
+"""A kind is a format string that the sources add to the section for weakenings or for access.
+Each must occur in a case here, or be listed in OTHER_KINDS."""
 import contextlib
 import copy
 import json
