@@ -2,6 +2,7 @@
 #ifndef ENFILADE_PROTO_TPM_CHECK_H
 #define ENFILADE_PROTO_TPM_CHECK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define TPM_CHECK_PROGRAM "enfilade-tpm-list"
@@ -22,12 +23,18 @@
 #define TPM_CHECK_ASKED 3u /* as TokenPublicGet.only_workers: the answer also reports the check */
 #define TPM_CHECK_DISAGREEMENT_MS (UINT64_C(24) * 3600 * 1000) /* for how long one is reported */
 
-enum tpm_check_attempt {                    /* TokenQuote.attempt */
-                         TPM_ATTEMPT_NONE,  /* The node does not know the check. */
-                         TPM_ATTEMPT_FIRST, /* After a refusal, the node hands over its documents and asks again. */
-                         TPM_ATTEMPT_LAST,
-                         TPM_ATTEMPT_UNLISTED, /* The workload passes this stage, but can never pass another one, and so
-                                                  is not listed. */
+/* The two times may come from different clocks. A date far in the future must not keep a warning alive until then. */
+static inline bool tpm_check_is_recent(uint64_t disagreed_ms, uint64_t now_ms)
+{
+    return (now_ms > disagreed_ms ? now_ms - disagreed_ms : disagreed_ms - now_ms) < TPM_CHECK_DISAGREEMENT_MS;
+}
+
+/* The values of TokenQuote.attempt. */
+enum tpm_check_attempt {
+    TPM_ATTEMPT_NONE,  /* The node does not know the check. */
+    TPM_ATTEMPT_FIRST, /* After a refusal, the node hands over its documents and asks again. */
+    TPM_ATTEMPT_LAST,
+    TPM_ATTEMPT_UNLISTED, /* The workload passes this stage, but can never pass another one, and so is not listed. */
 };
 
 enum tpm_check_mode {

@@ -94,6 +94,30 @@ groups:
             If the HSM has spare capacity, raise `workers` in `tokend.yaml`. Otherwise add members to the stage.
           runbook: reference/metrics.md#enfiladetokenqueue
 
+      - alert: EnfiladeTpmCheckDisagrees
+        expr: enfilade_tpm_check_disagreed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has allowed a request that failed its TPM check"
+          description: >-
+            In the last day, the node has asked tokend for a release without the quote of a TPM that the policy admits. The node may be
+            compromised.
+          action: >-
+            Run `enfilade node tpm-check` there as root, and read `journalctl -u enfilade-tokend`. See guides/maintenance.md#the-tpm-check.
+          runbook: reference/metrics.md#enfiladetpmcheckdisagrees
+
+      - alert: EnfiladeTpmListStale
+        expr: enfilade_tpm_check_list_stale == 1 and enfilade_tpm_check_enforced == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot update the list for its TPM check"
+          description: >-
+            tokend does not accept the node's documents. It refuses new workloads, and its list keeps the removed ones.
+          action: >-
+            Read `journalctl -u enfilade-tokend`, and run `enfilade node tpm-check reset` there as root. See guides/maintenance.md#the-tpm-check.
+          runbook: reference/metrics.md#enfiladetpmliststale
+
       - alert: EnfiladeSlow
         expr: |
           histogram_quantile(0.9, rate(enfilade_phase_seconds_bucket{phase!="attest"}[5m])) > 1

@@ -4,6 +4,7 @@
  * Label values are constants or the names of nodes and networks, which contain no characters that need escaping. */
 #include "node/metrics/prometheus.h"
 #include "common/base/macros.h"
+#include "node/base/tpm_feed.h"
 #include "node/coordination/coordination.h"
 #include "node/documents/envelope_summary.h"
 #include "node/metrics/readiness.h"
@@ -244,6 +245,20 @@ static void write_token(const struct metrics_sources *w, struct buf *out)
     put_by(f, "process", "worker", (double)a.worker_restarts);
 }
 
+static void write_tpm_check(const struct node *n, struct buf *out)
+{
+    const struct tpm_feed_report r = tpm_feed_report(n->tpm_feed);
+    put(gauge(out, "tpm_check_enforced", "1 if tokend enforces its TPM check, otherwise 0."),
+        r.check.mode == TPM_CHECK_ENFORCES);
+    put(gauge(out, "tpm_check_list_stale", "1 if tokend cannot update the list for its TPM check, otherwise 0."),
+        r.is_refused);
+    put(counter(out, "tpm_check_disagreements_total",
+                "Requests that this node has allowed and that have failed tokend's TPM check."),
+        (double)r.check.disagreements);
+    put(gauge(out, "tpm_check_disagreed", "1 if there was such a request in the last day, otherwise 0."),
+        r.check.disagreements > 0 && tpm_check_is_recent(r.check.disagreed_ms, clock_now_ms(&n->clock)));
+}
+
 static void write_peers(const struct msg_audit *a, struct buf *out)
 {
     static const char *const states[] = {"connected", "lost", "unseen", "gone", "damaged", "frozen"};
@@ -310,6 +325,7 @@ int prometheus_write(const struct metrics_sources *w, struct buf *out)
     if (w->node->config->hsm) {
         write_visits(w->visits, out);
         write_token(w, out);
+        write_tpm_check(w->node, out);
     }
     if (w->visits->mesh != NULL)
         write_ledger(w->visits->mesh, &health->losses, out);

@@ -1,4 +1,5 @@
 /* describe_policy: reports what the next version of a policy allows, and which of its conditions and lines differ. */
+#include "common/admission/tpm_policy.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
@@ -186,6 +187,15 @@ static void describe_claim(const struct document *policy, struct change_words *w
         change_words_add(w, WORDS_CHANGES, "Policy %s no longer says which names it serves.", policy->name);
 }
 
+static void describe_tpm_check(const struct change_document *d, struct change_words *w)
+{
+    if (tpm_policy_is_checked(&d->before->policy) && !tpm_policy_is_checked(&d->next->policy))
+        change_words_add(w, WORDS_WEAKER,
+                         "The TPM check no longer protects any secret of policy %s, because a stage can be passed "
+                         "without an enrolled TPM.",
+                         d->next->name);
+}
+
 bool describe_policy_needs_conditions(const struct change *c, const struct change_document *d)
 {
     if (d->before == NULL)
@@ -203,6 +213,8 @@ int describe_policy(const struct change *c, const struct change_document *d, str
     w->edits_unaccepted_policy |= is_edited && reason != NULL;
     if (!policy_prefix_is_same(reason == NULL ? d->before : NULL, d->next))
         describe_claim(d->next, w);
+    if (is_edited)
+        describe_tpm_check(d, w);
     if (is_edited && !w->is_short)
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)

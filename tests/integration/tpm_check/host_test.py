@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # host_test: an operator's use of the TPM check on setup.md's network, after a join and after an upgrade.
 import json
+import re
+import time
 import unittest
 
 import machines
@@ -8,6 +10,9 @@ import renewing
 import setup_page
 import shutdown
 import tpm_checks
+import wording
+from follower import Follower, cures
+from status_keys import DAY_S
 from story import story
 from tpm_checks import DIRECTORY, MARKER, NODES
 from world import BIN, until
@@ -23,6 +28,16 @@ class Case(unittest.TestCase):
     def assert_opens(self, workload="web-1"):
         opened = self.net.opens(workload)
         self.assertEqual((opened.code, opened.out), (0, setup_page.VALUE), opened.err)
+
+    def protection(self):
+        """Returns what `secret show` says, in the JSON and in the text."""
+        show = f"secret show {setup_page.NAME}"
+        text = self.net.do("carol", show).out.partition("taken over on every node\n")[2].partition("\n")[0]
+        return json.loads(self.net.do("carol", f"{show} --json").out)["tpm_check"], text
+
+    def findings(self):
+        rows = Follower(self.net).report()["findings"]
+        return sorted((row["name"], row["node"], row["state"]) for row in rows if row["name"].startswith("tpm-check-"))
 
     def policy(self):
         policy, = tpm_checks.admitted(self.net, "n1")
@@ -102,6 +117,77 @@ class Joined(Case):
     def step_9_a_reset_of_the_node_deletes_the_state_and_the_marker(self):
         self.net.do("n4", "node reset n4", seconds=90)
         self.net["n4"].run(f"test ! -e {MARKER} && test ! -e {DIRECTORY}")
+
+
+@story
+class Reported(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = setup_page.Network()
+        cls.addClassCleanup(cls.net.close)
+        cls.net["n1"].run("echo 'metrics_listen: 127.0.0.1:7800' >> /etc/enfilade/node.yaml")
+        renewing.restart(cls.net, "n1")
+
+    def metrics(self):
+        page = self.net["n1"].run("curl --silent --noproxy '*' http://127.0.0.1:7800/metrics").out
+        return {name: int(value) for name, value in re.findall(r"(?m)^enfilade_tpm_check_(\w+) (\d+)$", page)}
+
+    def step_1_a_secret_is_protected_until_enough_members_only_count(self):
+        until(lambda: self.protection()[0] == {"protected": True, "policy_checked": True, "not_enforcing": []}, 30, "all nodes report that they enforce")
+        self.assertIn("The nodes report this themselves", self.protection()[1])
+        self.assertEqual(self.findings(), [])
+        self.assertEqual(self.metrics(), {"enforced": 1, "list_stale": 0, "disagreements_total": 0, "disagreed": 0})
+
+        stages = json.loads(self.net.do("carol", f"secret show {setup_page.NAME} --json").out)["stages"]
+        verdicts = []
+        for count, node in enumerate(NODES, 1):
+            off = list(NODES[:count])
+            tpm_checks.switch(self.net, "off", [node])
+            until(lambda off=off: self.findings() == [("tpm-check-off", name, "ok") for name in off], 30, f"status notes {off}")
+            verdicts.append(any(len(set(stage["members"]) & set(off)) < stage["need"] for stage in stages))
+            self.assertEqual(self.protection()[0]["protected"], verdicts[-1], off)
+        self.assertEqual((verdicts[0], verdicts[-1]), (True, False))
+        self.assertIn("not protected, because n1, n2 and n3 do not report", self.protection()[1])
+
+    @cures("tpm-check-off")
+    def step_2_status_leads_to_switching_it_on(self):
+        Follower(self.net).clear("does not enforce the TPM check")
+        self.assertEqual(self.modes(), {True})
+
+    @cures("tpm-check-list-stale")
+    def step_3_status_leads_out_of_a_damaged_list(self):
+        shutdown.expects_disagreements = True
+        self.net["n1"].run(f"truncate --size 100 {DIRECTORY}/list")
+        until(lambda: self.net.opens() and tpm_checks.state(self.net, "n1")["disagreements"], 60, "a walk visits n1")
+        until(lambda: self.findings() == [("tpm-check-disagreement", "n1", "warning"), ("tpm-check-list-stale", "n1", "degraded")], 30, "status reports both")
+        self.assertEqual(self.metrics() | {"disagreements_total": 0}, {"enforced": 1, "list_stale": 1, "disagreements_total": 0, "disagreed": 1})
+        self.assertNotIn("tpm-check off", Follower(self.net).status("alice"))
+
+        Follower(self.net).clear("cannot update the list")
+        self.assertEqual(self.modes(), {True})
+
+    def step_4_a_disagreement_ends_after_a_day(self):
+        self.assertEqual(self.findings(), [("tpm-check-disagreement", "n1", "warning")])
+        record = (5).to_bytes(8, "big") + (int(time.time() - DAY_S - 60) * 1000).to_bytes(8, "big")
+        self.net["n1"].run(f"cat > {DIRECTORY}/disagreements", stdin=record)
+        until(lambda: not self.findings(), 30, "the finding ends")
+        self.assertEqual(self.metrics(), {"enforced": 1, "list_stale": 0, "disagreements_total": 5, "disagreed": 0})
+
+    def step_5_a_workload_without_a_tpm_makes_the_policy_unchecked(self):
+        net = self.net
+        net.notice(net.add("web-2", 200).run(f"enfilade enroll {net.invitation} --name web-2 --wait 0", code=None))
+        said = net.each(["alice", "carol"], "add --workloads web-2 --weaker-evidence web-2")
+        weaker = said.partition(wording.WEAKER_HEADING)[2].partition("\n\n")[0]
+        self.assertIn(f"The TPM check no longer protects any secret of policy {self.policy()}", weaker)
+
+        tpm_checks.await_lists(net, {self.policy(): "unchecked"})
+        shown, text = self.protection()
+        self.assertEqual(shown, {"protected": False, "policy_checked": False, "not_enforcing": []})
+        self.assertIn("can be passed without an enrolled TPM", text)
+
+        tpm_checks.switch(net, "off", ["n1"])
+        until(lambda: not self.metrics()["enforced"], 30, "n1 reports that it only counts")
+        self.assertEqual(self.findings(), [])
 
 
 @story

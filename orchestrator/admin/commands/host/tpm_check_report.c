@@ -153,7 +153,7 @@ static void write_consents(const struct facts *f, struct buf *out)
 
 static bool has_recent_disagreement(const struct facts *f)
 {
-    return f->disagreements > 0 && clock_system_now_ms() - f->disagreed_ms < TPM_CHECK_DISAGREEMENT_MS;
+    return f->disagreements > 0 && tpm_check_is_recent(f->disagreed_ms, clock_system_now_ms());
 }
 
 /* Only this command, which reads nothing from the running node, mentions switching the check off. */

@@ -7,6 +7,7 @@ target_sources(enfilade-admin PRIVATE
   inherited.c
   listing.c
   named.c
+  protection.c
   put.c
   put_plan.c
   put_policy.c

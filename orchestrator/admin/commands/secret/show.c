@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "orchestrator/admin/commands/secret/protection.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/cli/cli.h"
@@ -188,6 +189,7 @@ static void write_text(const struct showing *s, struct buf *out)
 
     write_members(s, out);
     write_workloads(s, out);
+    protection_write(s->survey, s->envelope, s->access.policy, out);
 
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
         const bool is_use = effect == ACCESS_READS && s->envelope->envelope.key.use != KEY_USE_NONE;
@@ -297,6 +299,7 @@ static void write_json(const struct showing *s, struct json *j)
     write_members_json(s, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
+    protection_write_json(s->survey, s->envelope, s->access.policy, j);
 
     json_open(j, "groups", '{');
     for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {

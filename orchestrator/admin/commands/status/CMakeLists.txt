@@ -28,6 +28,7 @@ target_sources(enfilade-admin PRIVATE
   survey_take.c
   survey_teams.c
   survey_text.c
+  survey_tpm_check.c
   survey_unadmitted.c
   survey_workloads.c
 )

@@ -32,6 +32,7 @@
 #include "orchestrator/admin/commands/status/survey_prefixes.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_teams.h"
+#include "orchestrator/admin/commands/status/survey_tpm_check.h"
 #include "orchestrator/admin/commands/status/survey_unadmitted.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
@@ -691,6 +692,7 @@ void survey_findings_take(struct survey *s)
     survey_unadmitted_find(s);
     survey_prefixes_find(s);
     survey_keys_find(s);
+    survey_tpm_check_find(s);
     find_secret_faults(s);
     find_payload_faults(s);
     find_document_faults(s);
