@@ -5,9 +5,10 @@
  *
  *   file     TPM_LIST_MAGIC, the list as a section, the documents as a section (shelf_bundle.h)
  *   section  u64 length, the bytes, their SHA-256
- *   list     u64 made_ms, u64 the status's version, u32 length, the root's note, u32 keys, u32 policies, each key, each
- * policy key      [32] SHA-256 of the TPMT_PUBLIC, [64] the workload's name; in the order of the hashes policy   [64]
- * its name, u8 tpm_list_kind, a bit for each key, beginning with the lowest bit of the first byte
+ *   list     u64 made_ms, u64 the status's version, u32 length, the root's note, u32 keys, u32 policies,
+ *            each key, each policy
+ *   key      [32] SHA-256 of the TPMT_PUBLIC, [64] the workload's name; in the order of the hashes
+ *   policy   [64] its name, u8 tpm_list_kind, a bit for each key, beginning with the lowest bit of the first byte
  *
  * All results are views into the file's bytes. */
 #ifndef ENFILADE_WALK_TPM_LIST_H

@@ -35,8 +35,8 @@ void visit_quote_add(struct visit *v, struct msg_token_release *r)
     r->quote.bindings = v->attest->bindings;
 }
 
-/* The node has admitted the workload, so the fault is this host's, and ERR_TOKEN sends the workload to another member.
- */
+/* The node has admitted the workload, so the fault lies with this host. ERR_TOKEN sends the workload to another
+ * member. */
 void visit_quote_take_refusal(struct visit *v, const struct err *why)
 {
     if (v->attempt == TPM_ATTEMPT_FIRST)

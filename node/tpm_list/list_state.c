@@ -1,5 +1,4 @@
-/* list_state: restores what is trusted, offers the node's documents, and then takes the policies that the status names.
- */
+/* list_state: restores what is trusted, offers the node's documents, and takes the policies that the status names. */
 #include "node/tpm_list/list_state.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
