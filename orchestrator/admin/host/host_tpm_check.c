@@ -124,6 +124,17 @@ int host_tpm_check_restart_list(const struct host_tpm_check *c, bool keeps_floor
     return as_tokend(c, touch_socket, c, err);
 }
 
+int host_tpm_check_reset(const struct host_tpm_check *c, struct err *err)
+{
+    struct err why = {0};
+    if (host_tpm_check_enforces(c->host) && host_tpm_check_test(c, &why) != 0)
+        return err_set(err, ERR_CONFIG,
+                       "the list of the TPM check was not reset, because %s. tokend could not make a new one, and "
+                       "would refuse everything. Correct that, and run this again",
+                       why.text);
+    return host_tpm_check_restart_list(c, false, err);
+}
+
 int host_tpm_check_delete(const struct host_tpm_check *c, struct err *err)
 {
     TRY(host_tpm_check_restart_list(c, false, err));

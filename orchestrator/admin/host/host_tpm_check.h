@@ -29,6 +29,8 @@ MUST_CHECK int host_tpm_check_switch(const struct host_tpm_check *c, bool enforc
 /* Removes the list, and has a running node hand over its documents. The next list then starts from the host's
  * documents. With keeps_floors, the old list's status and inventory still bind it. */
 MUST_CHECK int host_tpm_check_restart_list(const struct host_tpm_check *c, bool keeps_floors, struct err *err);
+/* The same without floors. ERR_CONFIG if the host enforces the check and could not make a new list. */
+MUST_CHECK int host_tpm_check_reset(const struct host_tpm_check *c, struct err *err);
 /* Deletes the marker and all files of the check. */
 MUST_CHECK int host_tpm_check_delete(const struct host_tpm_check *c, struct err *err);
 /* For a join or restore onto an empty host: deletes what an earlier node has left, enforces the check if the host can,

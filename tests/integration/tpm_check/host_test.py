@@ -96,6 +96,14 @@ class Joined(Case):
         self.assertIn("Compare that hash", self.net.do("n1", "node tpm-check on", seconds=60).out)
         self.assertFalse(json.loads(self.net.do("n1", "node tpm-check on --json").out)["changed"])
 
+    def step_6a_a_reset_keeps_the_list_if_no_new_one_could_be_made(self):
+        roster = "/etc/enfilade/documents/roster.note"
+        self.net["n1"].run(f"chown 1000 {roster}")
+        refused = self.net.do("n1", "node tpm-check reset", code=2).err
+        self.assertRegex(refused, f"(?s){roster}.*was not reset")
+        self.assertEqual(tpm_checks.state(self.net, "n1")["list"], "ok")
+        self.net["n1"].run(f"chown root {roster}")
+
     def step_7_a_damaged_list_is_never_taken_for_no_list(self):
         shutdown.expects_disagreements = True
         for node in NODES:

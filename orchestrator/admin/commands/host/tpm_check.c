@@ -136,7 +136,7 @@ static int reset_list(struct host *h, const struct host_tpm_check *c, struct err
                       (unsigned long long)list.root->version);
     host_tpm_list_done(&list);
 
-    TRY(host_tpm_check_restart_list(c, false, err));
+    TRY(host_tpm_check_reset(c, err));
     if (access(c->socket.text, F_OK) == 0)
         (void)await_list(c, RESET_WAIT_MS, &list, &(struct err){0}); /* the report says if there is none */
     return tpm_check_report_print(c, NODE_CHANGED, err);
