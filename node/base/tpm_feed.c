@@ -51,24 +51,27 @@ static uint64_t monotonic_ms(const struct feed *f)
 
 /* ---- what is due */
 
-static void add_hash(struct th *t, const struct document *d)
+/* A status can name more policies than one hash may have fields, so the hashes form a chain. */
+static void add_hash(uint8_t chain[HASH_LEN], const struct document *d)
 {
+    struct th *t = th_begin("tpm-feed");
+    th_add(t, BYTES(chain, HASH_LEN));
     th_add(t, d != NULL ? BYTES_OF(d->hash) : BYTES_NONE);
+    th_finish(t, chain);
 }
 
 /* The shelf's revision also changes when an old policy is loaded for a visit, which is no news for tokend. */
 static void hash_documents(const struct shelf *s, uint8_t ret[HASH_LEN])
 {
     const struct document *status = shelf_status(s);
-    struct th *t = th_begin("tpm-feed");
-    add_hash(t, shelf_root(s));
-    add_hash(t, shelf_roster(s));
-    add_hash(t, shelf_inventory(s));
-    add_hash(t, status);
+    memset(ret, 0, HASH_LEN);
+    add_hash(ret, shelf_root(s));
+    add_hash(ret, shelf_roster(s));
+    add_hash(ret, shelf_inventory(s));
+    add_hash(ret, status);
 
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
-        add_hash(t, shelf_policy_of_entry(s, &status->status.documents[i]));
-    th_finish(t, ret);
+        add_hash(ret, shelf_policy_of_entry(s, &status->status.documents[i]));
 }
 
 static struct version current_version(struct feed *f)
