@@ -173,7 +173,8 @@ static bool keeps_past_baseline(void)
 
 /* ---- the table */
 
-static const enum shelf_user users[] = {SHELF_NODE, SHELF_NODE_CHECK, SHELF_COMMAND, SHELF_DEPOT, SHELF_WORKLOAD};
+static const enum shelf_user users[] = {SHELF_NODE,  SHELF_NODE_CHECK, SHELF_COMMAND,
+                                        SHELF_DEPOT, SHELF_WORKLOAD,   SHELF_TPM_LIST};
 
 struct rule {
     bool (*is_exempt)(void);
@@ -240,18 +241,18 @@ static bool copy_follows_clock_resets(void)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        ROW(may_lack_parts, "--xxx"),
-        ROW(accepts_undone_removal, "-xxxx"),
-        ROW(may_lack_removal_list, "-xxxx"),
-        ROW(skips_log_keys_after_gap, "-xxxx"),
-        ROW(keeps_pending_repairs, "-xxxx"),
-        ROW(drops_unstored, "-xxxx"),
-        ROW(follows_clock_resets, "---xx"),
-        ROW(copy_follows_clock_resets, "---xx"),
-        ROW(skips_certificates, "----x"),
-        ROW(keeps_few_roots, "----x"),
-        ROW(trusts_its_store, "x----"),
-        ROW(keeps_past_baseline, "x----"),
+        ROW(may_lack_parts, "--xxx-"),
+        ROW(accepts_undone_removal, "-xxxxx"),
+        ROW(may_lack_removal_list, "-xxxx-"),
+        ROW(skips_log_keys_after_gap, "-xxxxx"),
+        ROW(keeps_pending_repairs, "-xxxx-"),
+        ROW(drops_unstored, "-xxxx-"),
+        ROW(follows_clock_resets, "---xx-"),
+        ROW(copy_follows_clock_resets, "---xx-"),
+        ROW(skips_certificates, "----x-"),
+        ROW(keeps_few_roots, "----x-"),
+        ROW(trusts_its_store, "x----x"),
+        ROW(keeps_past_baseline, "x----x"),
         cmocka_unit_test(a_shelf_needs_exactly_one_user),
     };
 
