@@ -213,9 +213,9 @@ class Applications(ThreePeople):
         rows = parts.rows(text, self.part) + [[digest(name, "key"), name, digest(name, "ak"), digest(name, "ek")]
                                               for application in applications for name in workloads_of(application)]
         count = 1 << (len(rows) // PART_ROWS).bit_length()
-        texts = [f"enfilade: part/v1\ndevices: {number}/{count}\n"
-                 + "".join(" ".join(row) + "\n" for row in sorted(rows) if parts.place("devices", row) * count >> 16 == number)
-                 for number in range(count)]
+        texts = [f"enfilade: part/v1\ndevices: {number}/{count}\n" for number in range(count)]
+        for row in sorted(rows):
+            texts[parts.place("devices", row) * count >> 16] += " ".join(row) + "\n"
         index = "enfilade: parts/v1\n" + "".join(f"{digest(one)}\n" for one in texts)
         text = re.sub(r"(?m)^(# more-in-parts: .*\n)?devices:", f"# more-in-parts: {digest(index)}\ndevices:", text, count=1)
         return [index, *texts, self.sign_as(text, "bob", FIRST_OWNER)]
