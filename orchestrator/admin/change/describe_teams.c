@@ -197,8 +197,9 @@ static void describe_comparison(const struct leaver *k, struct comparison *c)
                          k->name, names_text(&c->on_one_node));
     if (c->kept_count < k->list->removal.count)
         change_words_add(k->words, WORDS_WEAKER,
-                         "The change keeps %zu documents that no node has now. %s could publish those later.",
-                         k->list->removal.count - c->kept_count, k->name);
+                         "The change keeps %zu document%s that no node has now, and that %s could publish later.",
+                         k->list->removal.count - c->kept_count,
+                         description_plural(k->list->removal.count - c->kept_count), k->name);
 }
 
 static void describe_kept(const struct leaver *k, struct remote *r)
@@ -211,8 +212,8 @@ static void describe_kept(const struct leaver *k, struct remote *r)
     if (rc != 0) {
         k->words->keeps_other_versions = true;
         change_words_add(k->words, WORDS_WEAKER,
-                         "The change keeps %zu documents by %s, which could not be checked: %s.",
-                         k->list->removal.count, k->name, why.text);
+                         "The change keeps %zu document%s by %s, which could not be checked: %s.",
+                         k->list->removal.count, description_plural(k->list->removal.count), k->name, why.text);
         return;
     }
 

@@ -72,8 +72,8 @@ Policy %s passes from %s* to %s*, so %s can open each new se
 Revocations, halts, changes and removals of secrets since %s
 The %s is valid for %u days instead of %u.
 The %s no longer expires after %u days.
-The change keeps %zu documents by %s, which could not be che
-The change keeps %zu documents that no node has now. %s coul
+The change keeps %zu document%s by %s, which could not be ch
+The change keeps %zu document%s that no node has now, and th
 The change keeps versions by %s that only one node has, of %
 The inventory role alone admits a workload, even if its cert
 The key attestation of node %s ends at the root %s, which a

@@ -156,7 +156,8 @@ static int show_local(const struct client_config *c, const struct survey_options
     if (c->node_count == 0)
         return err_set(err, ERR_UNAVAILABLE,
                        "network status: no node was asked, because %s is not connected and lists no `nodes`; run this "
-                       "on a node's host or a key holder's machine, or test this workload with `enfilade secret get`",
+                       "on a key holder's machine, or on a node's host with --config /etc/enfilade/operator.yaml. To "
+                       "test this workload, run `enfilade secret get NAME`",
                        o->config);
 
     if (o->watch)
