@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.9
+          image: registry.example/enfilade:0.10
           restartPolicy: Always
           args:
             - run
