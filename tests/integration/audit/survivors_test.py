@@ -14,6 +14,7 @@ import hardware_keys
 import machines
 import renewing
 import setup_page
+import tpm_checks
 from setup_page import NAME, VALUE, blocks_of
 from story import story
 from world import TOP, until
@@ -124,6 +125,21 @@ class Survivors(unittest.TestCase):
         net.do("alice", "audit report --since 90d --json")
         net.do("alice", f"audit report --workload web-1 --since {start} --out later.html")
         self.assertIn("&check;", net["alice"].run("cat later.html").out)
+
+    def step_4_the_survivors_and_the_restored_hosts_enforce_the_tpm_check(self):
+        net = self.net
+        net.do("alice", "invite")
+        policy, = tpm_checks.admitted(net, "n3")
+        self.assertEqual({tpm_checks.state(net, node)["root"]["hash"] for node in tpm_checks.NODES}, {net.invitation.rpartition("/")[2]})
+
+        members = net.stages()[0]["members"]
+        self.assertTrue(set(members) & set(LOST) and set(members) & set(SURVIVORS), members)
+
+        def all_have_served():
+            self.assertEqual(net.opens().out, VALUE)
+            return all(tpm_checks.state(net, node)["policies"][0]["used"] for node in members)
+        with tpm_checks.passing(net, policy, len(members)):
+            until(all_have_served, 10, "each member has served a walk")
 
 
 if __name__ == "__main__":

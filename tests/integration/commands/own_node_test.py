@@ -14,6 +14,7 @@ BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).reso
 SECONDS = 300
 SHOWN = (r"^n1 +hsm +ok .*root 1, roster 1, inventory 1, status 1 until \S+Z$", r"^gate +1 +n1 +device ")
 AUDIT = "enfilade audit verify --config /etc/enfilade/operator.yaml\n"
+TPM_CHECK = (TOP / "tests/integration/tpm_check/air_gap.sh").read_text()
 SCENE = r"""
 set -euo pipefail
 mount -t tmpfs tmpfs "$SCRATCH"
@@ -66,7 +67,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="enf-own-") as scratch:
         os.chmod(scratch, 0o755)
         done = subprocess.run(
-            ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", SCENE + commands() + AUDIT],
+            ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", SCENE + commands() + TPM_CHECK + AUDIT],
             env={**os.environ, "SCRATCH": scratch, "BUILD": str(BUILD)}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=SECONDS, check=False)
     print(done.stdout)

@@ -104,6 +104,22 @@ eventually has_value
 S
 }
 
+# The workload chooses among the secret's members at random, so it opens the secret until each of these has verified its quote.
+enforces_tpm_check() { # HOST…
+    local name
+    for name; do
+        on "$name" <<<'rm -f /var/lib/enfilade-tokend/tpm-check/used-*'
+    done
+    for name; do
+        eventually has_verified_quote "$name"
+    done
+}
+
+has_verified_quote() { # HOST
+    on web-1 <<<'test "$(enfilade secret get shop/db)" = "open sesame"' &&
+        on "$1" <<<"enfilade node tpm-check --json | grep '\"enforces\":true,\"disagreements\":0,.*\"state\":\"checked\",\"used\":true'"
+}
+
 signer_is_active() { # HOST
     on "$1" <<'S'
 is_active() { systemctl show -P StatusText enfilade-signer | grep '^active as'; }

@@ -34,6 +34,8 @@ for unit in enfilade-{node.service,tokend.service,join.service,signer.service,re
     test "$(systemctl is-enabled $unit) $(systemctl is-active $unit)" = 'disabled inactive'
     systemd-analyze verify --man=no $unit
 done
+dpkg-query -W -f '${Depends}' enfilade-node | grep -w libseccomp2 # systemd needs it too, so the host has it in any case
+enfilade-tpm-list --help >/dev/null
 for program in /usr/{bin,sbin}/enfilade*; do
     ls /usr/share/man/man?/"${program##*/}".[18].gz /usr/share/bash-completion/completions/"${program##*/}"
 done

@@ -1,9 +1,9 @@
 # shellcheck shell=bash disable=SC2154
-# offline: sets up the first node as the manual's air-gapped.md describes, and checks the renewal timer.
+# offline: sets up the first node as the manual's air-gapped.md describes, and tests the TPM check and the renewal timer.
 
 host n1 10.0.0.11
-on n1 <<<'apt-get install ./enfilade_*.deb ./enfilade-node_*.deb softhsm2 openssl'
-blocks guides/air-gapped 'Set up the first node' | on n1
+on n1 <<<'apt-get install ./enfilade_*.deb ./enfilade-node_*.deb softhsm2 openssl swtpm'
+{ blocks guides/air-gapped 'Set up the first node' && cat "$top/tests/integration/tpm_check/air_gap.sh"; } | on n1
 
 # Renewal works in its confinement, and the node takes the new status.
 on n1 <<'S'

@@ -30,6 +30,18 @@ for name in c1 n1 n2 n3 n4; do
     is_settled $name
 done
 
+# The list's program confines itself inside tokend's own sandbox, and only root can switch the check off.
+enforces_tpm_check n1 n2 n3
+on n1 <<'S'
+for user in enfilade-{node,tokend}; do
+    runuser -u $user -- rm -f /etc/enfilade/enforce-tpm-check && exit 1
+done
+enfilade node tpm-check off
+enfilade node tpm-check on
+S
+on n3 <<<'enfilade node tpm-check reset'
+enforces_tpm_check n1 n3
+
 give_lease_to_c1
 signer_is_confined c1
 root_can_stop_releases c1
@@ -123,5 +135,6 @@ runs() { test "/proc/$(systemctl show -P MainPID "$1")/exe" -ef "$(command -v "$
 eventually runs enfilade-node enfilade-node
 eventually runs enfilade-signer enfilade-admin
 S
+enforces_tpm_check n1 n2 n3 # after a rotation, a restore and a reboot
 power_off n4
 opens
