@@ -18,6 +18,8 @@ struct request {
     struct subscriber *waiter;                               /* or NULL */
     uint64_t unattended_ms;                                  /* monotonic time since which it has had no waiter */
     bool is_announced;
+    bool has_ended;             /* it is in the list of ended requests */
+    bool was_approved;          /* it has had enough valid approvals at one time since this node started */
     bool again;                 /* a standing approval arrived after the visit, so the workload should visit again */
     enum request_ending ending; /* a refused or failed request has one while it is still announced */
     uint64_t announced_ms;      /* monotonic; 0 after a restart */

@@ -273,6 +273,7 @@ void request_apply_note(struct approval_state *b, const struct approval *a, uint
         struct approval_tally standing;
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
+        r->was_approved = r->was_approved || is_approved(b, r, now_ms);
         if (r->is_announced)
             request_take_answer(b, r, a, now_ms);
         subscriber_notify(r->waiter);

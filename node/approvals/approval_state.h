@@ -29,7 +29,7 @@
 #define APPROVAL_STATE_NOTES_MAX 2048u
 #define APPROVAL_STATE_NOTES_PER_PERSON 64u /* beyond this, the approver's oldest yes or no is dropped */
 
-struct request_denial { /* an announced request that has ended without a grant, or was refused after one */
+struct request_denial { /* an announced request that has ended without a grant, or has answers that its grant lacks */
     const struct msg_request *request;
     const struct approval_context *c;
     const struct document *policy; /* NULL if the walk was granted, or may have been granted by other members */

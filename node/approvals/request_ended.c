@@ -53,24 +53,63 @@ static const char *occasion_of(enum request_ending ending)
     return ending == REQUEST_EXPIRED ? "the request expired" : "the request had ended";
 }
 
+struct answers {
+    struct approval_tally all; /* with the approvals of revoked keys */
+    unsigned valid_count;
+};
+
+static struct answers collect_answers(const struct approval_state *b, const struct request *r, uint64_t now_ms)
+{
+    struct answers answers = {.all = request_tally(b, r, now_ms - min_u64(now_ms, APPROVAL_STATE_LINGER_MS))};
+    answers.valid_count = answers.all.count;
+    for (const struct approval_entry *note = b->notes; note != NULL; note = note->next)
+        approval_tally_add_revoked(&r->c, approval_state_status(b), &note->a, &answers.all);
+    return answers;
+}
+
+/* Could other members have granted it? After a restart, it is unknown whether a key was revoked before the last
+ * approval arrived. */
+static bool may_be_granted(const struct request *r, const struct answers *answers)
+{
+    if (r->ending == REQUEST_REFUSED || r->ending == REQUEST_FAILED)
+        return false;
+
+    const unsigned count = r->announced_ms != 0 ? answers->valid_count : answers->all.count;
+    return r->ending == REQUEST_GRANTED || r->again || r->was_approved || count >= r->c.terms->count;
+}
+
+static void write_denial(const struct approval_state *b, struct request *r, const struct answers *answers,
+                         const struct err *why)
+{
+    const struct approval *no = answers->all.no;
+    r->is_logged = true;
+    r->logged_approval_count = answers->all.count;
+    r->logged_refusers |= no != NULL ? bit_of(r, no) : 0;
+
+    /* A proof ignores a denial without a policy. With one, it would no longer count the walk as granted. */
+    const bool is_late_refusal = no != NULL && r->ending != REQUEST_REFUSED;
+    const struct request_denial denial = {.request = &r->record->request,
+                                          .c = &r->c,
+                                          .policy = is_late_refusal || may_be_granted(r, answers) ? NULL : r->policy,
+                                          .envelopes = r->envelopes,
+                                          .envelope_count = chain_envelope_count(&r->chain->chain),
+                                          .ending = r->ending,
+                                          .answers = answers->all,
+                                          .why = why};
+    b->denied(b->arg, &denial);
+}
+
 /* Logs a denial if this is the first, or if it has a new answer. `no` may be NULL, and so may `cause`. */
 static void log_denial(const struct approval_state *b, struct request *r, const struct approval *no,
                        const struct err *cause, uint64_t now_ms)
 {
-    struct approval_tally answers = request_tally(b, r, now_ms - min_u64(now_ms, APPROVAL_STATE_LINGER_MS));
-    const unsigned valid_count = answers.count;
-    answers.no = no;
-    for (const struct approval_entry *note = b->notes; note != NULL; note = note->next)
-        approval_tally_add_revoked(&r->c, approval_state_status(b), &note->a, &answers);
+    struct answers answers = collect_answers(b, r, now_ms);
+    answers.all.no = no;
 
     const bool has_new_refusal = no != NULL && (r->logged_refusers & bit_of(r, no)) == 0;
-    const bool has_other_news = !r->is_logged || answers.count > r->logged_approval_count;
+    const bool has_other_news = !r->is_logged || answers.all.count > r->logged_approval_count;
     if (!has_new_refusal && (!has_other_news || r->ending == REQUEST_GRANTED))
         return;
-
-    r->is_logged = true;
-    r->logged_approval_count = answers.count;
-    r->logged_refusers |= no != NULL ? bit_of(r, no) : 0;
 
     struct err why = {.code = 0};
     if (no != NULL)
@@ -78,29 +117,32 @@ static void log_denial(const struct approval_state *b, struct request *r, const 
     else if (cause != NULL)
         why = *cause;
     else
-        (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", valid_count, r->c.terms->count,
-                      r->c.terms->of, occasion_of(r->ending));
-
-    /* A proof ignores a denial without a policy. With one, it would no longer count the walk as granted. */
-    const bool is_approved =
-        no == NULL && r->ending != REQUEST_FAILED && (r->again || answers.count >= r->c.terms->count);
-    const bool may_be_granted = is_approved || r->ending == REQUEST_GRANTED;
-    const struct request_denial denial = {.request = &r->record->request,
-                                          .c = &r->c,
-                                          .policy = may_be_granted ? NULL : r->policy,
-                                          .envelopes = r->envelopes,
-                                          .envelope_count = chain_envelope_count(&r->chain->chain),
-                                          .ending = r->ending,
-                                          .answers = answers,
-                                          .why = &why};
-    b->denied(b->arg, &denial);
+        (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", answers.valid_count,
+                      r->c.terms->count, r->c.terms->of, occasion_of(r->ending));
+    write_denial(b, r, &answers, &why);
 }
 
-/* A grant outweighs a refusal, and both outweigh the other endings. A failure stays until one of them follows. */
+/* The entry of this member's grant names only the approvals that counted. */
+static void log_revoked_approvals(const struct approval_state *b, struct request *r, uint64_t now_ms)
+{
+    struct answers answers = collect_answers(b, r, now_ms);
+    answers.all.no = NULL;
+    if (answers.all.count == answers.valid_count || answers.all.count <= r->logged_approval_count)
+        return;
+
+    struct err why = {.code = 0};
+    (void)err_set(&why, ERR_APPROVALS, "the request was granted, and the approval of a revoked key was not counted");
+    write_denial(b, r, &answers, &why);
+}
+
+/* A grant outweighs every other ending. A refusal outweighs the rest, unless it comes after the request has ended. A
+ * failure stays until one of those two follows. */
 static enum request_ending weigh(const struct request *r, enum request_ending ending, bool has_refusal)
 {
     if (ending == REQUEST_GRANTED || r->ending == REQUEST_GRANTED || is_granted_elsewhere(r))
         return REQUEST_GRANTED;
+    if (r->has_ended)
+        return r->ending;
     if (has_refusal)
         return REQUEST_REFUSED;
     return r->ending == REQUEST_FAILED ? REQUEST_FAILED : ending;
@@ -112,11 +154,14 @@ void request_set_ending(const struct approval_state *b, struct request *r, enum 
     const struct approval *no = request_tally(b, r, now_ms).no;
     r->refused_until_ms = max_u64(r->refused_until_ms, no != NULL ? no->expires_ms : 0);
 
-    ending = weigh(r, ending, no != NULL);
-    if (ending != r->ending)
+    const enum request_ending weightiest = weigh(r, ending, no != NULL);
+    if (weightiest != r->ending)
         r->ended_ms = now_ms;
-    r->ending = ending;
+    r->ending = weightiest;
+
     log_denial(b, r, no, why, now_ms);
+    if (ending == REQUEST_GRANTED)
+        log_revoked_approvals(b, r, now_ms);
 }
 
 /* An approval of a request that is still open is logged with its grant or its ending. */
@@ -172,6 +217,7 @@ void request_ended_trim(struct approval_state *b, uint64_t now_ms)
 
 void request_ended_add(struct approval_state *b, struct request *r, uint64_t now_ms)
 {
+    r->has_ended = true;
     r->next = b->ended;
     b->ended = r;
     request_ended_trim(b, now_ms);

@@ -34,6 +34,19 @@ static void list_add_answers(struct note_list *s, const struct approval_state *b
         list_add(s, tally.yes[i]);
 }
 
+/* list_add_answers adds only the first one. */
+static void list_add_further_refusals(struct note_list *s, const struct approval_state *b, const struct request *r,
+                                      uint64_t now_ms)
+{
+    size_t count = 0;
+    for (const struct approval_entry *p = b->notes; p != NULL; p = p->next) {
+        if (p->a.kind != APPROVAL_NO || approval_check(&r->c, approval_state_status(b), now_ms, &p->a, NULL) != 0)
+            continue;
+        if (count++ > 0)
+            list_add(s, &p->a);
+    }
+}
+
 /* Sets the pointers into `text`, which no longer moves, and returns the number of notes. */
 static size_t list_finish(struct note_list *s)
 {
@@ -103,6 +116,8 @@ static void add_ended(const struct subscriber *l, const struct request *list, bo
         ended->ended_ms = r->ended_ms;
         if (list == l->state->ended) /* the others have their answers on the Board already */
             list_add_answers(s, l->state, r, now_ms);
+        if (has_refusal)
+            list_add_further_refusals(s, l->state, r, now_ms);
     }
 }
 

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 # endings_test: the audit says how each request for approval has ended and who had answered, and an ended request frees its place.
-"""It runs on the network of setup.md, whose clock it moves. `Earlier` needs the real release 0.9."""
+"""It runs on the network of setup.md, whose clock it moves. `Earlier` and `EarlierReader` need the real release 0.9."""
 import itertools
 import json
 import pathlib
+import re
 import subprocess
 import time
 import unittest
@@ -30,9 +31,10 @@ class Network(unittest.TestCase):
     def setUpClass(cls):
         cls.w = w = cls.enterClassContext(ThreePeople("endings", tpm=False, fake_clock=True))
         w.on("carol", "plan", "--export", "network.yaml")
-        for name in ("asked", "standing"):  # secrets that allow standing approvals never share a walk
+        # Secrets that allow standing approvals never share a walk. A proof lists a refused walk only if an earlier stage has granted.
+        for name, *options in (("asked",), ("standing",), ("staged", "--needs", "1,2")):
             w.on("carol", "policy", "new", "--defaults", "--name", name, "--approvers", "alice,bob,carol", "--approvals", 2,
-                 "--out", f"policies/{name}.yaml")
+                 "--out", f"policies/{name}.yaml", *options)
         file = w.home("carol") / "policies/standing.yaml"
         file.write_text(yaml.safe_dump(with_standing(yaml.safe_load(file.read_text())), sort_keys=False))
         w.sign("alice", "carol", change=json.loads(w.on("carol", "plan", "network.yaml", "--json").out)["id"])
@@ -108,9 +110,9 @@ class Network(unittest.TestCase):
         events = map(json.loads, self.audit("--follow", "--since", "1h", "--until", until_text).out.splitlines())
         return [event for event in events if event.get("secret") == name and event["event"] in ("grant", "deny")]
 
-    def proven(self, name, **how):
+    def proven(self, name, policy="asked", **how):
         """Returns how many walks of the secret a complete proof counts as granted, and as denied."""
-        done = self.audit("--policy", "asked", "--since", "1h", "--proof", "made.proof", "--json", **how)
+        done = self.audit("--policy", policy, "--since", "1h", "--proof", "made.proof", "--json", **how)
         return [(total["granted"], total["denied"]) for total in json.loads(done.out)[0]["totals"] if total["secret"] == name]
 
     def granted(self, name, reason):
@@ -132,6 +134,7 @@ def with_standing(tree):
 class Endings(Network):
     def tearDown(self):
         self.doCleanups()
+        until(lambda: not any(item["awaited"] for item in self.listed().values()), 10, "the nodes miss the workloads")
         self.let_requests_end()
 
     def test_an_approval_in_advance_is_told_from_one_of_this_request(self):
@@ -166,6 +169,19 @@ class Endings(Network):
         self.assertIn("Request for approval: <b>expired</b>", self.page(name))
         self.assertEqual({(event["ending"], event["reason"], len(event["approvers"]), event["approved_by"][0]["signature"])
                           for event in self.feed(name)}, {("expired", "Öffnen", 0, "ok")})
+
+    def test_a_late_refusal_leaves_the_ending_and_its_time(self):
+        name, = self.secrets()
+        workload = self.ask([name], "missed", "--wait-for-approval", "30s")
+        members = self.listed()["missed"]["members"]
+        self.let_requests_end()
+        before, = until(lambda: [row for row in self.rows(name) if len(row["entries"]) >= len(members)], 10, "all members have logged it")
+
+        self.w.on("bob", "approve", "no", workload.id, "--comment", "wrong commit", code=2)
+        self.assert_reported(name, ("refused", "expired", "missed", {"bob": False}))
+        after, = self.rows(name)
+        self.assertEqual({key for key in before if before[key] != after[key]}, {"approvers", "entries"})
+        self.assertRegex(self.audit("--secret", name).out, r"refused by \S*bob after the request had ended")
 
     def test_a_request_without_an_answer_is_cancelled(self):
         name, = self.secrets()
@@ -305,14 +321,36 @@ class Endings(Network):
 
 class Revoked(Network):
     def test_an_approval_stays_in_the_audit_when_its_approver_is_revoked(self):
-        name, = self.secrets()
-        workload = self.ask([name], "stolen key")
-        self.answer(workload, bob="yes")
+        cancelled, short, complete, opened = self.secrets(4, "staged")
+        workloads = {name: self.ask([name], name) for name in (cancelled, short, complete, opened)}
+        for workload in workloads.values():
+            self.answer(workload, bob="yes")
+        self.cancel(workloads[complete], complete)
+        self.answer(workloads[complete], alice="yes")
+
         self.w.on("c1", "revoke", "--approver", "bob")
-        until(lambda: not self.listed()["stolen key"]["approved_by"], 10, "the approval no longer counts")
-        self.cancel(workload, "stolen key")
+        until(lambda: not self.listed()[cancelled]["approved_by"], 10, "the approval no longer counts")
+        self.w.settle()
+        self.answer(workloads[short], alice="yes")
+        self.answer(workloads[opened], alice="yes", carol="yes")
+        self.assertEqual(workloads[opened].wait(LONG_S), 0)
+        for name in (cancelled, short):
+            self.cancel(workloads[name], name)
         self.let_requests_end()
-        self.assert_reported(name, ("refused", "cancelled", "stolen key", {"bob": True}))
+
+        self.assert_reported(cancelled, ("refused", "cancelled", cancelled, {"bob": True}))
+        with self.subTest("a request that never had enough approvals at one time"):
+            self.assert_reported(short, ("refused", "cancelled", short, {"alice": True, "bob": True}))
+            self.assertEqual(self.proven(short, "staged"), [(0, 1)])
+        with self.subTest("one that had them may have been granted"):
+            self.assertEqual(self.proven(complete, "staged"), [(0, 0)])
+        with self.subTest("the row says whose key is revoked"):
+            for text in (self.audit("--secret", short).out, self.page(short)):
+                self.assertEqual(re.findall(r"(\w+)(?:</b>)?, whose key is now revoked", text), ["bob"])
+        with self.subTest("a grant"):
+            self.assert_reported(opened, ("granted", None, opened, {"alice": True, "bob": True, "carol": True}))
+            self.assertEqual(self.proven(opened, "staged"), [(1, 0)])
+            self.assertNotIn("Other members were used", self.page(opened))
 
 
 class Earlier(Network):
@@ -382,6 +420,25 @@ class Earlier(Network):
             self.assertEqual(done.code, 0, done.err)
             for file in (self.w.state(node) / "store").glob("*"):
                 self.assertFalse(b"\x12\x07expired" in file.read_bytes(), file)
+
+
+class EarlierReader(Network):
+    def test_a_grant_that_a_revoked_key_had_approved_stays_a_grant(self):
+        old = releases.programs("0.9")
+        name, = self.secrets()
+        workload = self.ask([name], "stolen key")
+        self.answer(workload, bob="yes")
+        self.w.on("c1", "revoke", "--approver", "bob")
+        self.w.settle()
+        self.answer(workload, alice="yes", carol="yes")
+        self.assertEqual(workload.wait(LONG_S), 0)
+        self.let_requests_end()
+
+        self.assert_reported(name, ("granted", None, "stolen key", {"alice": True, "bob": True, "carol": True}))
+        self.assert_reported(name, ("granted", None, "stolen key", {"alice": True, "carol": True}), programs=old)
+        self.assertEqual(self.proven(name, programs=old), [(1, 0)])
+        without_names = execute([old / "enfilade", "audit", "report", "--json"], self.w.env_of("c1"), cwd=self.w.home("c1"))
+        self.assertEqual([row["outcome"] for row in json.loads(without_names.out) if row["walk"] == self.rows(name)[0]["walk"]], ["granted"])
 
 
 def copied_row(w, holder, authors):

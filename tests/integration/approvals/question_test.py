@@ -252,6 +252,8 @@ class Endings(Case):
         expired = asked("pair", "--wait-for-approval", "40s")
         fx.w.jump(40)
         ended(expired, "expired", "expired according to n.*")
+        until(lambda: expired.id not in fx.listed(), 10, "it has expired at all members")
+        self.assertIn("Your refusal is logged", fx.approve("bob", "no", expired.id, "--comment", "late", code=2).err)
 
         granted = asked("single")
         self.grant(granted)
@@ -288,6 +290,15 @@ class Refusals(Case):
         self.fx.w.jump(110)
         self.fx.shown(later.id, 3)
         self.assertEqual(self.refusers(later), [])
+
+    def test_each_refusal_of_one_request(self):
+        workload = self.ask()
+        self.refuse(workload)
+        self.fx.approve("alice", "no", workload.id, "--comment", "wrong branch")
+        self.assertEqual(sorted(self.refusers(self.ask())), ["alice", "bob"])
+        self.fx.w.jump(70)
+        until(lambda: workload.id not in self.fx.listed(), 10, "no member lists it")
+        self.assertEqual(sorted(self.refusers(self.ask())), ["alice", "bob"])
 
     def test_an_approver_of_another_policy(self):
         self.refuse(self.ask("foreign"), "erin")

@@ -29,13 +29,15 @@ static size_t count_reports(const struct inbox_item *m, const struct ending *e, 
 
 static enum request_ending weightiest(const struct inbox_item *m, const struct ending *e)
 {
-    if (e->tally.no != NULL && count_reports(m, e, REQUEST_GRANTED) < m->c.need)
-        return REQUEST_REFUSED;
-
     for (size_t i = 0; i < COUNT_OF(by_weight); i++)
         if (count_reports(m, e, by_weight[i]) > 0)
             return by_weight[i];
     return REQUEST_PENDING;
+}
+
+static bool has_ended_by_itself(enum request_ending ending)
+{
+    return ending != REQUEST_PENDING && ending != REQUEST_GRANTED && ending != REQUEST_REFUSED;
 }
 
 struct ending ending_read(const struct inbox *d, const struct board_client *r, const struct inbox_item *m)
@@ -50,6 +52,12 @@ struct ending ending_read(const struct inbox *d, const struct board_client *r, c
         have_all_answered &= s != NULL && s->board != NULL;
     }
     e.kind = weightiest(m, &e);
+
+    /* A refusal that no member reports as the ending came too late, and is shown only with later requests. */
+    if (!is_pending && has_ended_by_itself(e.kind))
+        e.tally.no = NULL;
+    if (e.tally.no != NULL && count_reports(m, &e, REQUEST_GRANTED) < m->c.need)
+        e.kind = REQUEST_REFUSED;
 
     /* A member must not be able to end the question for a request that still lacks approvals at the others. */
     const bool is_grant_plausible = !is_awaited || e.tally.count >= m->c.terms->count;

@@ -92,7 +92,8 @@ void report_print_details(const struct walk_record *p)
         printf(DETAIL "request for approval: %s\n", walk_history_ending(p));
     print_quote("reason", p->reason);
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
-        printf(DETAIL "%s by %s%s", walk_history_answer(a), a->name, walk_history_lateness(p, a));
+        printf(DETAIL "%s by %s%s%s", walk_history_answer(a), a->name, walk_history_lateness(p, a),
+               walk_history_revocation(a));
         if (a->is_invalid)
             printf(" (INVALID SIGNATURE)");
         else if (!a->is_checked)

@@ -146,12 +146,23 @@ static void put_quote(struct buf *out, const char *before, const char *message)
     buf_str(out, "</bdi></q>");
 }
 
+static const char *denial_lead(const struct walk_record *p)
+{
+    if (p->outcome != OUTCOME_GRANTED)
+        return "";
+    if (p->denial->time_ms > p->ended_ms)
+        return "Logged after the release by ";
+
+    for (size_t i = 0; i < p->event_count; i++)
+        if (p->events[i]->type == ENTRY_GRANT && p->events[i]->node == p->denial->node)
+            return "Also logged by ";
+    return "Other members were used instead of ";
+}
+
 static void put_denial(const struct walk_history *c, const struct walk_record *p, struct buf *out)
 {
     const struct log_event *e = p->denial;
-    const char *before =
-        e->time_ms > p->ended_ms ? "Logged after the release by " : "Other members were used instead of ";
-    buf_printf(out, "<p>%s%s: <bdi>", p->outcome == OUTCOME_GRANTED ? before : "", walk_history_node(c, e));
+    buf_printf(out, "<p>%s%s: <bdi>", denial_lead(p), walk_history_node(c, e));
     html_text(out, p->message != NULL ? p->message : err_advice_text(err_from_wire((unsigned)e->code)));
     buf_str(out, "</bdi>");
     if (e->count > 1)
@@ -166,7 +177,7 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "", walk_history_answer(a));
         html_text(out, a->name);
-        buf_printf(out, "</b>%s", walk_history_lateness(p, a));
+        buf_printf(out, "</b>%s%s", walk_history_lateness(p, a), walk_history_revocation(a));
         if (a->is_invalid)
             buf_str(out, " <b class=\"bad\">INVALID SIGNATURE</b>");
         else if (!a->is_checked)

@@ -51,6 +51,7 @@ struct walk_approver {
     const char *name, *comment; /* comment: may be NULL */
     bool has_refused;
     bool is_in_grant; /* a grant's entry names this approver */
+    bool is_revoked;  /* by the newest status */
     enum approval_scope scope;
     /* The key is checked against the policy, and the signature against the text that the node stored. */
     bool is_checked, is_invalid;
@@ -94,12 +95,13 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     struct log_event **events; /* by time */
     size_t event_count;
     uint64_t last_ms;  /* the time of its last entry */
-    uint64_t ended_ms; /* the same, but that of its last grant if it was granted */
+    uint64_t ended_ms; /* the same, but without late refusals, and that of its last grant if it was granted */
     bool is_in_period;
     enum outcome outcome;
     bool lacks_entries; /* it counts as granted because the grants that it lacks may be in entries that are missing */
     bool is_denied;     /* a node logs the denial of a shared walk for only one of its secrets, and it counts for all */
     uint64_t denial_code;
+    uint64_t late_refusal_ms;       /* of the first refusal after its request had ended without a grant, or 0 */
     enum request_ending ending;     /* of its request for approval; REQUEST_PENDING if no node has stored one */
     const struct log_event *denial; /* the last one, or NULL */
     const char *device, *operation, *address, *message; /* NULL if unknown. message describes the denial. */
@@ -321,8 +323,9 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p);
 MUST_CHECK int walk_history_resolve_names(struct walk_history *c, struct err *err);
 
 const char *walk_history_answer(const struct walk_approver *a); /* such as "approved in advance" */
-/* Returns " after the release" for an objection to a walk that was granted already, and otherwise "". */
+/* These return the words that follow the name of somebody who refused too late, or whose key is revoked, or "". */
 const char *walk_history_lateness(const struct walk_record *p, const struct walk_approver *a);
+const char *walk_history_revocation(const struct walk_approver *a);
 const char *walk_history_ending_name(uint64_t ending);        /* NULL unless a request has ended without a grant */
 const char *walk_history_ending(const struct walk_record *p); /* the same, and NULL for a granted walk */
 

@@ -37,7 +37,16 @@ const char *walk_history_answer(const struct walk_approver *a)
 
 const char *walk_history_lateness(const struct walk_record *p, const struct walk_approver *a)
 {
-    return a->has_refused && p->outcome == OUTCOME_GRANTED && p->last_ms > p->ended_ms ? " after the release" : "";
+    if (!a->has_refused)
+        return "";
+    if (p->outcome == OUTCOME_GRANTED)
+        return p->last_ms > p->ended_ms ? " after the release" : "";
+    return p->late_refusal_ms != 0 && p->ending != REQUEST_REFUSED ? " after the request had ended" : "";
+}
+
+const char *walk_history_revocation(const struct walk_approver *a)
+{
+    return a->is_revoked ? ", whose key is now revoked" : "";
 }
 
 /* Members may have counted different approvals of one person, so each scope is listed. */
@@ -123,6 +132,7 @@ static void name_approvers(struct walk_history *c, const struct log_event *e, co
             scope = a.kind == APPROVAL_STANDING ? SCOPE_STANDING : SCOPE_REQUEST;
         struct walk_approver *who = approver_of(c, e->walk_record, named->name, entry->type == ENTRY_DENY, scope);
         who->is_in_grant |= e->type != ENTRY_DENY;
+        who->is_revoked |= c->history.status != NULL && status_revokes(c->history.status, REVOKED_APPROVER, named->key);
 
         /* A node could name anybody, so the approver must be in the policy and must have signed. */
         if ((e->policy != NULL && !is_approver(&e->policy->policy, named)) || (notes.len > 0 && scope == SCOPE_UNKNOWN))
@@ -171,6 +181,20 @@ const char *walk_history_ending(const struct walk_record *p)
     return p->outcome != OUTCOME_GRANTED ? walk_history_ending_name(p->ending) : NULL;
 }
 
+/* The row keeps the cause from the entry with which that member had logged the ending. */
+static void pass_over_late_refusal(struct walk_record *p, const struct log_event *late)
+{
+    if (p->late_refusal_ms == 0 || late->time_ms < p->late_refusal_ms)
+        p->late_refusal_ms = late->time_ms;
+
+    for (size_t i = 0; p->denial == late && p->events[i] != late; i++) {
+        if (p->events[i]->type != ENTRY_DENY || p->events[i]->node != late->node)
+            continue;
+        p->denial = p->events[i];
+        p->denial_code = p->denial->code;
+    }
+}
+
 static int take_ending(struct walk_history *c, const struct log_event *e, const struct msg_entry *entry,
                        struct bytes packed, struct err *err)
 {
@@ -187,6 +211,9 @@ static int take_ending(struct walk_history *c, const struct log_event *e, const 
     WORDS_COPY_BYTES(reason, ending->reason);
     if (p->reason == NULL)
         p->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(reason, text)));
+
+    if (entry->approvers.count > 0 && rank_of(ending->ending) > 0 && ending->ending != REQUEST_REFUSED)
+        pass_over_late_refusal(p, e);
 
     if (rank_of(ending->ending) <= rank_of(p->ending))
         return 0;
