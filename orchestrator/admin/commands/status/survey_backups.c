@@ -33,10 +33,20 @@ static bool has_recent_fault(const struct survey *s, const struct survey_node *n
     return fault_ms > 0 && fault_ms + DAY_MS > s->now_ms;
 }
 
-/* A new backup could replace one that still has a missing key. */
-static bool has_unsaved_keys(const struct survey *s, const struct survey_node *n)
+static bool has_unsaved_keys(const struct survey_node *n)
 {
-    return health_report_counter(&n->status->status, "keys_unsaved") != 0 && !survey_keys_are_missing(s, n);
+    return health_report_counter(&n->status->status, "keys_unsaved") != 0;
+}
+
+static bool needs_new_backup(const struct survey *s, const struct survey_node *n)
+{
+    return has_unsaved_keys(n) && !survey_keys_are_missing(s, n);
+}
+
+/* An earlier backup may have the only copy of the missing key. */
+static bool needs_further_backup(const struct survey *s, const struct survey_node *n)
+{
+    return has_unsaved_keys(n) && survey_keys_are_missing(s, n);
 }
 
 static bool is_dated_ahead(const struct survey *s, const struct survey_node *n)
@@ -52,7 +62,8 @@ static bool is_local(const struct survey *s, const struct survey_node *n)
 
 static bool lacks_token(const struct survey *s, const struct survey_node *n)
 {
-    return health_report_counter(&n->status->status, "keys_left_to_vendor") != 0 && !has_unsaved_keys(s, n);
+    (void)s;
+    return health_report_counter(&n->status->status, "keys_left_to_vendor") != 0 && !has_unsaved_keys(n);
 }
 
 static const struct {
@@ -65,9 +76,12 @@ static const struct {
     {FINDING_DATA_BACKUP_DATED_AHEAD, is_dated_ahead, "the data backup of ",
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
-    {FINDING_KEY_BACKUP_MISSING, has_unsaved_keys, "the present keys of ",
+    {FINDING_KEY_BACKUP_MISSING, needs_new_backup, "the present keys of ",
      " were never backed up; run `enfilade node backup DIR` there. DIR then holds keys and the PIN, so encrypt it and "
      "move it off the host (manual: Back up)"},
+    {FINDING_KEY_BACKUP_MISSING, needs_further_backup, "the present keys of ",
+     " were never backed up; run `enfilade node backup DIR` there, and keep all earlier backups, because one may have "
+     "the missing key. Encrypt DIR, and move it off the host under a new name (manual: Back up)"},
     {FINDING_DATA_BACKUP_SAME_FILE_SYSTEM, is_local, "the data backup of ",
      " is on the same file system as the store, so both would be lost together"},
     {FINDING_KEY_BACKUP_WITHOUT_HSM, lacks_token, "the key backup of ",

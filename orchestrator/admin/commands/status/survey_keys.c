@@ -23,12 +23,12 @@ void survey_keys_find(struct survey *s)
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
         const struct access_names missing = list_keys(s, n, SURVEY_KEY_MISSING);
         if (missing.count > 0)
-            findings_add(
-                s, FINDING_TOKEN_KEY_MISSING, n,
-                "the HSM of %s lacks the key of %s. Keep all its key backups, and restore it from one that has the "
-                "key, or import the key again. If no copy is left, the owner removes the name with `enfilade "
-                "secret rm` (manual: Restore or move a node)",
-                n->entry->name, access_names_describe(&missing).text);
+            findings_add(s, FINDING_TOKEN_KEY_MISSING, n,
+                         "the HSM of %s lacks the key of %s. Make a further key backup that replaces none, because a "
+                         "restore removes newer keys. Then import the key again, or restore the node from a backup "
+                         "that has it. If no copy is left, the owner removes the name with `enfilade "
+                         "secret rm` (manual: Restore or move a node)",
+                         n->entry->name, access_names_describe(&missing).text);
 
         const struct access_names unknown = list_keys(s, n, SURVEY_KEY_UNKNOWN);
         if (unknown.count > 0)
