@@ -7,7 +7,9 @@
 #define KEY_PLACE_SOFTHSM "softhsm "         /* in SoftHSM, but not in that directory */
 #define KEY_PLACE_HSM "hsm "                 /* in any other module */
 
-/* With --fingerprints, such a line follows for each owner's key. It has the hex digits of context_key_fingerprint. */
+/* With --fingerprints, the first of these lines follows once, and the second for each owner's key, with the hex digits
+ * of context_key_fingerprint. */
+#define KEY_PLACES_WITH_FINGERPRINTS "with-fingerprints"
 #define KEY_PLACES_FINGERPRINT "fingerprint "
 
 /* `enfilade node reset` leaves this file in the directory of `init --out` if keys remain in an HSM. */

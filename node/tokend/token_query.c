@@ -43,6 +43,7 @@ static int list_tokens(const struct tokend_config *copy, struct vault *v, struct
 
 static void list_fingerprints(const struct vault *v, struct buf *out)
 {
+    buf_str(out, KEY_PLACES_WITH_FINGERPRINTS "\n");
     for (size_t i = 0; i < v->owner_key_count; i++) {
         uint8_t fingerprint[HASH_LEN];
         keys_owner_fingerprint(&v->owner_keys[i], fingerprint);

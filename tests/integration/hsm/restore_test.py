@@ -115,6 +115,45 @@ class Directory(unittest.TestCase):
         self.w.node("n3", "rotate", "pin")
         self.assertIn("the HSM no longer accepts", self.check("keys", code=5).out)
 
+    def test_the_hsm_returns_to_an_earlier_state(self):
+        w = self.w
+        self.configure("nss")
+        self.build()
+
+        def generate(name):
+            return w.node("n3", "key", name, "--policy", "frank").out.strip()
+
+        def save_hsm():
+            return {file: file.read_bytes() for file in self.token.dir.glob("*.db")}
+
+        def restore_hsm(saved):
+            w.node("n3", "stop")
+            for file, content in saved.items():
+                file.write_bytes(content)
+            w.node("n3", "start")
+
+        without_keys = save_hsm()
+        w.node("n3", "backup", "first")
+        for name in ("shop/a", "shop/b"):
+            w.on("frank", "secret", "put", name, "--token-key", generate(name))
+        with_keys = save_hsm()
+        with self.subTest("the vendor's backup may be newer"):
+            self.assertIn("keys that are newer than this backup", self.check("first").out)
+
+        restore_hsm(without_keys)
+        for backup in ("empty", "regenerated"):
+            with self.subTest(backup):
+                said = w.node("n3", "backup", backup).err
+                self.assertCountEqual(re.findall(r"lacked the key of (\S+) .*keep the vendor's earlier backup", said), ["shop/a", "shop/b"])
+                self.assertIn("replaces no earlier one", said)
+                self.assertCountEqual(json.loads(self.check(backup, code=5).out)["lost"], ["shop/a", "shop/b"])
+            generate("shop/a")
+
+        restore_hsm(with_keys)
+        self.assertIn("lacked the key of shop/a", self.check("regenerated").out)
+        self.assertNotIn("lacked", w.node("n3", "backup", "last").err)
+        self.assertNotRegex(self.check("last").out, "lacked|newer")
+
     def test_a_node_that_followed_the_manual_of_release_06(self):
         w = self.w
         self.configure("nss")

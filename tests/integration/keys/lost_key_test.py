@@ -31,6 +31,12 @@ class LostKey(unittest.TestCase):
     def findings(self, name, words=""):
         return [(row["state"], row["node"]) for row in findings_named(self.status(), name) if words in row["text"]]
 
+    def assert_further_backup_is_advised(self):
+        status = self.status()
+        [unsaved] = [row["text"] for row in findings_named(status, "key-backup-missing") if "n3" in row["text"]]
+        self.assertIn("keep all earlier backups", unsaved)
+        self.assertRegex(findings_named(status, "token-key-missing")[0]["text"], "further key backup.* Then .*restore.*Restore or move a node\\)$")
+
     def shown(self):
         return self.net.do("carol", "secret show release/app", code=None, seconds=90).out
 
@@ -77,12 +83,17 @@ class LostKey(unittest.TestCase):
         self.assertEqual(self.findings("token-key-unknown", "release/app"), [("ok", "n3")])
         self.assertIn("unknown whether n3 has the key", self.shown())
         self.sign()
+        with self.subTest("the check of a backup by release 0.9"):
+            self.assertIn("only the name of the key of release/app was compared", self.net.do("n3", "node backup --check newer").err)
 
     def step_2a_with_a_tokend_of_release_0_9_the_key_is_unknown(self):
         net, tokend = self.net, self.net.programs / "sbin/enfilade-tokend"
         tokend.unlink()
         shutil.copy(releases.programs("0.9") / tokend.name, tokend)
         renewing.restart(net, "n3")
+        with self.subTest("a backup while that program is installed"):
+            self.assertNotRegex(net.do("n3", "node backup mixed", seconds=90).err, "unknown option|lacks")
+            self.assertIn("only the name of the key", net.do("n3", "node backup --check mixed").err)
         setup_page.replace_programs(net.programs, BIN)
         self.sign()
         self.assertEqual(self.findings("token-key-unknown", "release/app"), [("ok", "n3")])
@@ -95,8 +106,8 @@ class LostKey(unittest.TestCase):
         with self.subTest("status"):
             self.assertEqual(self.findings("token-key-missing", "release/app"), [("degraded", "n3")])
             self.assertEqual(self.status()["state"], "outage")
-        with self.subTest("no advice to back up"):
-            self.assertEqual(self.findings("key-backup-missing", "n3"), [])
+        with self.subTest("the advice replaces no backup"):
+            self.assert_further_backup_is_advised()
         with self.subTest("secret show"):
             self.assertIn("No workload can open it now, because the HSM of n3 lacks the key", self.shown())
         with self.subTest("nobody is asked"):
@@ -122,6 +133,8 @@ class LostKey(unittest.TestCase):
         until(lambda: not self.findings("token-key-unknown"), 20, "n3 lists its keys again")
         with self.subTest("status"):
             self.assertEqual(self.findings("token-key-missing", "release/app"), [("degraded", "n3")])
+        with self.subTest("the new key has no backup"):
+            self.assert_further_backup_is_advised()
         with self.subTest("nobody is asked"):
             self.assertIn("its HSM lacks the key", self.net["web-1"].run(SIGN + " --wait-for-approval 3s", code=None).err)
         with self.subTest("a new backup"):
@@ -139,7 +152,9 @@ class LostKey(unittest.TestCase):
         self.assertEqual(self.findings("key-backup-missing", "n3"), [("warning", "")])
         self.sign()
         self.assertNotIn("lacks", self.back_up("last"))
-        self.assertIn("ok: 2 of 2 secrets would come back", self.net.do("n3", "node backup --check last").out)
+        check = self.net.do("n3", "node backup --check last")
+        self.assertIn("ok: 2 of 2 secrets would come back", check.out)
+        self.assertNotIn("only the name", check.err)
 
     def step_5_a_key_that_is_made_while_the_node_runs_is_never_missing(self):
         net = self.net

@@ -197,7 +197,8 @@ static void warn_of_vendor_keys(const struct host *h, struct bytes places)
     if (backup_places_has(places, KEY_PLACE_HSM))
         (void)fprintf(stderr,
                       "enfilade: warning: this backup holds none of the keys in the HSM of %s; back them up with the "
-                      "vendor's tool. `enfilade node backup --check` names them\n",
+                      "vendor's tool, into a new backup that replaces no earlier one. `enfilade node backup --check` "
+                      "names them\n",
                       h->name);
 }
 

@@ -84,8 +84,9 @@ static void compare_status_key(const struct host *here, const char *directory, s
 }
 
 /* The roster does not list the keys of `node key`. An older backup has no list of its labels, and only root gets the
- * token's. */
-static bool lacks_token_key(const struct host *here, const char *directory, struct bytes saved_places)
+ * token's. A hardware HSM's new key is no fault, because the vendor's backup may be newer than this one. */
+static bool lacks_token_key(const struct host *here, const char *directory, struct bytes saved_places,
+                            struct buf *notices)
 {
     CLEANUP(buf_done) struct buf places = {0};
     if (!here->is_hsm || !path_exists(directory, BACKUP_PLACES) || host_tokens_list(here, &places, NULL) != 0)
@@ -93,9 +94,15 @@ static bool lacks_token_key(const struct host *here, const char *directory, stru
     if (backup_places_has_new(buf_view(&places), KEY_PLACE_CONFIGURED, saved_places))
         return true;
 
-    const bool can_compare =
-        backup_places_has(saved_places, KEY_PLACES_FINGERPRINT) && !backup_places_has(saved_places, KEY_PLACE_HSM);
-    return can_compare && backup_places_has_new(buf_view(&places), KEY_PLACES_FINGERPRINT, saved_places);
+    const bool has_new_key = backup_places_has(saved_places, KEY_PLACES_WITH_FINGERPRINTS) &&
+                             backup_places_has_new(buf_view(&places), KEY_PLACES_FINGERPRINT, saved_places);
+    if (!has_new_key || !backup_places_has(saved_places, KEY_PLACE_HSM))
+        return has_new_key;
+
+    buf_printf(notices,
+               "the HSM of %s has keys that are newer than this backup: make sure that a vendor's backup has them\n",
+               here->name);
+    return false;
 }
 
 static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct bytes places,
@@ -116,7 +123,7 @@ static void compare_keys(const struct host *saved, const char *directory, struct
     }
 
     const bool lacks_node_key = present != NULL && !backup_keys_cover(keys, present);
-    if (lacks_node_key || (is_on_host && lacks_token_key(&here, directory, places)))
+    if (lacks_node_key || (is_on_host && lacks_token_key(&here, directory, places, &d->notices)))
         buf_printf(&d->faults, "the backup lacks keys that %s has now: " MAKE_NEW, saved->name);
     loader_close(&cache);
     host_close(&here);
@@ -175,38 +182,80 @@ static int notice_key_backup(void *notices, const char *path, const char *name, 
 struct saved_keys {
     struct host node;
     struct buf places;
-    struct buf missing; /* a line for each key that the node should have */
+    struct buf present;         /* a hardware HSM's places, if this is its host */
+    struct buf faults, notices; /* a line for each key */
 };
+
+static void list_present_keys(struct saved_keys *k)
+{
+    struct host here;
+    if (read_entry_on_host(&k->node, &here, &(struct err){0}) != 0 || host_tokens_list(&here, &k->present, NULL) != 0)
+        buf_done(&k->present);
+    host_close(&here);
+}
+
+/* If the HSM has the key again, so may a vendor's backup that is newer than this one. */
+static bool is_key_saved(struct saved_keys *k, const struct document *d)
+{
+    const struct bytes places = buf_view(&k->places), present = buf_view(&k->present);
+    const char *name = d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name;
+    if (backup_places_has_token_key(places, d)) {
+        if (!backup_places_has(places, KEY_PLACES_WITH_FINGERPRINTS))
+            buf_printf(&k->notices,
+                       "only the name of the key of %s was compared, because an earlier release made this backup: keep "
+                       "it, and make a further one once the host is upgraded\n",
+                       name);
+        return true;
+    }
+
+    if (!backup_places_has(places, KEY_PLACE_HSM)) {
+        buf_printf(&k->faults, "the backup lacks the key of %s, which %s should have: keep any backup that has it\n",
+                   name, k->node.name);
+        return false;
+    }
+
+    const bool is_back =
+        backup_places_has(present, KEY_PLACES_WITH_FINGERPRINTS) && backup_places_has_token_key(present, d);
+    buf_printf(is_back ? &k->notices : &k->faults,
+               "the HSM of %s lacked the key of %s when this backup was made: keep the vendor's earlier backups, "
+               "because one may have the only copy\n",
+               k->node.name, name);
+    return is_back;
+}
 
 /* A key that another node holds too may come back from that node's backup. */
 static bool is_key_lost(void *saved_keys, const struct document *d)
 {
     struct saved_keys *k = saved_keys;
-    if (!key_ids_is_due(d, k->node.name) || backup_places_has_token_key(buf_view(&k->places), d))
-        return false;
-
     const struct envelope *e = &d->envelope;
-    buf_printf(&k->missing, "the backup lacks the key of %s, which %s should have: keep any backup that has it\n",
-               e->secret_name[0] != '\0' ? e->secret_name : d->name, k->node.name);
-    return e->stages[e->stage_count - 1].count == 1;
+    return key_ids_is_due(d, k->node.name) && !is_key_saved(k, d) && e->stages[e->stage_count - 1].count == 1;
 }
 
-/* A backup of an earlier release has no list of its keys, and a hardware HSM's are in the vendor's backup. */
+/* An older backup has no list of its keys. A hardware HSM's list without fingerprints may be only a guess. */
 static int check_data_with_keys(const struct node_command *o, const char *directory, struct backup_check *ret,
                                 struct err *err)
 {
     struct saved_keys k = {.node.command = o};
     const bool has_list = host_config_identify(&k.node, path_in(directory, "node.yaml").text, &(struct err){0}) == 0 &&
                           file_read(path_in(directory, BACKUP_PLACES).text, KEY_PLACES_MAX, &k.places, NULL) == 0;
-    const bool holds_keys = has_list && !backup_places_has(buf_view(&k.places), KEY_PLACE_HSM);
+    const bool is_hardware = backup_places_has(buf_view(&k.places), KEY_PLACE_HSM);
+    const bool can_compare =
+        has_list && (!is_hardware || backup_places_has(buf_view(&k.places), KEY_PLACES_WITH_FINGERPRINTS));
+    if (can_compare && is_hardware && o->checks)
+        list_present_keys(&k);
+
+    buf_init(&k.faults, BACKUP_LIST_MAX);
+    buf_init(&k.notices, BACKUP_LIST_MAX);
     const struct backup_token_keys keys = {is_key_lost, &k};
+    const int rc = backup_check(path_in(directory, BACKUP_DATA).text, can_compare ? &keys : NULL, ret, err);
+    if (rc == 0) {
+        buf_put(&ret->damage.faults, buf_view(&k.faults));
+        buf_put(&ret->damage.notices, buf_view(&k.notices));
+    }
 
-    buf_init(&k.missing, BACKUP_LIST_MAX);
-    const int rc = backup_check(path_in(directory, BACKUP_DATA).text, holds_keys ? &keys : NULL, ret, err);
-    if (rc == 0)
-        buf_put(&ret->damage.faults, buf_view(&k.missing));
-
-    buf_done(&k.missing);
+    buf_done(&k.notices);
+    buf_done(&k.faults);
+    buf_done(&k.present);
     buf_done(&k.places);
     return rc;
 }

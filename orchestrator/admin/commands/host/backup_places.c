@@ -49,7 +49,7 @@ bool backup_places_has_token_key(struct bytes places, const struct document *env
 {
     uint8_t hash[HASH_LEN];
     char hex[2 * HASH_LEN + 1];
-    if (backup_places_has(places, KEY_PLACES_FINGERPRINT)) {
+    if (backup_places_has(places, KEY_PLACES_WITH_FINGERPRINTS)) {
         key_ids_fingerprint(envelope, hash);
         hex_encode(BYTES_OF(hash), hex);
     } else {
