@@ -22,6 +22,13 @@ is_host_healthy() {
 host_line() { docker logs "$(on_host container admin)" 2>&1 | grep -- '- {name: n8, fingerprint: '; }
 opens_with_host() { [ "$(inside workload enfilade secret get needs-n8)" = 'only through n8' ]; }
 
+has_host_verified_quote() {
+    local report
+    report=$(on_host inside admin enfilade node tpm-check --json)
+    printf '%s\n' "$report"
+    [[ $report = *'"enforces":true,"disagreements":0,'*'"name":"n8","state":"checked","used":true'* ]]
+}
+
 # A copy of SoftHSM under another name stands in for a vendor's module.
 write_host_files() {
     rm -rf "$work/host"
@@ -61,12 +68,13 @@ plan_with_line() { # LINE: puts it into Alice's network file, in place of an ear
 }
 
 host_joins() {
-    local owner
+    local owner quote
     write_host_files
     succeeds "the production host starts" host_compose up -d
     eventually "it prints its line for the network file" host_line
     same "it is not healthy before it is admitted" 1 "$(code_of on_host inside node /usr/libexec/enfilade/enter health)"
     owner=$(inside alice sed -n 's/.*name: dba, key: \(.*\)}/\1/p' network.yaml)
+    quote="{evidence: {format: tpm2, pcrs: [{index: 15, values: [\"$(printf %064d 0)\"]}]}}"
     inside alice tee policies/n8.yaml >/dev/null <<Y
 enfilade: policy/v1
 network: docker.example
@@ -75,13 +83,16 @@ operations: [open]
 owners: ["$owner"]
 chain_lifetime_s: 172800
 stages:
-  - {name: first, need: 1, operators: [op1, op2], audit: confirmed, factors: {device: enrolled}}
-  - {name: second, need: 1, operators: [op8], audit: confirmed, factors: {device: enrolled}}
+  - {name: first, need: 1, operators: [op1, op2], audit: confirmed, factors: {all: [{device: enrolled}, $quote]}}
+  - {name: second, need: 1, operators: [op8], audit: confirmed, factors: {all: [{device: enrolled}, $quote]}}
 Y
     sign_change "$(plan_with_line "$(host_line)")" alice carol dba
     eventually "its containers become healthy" is_host_healthy
     succeeds "the owner stores a secret that needs it" inside dba enfilade secret put needs-n8 --policy n8 < <(printf 'only through n8')
     eventually "that secret opens" opens_with_host
+    succeeds "its tokend enforces the TPM check, and has verified the quote" has_host_verified_quote
+    succeeds "the check is switched off" on_host inside admin enfilade node tpm-check off
+    succeeds "it is switched on again" on_host inside admin enfilade node tpm-check on
     on_host confinement admin tokend node signer
     same "its tokend has no network" none "$(docker inspect -f '{{.HostConfig.NetworkMode}}' "$(on_host container tokend)")"
     same "its roster entry names the vendor" 0 "$(code_of inside dba grep acme cache/roster.note)"
@@ -129,7 +140,9 @@ host_is_upgraded() {
     images=$(for s in admin tokend node signer; do docker inspect -f '{{.Config.Image}}' "$(on_host container $s)"; done)
     same "all its containers have that image" "$newer" "$(sort -u <<<"$images")"
     eventually "they become healthy" is_host_healthy
+    on_host inside tokend rm /var/lib/enfilade-tokend/tpm-check/used-n8
     eventually "the secret opens" opens_with_host
+    succeeds "its tokend still enforces the TPM check" has_host_verified_quote
 }
 
 host_is_restored() {
@@ -144,6 +157,7 @@ host_is_restored() {
     sign_change "$(plan_with_line "$line")" alice bob
     eventually "its containers become healthy" is_host_healthy
     eventually "the secret that needs it opens" opens_with_host
+    succeeds "the restored tokend enforces the TPM check" has_host_verified_quote
     succeeds "all logs verify" inside alice enfilade audit verify
     on_host inside admin rm -r /backup/keys /backup/data # they belong to root
 }
