@@ -11,78 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SLOW_EVIDENCE_MS 5000
-#define SLOW_LOOKUP_MS 2500
-
-/* ---- reporting */
-
-static void report_visit(struct attempt *a, int result, const char *detail, struct bytes denial_id,
-                         const struct harvested *g)
-{
-    uint64_t took_us = uv_hrtime() / 1000 - a->started_us;
-    struct walk *w = a->walk;
-    struct enf_visit v = {.stage = stage_of(w)->name,
-                          .node = member_of(a)->node,
-                          .stage_number = w->stage,
-                          .slot = member_of(a)->slot,
-                          .result = result,
-                          .detail = detail,
-                          .retry_after_ms = a->retry_after_ms,
-                          .milliseconds = (double)took_us / 1000.0};
-    a->retry_after_ms = 0;
-    report_add(&w->report, &v, denial_id, g);
-}
-
-/* The node was never asked, so the visit took none of its time. */
-static void report_no_evidence(struct attempt *a)
-{
-    a->started_us = uv_hrtime() / 1000;
-    report_visit(a, ERR_CLOSED, "the workload's own evidence was not ready", BYTES_NONE, NULL);
-}
-
-static void notify_waiting(const struct walk *w, const char *name, const char *news, const char *more)
-{
-    char text[ERR_TEXT_MAX + 64];
-    snprintf(text, sizeof(text), "%s%s", news, more);
-    if (w->in.notices != NULL)
-        notices_add(w->in.notices,
-                    &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = name, .text = text});
-}
-
-/* The visits' times leave out the wait for evidence and for lookups, so this explains a slow walk. */
-static void report_own_delays(const struct walk *w)
-{
-    char span[32];
-    snprintf(span, sizeof(span), "%llu s", (unsigned long long)(w->plan.quoted_ms / 1000));
-    if (w->plan.quoted_ms >= SLOW_EVIDENCE_MS)
-        notify_waiting(w, "attester", "this workload's attester took ", span);
-    if (w->plan.lookup_ms >= SLOW_LOOKUP_MS)
-        notify_waiting(w, "network", "the lookup of a node's name was slow", "; check this host's name servers");
-}
-
-/* The lookup of a name is this host's own delay, and so no part of the visit's time. */
-static void note_lookup(struct attempt *a)
-{
-    struct plan *plan = &a->walk->plan;
-    const uint64_t known_ms = plan->members[a->member].lookup_ms;
-    const uint64_t ms = a->client != NULL ? client_lookup_ms(a->client) : 0;
-    if (ms <= known_ms)
-        return;
-
-    a->started_us = min_u64(a->started_us + (ms - known_ms) * 1000, uv_hrtime() / 1000);
-    plan_lookup(plan, a->member, ms);
-}
+/* ---- ends */
 
 static void note_health(const struct attempt *a, bool down)
 {
     node_hints_record(a->walk->in.health, member_of(a)->node, down, 0, uv_now(a->walk->in.loop));
 }
 
-/* ---- ends */
-
 static void attempt_stop(struct attempt *a)
 {
-    note_lookup(a);
+    walk_report_lookup(a);
     client_free(a->client);
     a->client = NULL;
     a->again_ms = 0;
@@ -94,16 +32,16 @@ static void stop_all(struct walk *w, const char *why)
     for (unsigned i = 0; i < w->plan.count; i++) {
         if (w->plan.members[i].state != PLAN_RUNNING)
             continue;
-        note_lookup(&w->attempts[i]);
+        walk_report_lookup(&w->attempts[i]);
         if (plan_is_late(&w->plan, i, uv_now(w->in.loop) - w->plan.members[i].lookup_ms))
             note_health(&w->attempts[i], true);
 
         const bool lacks_evidence = client_awaits_evidence(w->attempts[i].client) || w->attempts[i].again_ms != 0;
         attempt_stop(&w->attempts[i]);
         if (lacks_evidence)
-            report_no_evidence(&w->attempts[i]);
+            walk_report_no_evidence(&w->attempts[i]);
         else
-            report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
+            walk_report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
         w->plan.members[i].state = PLAN_FAILED;
     }
 }
@@ -160,7 +98,7 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     a->lacked_quorum = lacks_quorum;
     a->disagrees = walk_may_be_outdated(why->code);
     if (!is_again)
-        report_visit(a, why->code, why->text, denial_id, NULL);
+        walk_report_visit(a, why->code, why->text, denial_id, NULL);
     a->retry_after_ms = 0;
 
     if (turned_away) /* a node that has no room for a connection cannot answer Busy */
@@ -386,7 +324,7 @@ static void on_alive(void *arg, uint64_t quiet_until_ms)
     if (m->since_ms > now) /* it has waited for our attester, which is no part of the visit's time */
         a->started_us = min_u64(a->started_us + (now - m->quoting_from_ms) * 1000, uv_hrtime() / 1000);
 
-    note_lookup(a);
+    walk_report_lookup(a);
     walk_backoff_answered(a, false);
     plan_alive(&w->plan, a->member, now);
     if (quiet_until_ms > now)
@@ -479,7 +417,7 @@ static void on_no_evidence(void *arg, const struct err *why)
         return;
     }
 
-    notify_waiting(w, "attester", why->text, "; trying again until the deadline");
+    walk_report_waiting(w, "attester", why->text, "; trying again until the deadline");
     walk_step(w);
 }
 
@@ -529,7 +467,7 @@ static void accept_grant(struct attempt *a, const struct harvested *g)
     note_health(a, false);
     walk_backoff_answered(a, true);
     plan_got(&w->plan, a->member);
-    report_visit(a, 0, g->factors, BYTES_NONE, g);
+    walk_report_visit(a, 0, g->factors, BYTES_NONE, g);
 }
 
 static void on_release(void *arg, const struct msg_release *release)
@@ -693,7 +631,7 @@ static void stage_done(struct walk *w)
 {
     route_passed(w->in.route, w->stage - 1, &w->plan);
     stop_all(w, "no longer needed");
-    report_own_delays(w);
+    walk_report_own_delays(w);
     int rc = walk_grants_combine(w);
     if (rc != 0 || w->stage == w->in.chain->chain.stage_count) {
         walk_finish(w, rc);
@@ -719,7 +657,7 @@ static void give_up_member(struct walk *w, unsigned member, int code)
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "no answer in time");
     note_health(a, true);
-    report_visit(a, code, a->why, BYTES_NONE, NULL);
+    walk_report_visit(a, code, a->why, BYTES_NONE, NULL);
 }
 
 /* Starts the visits that have paused for long enough after our attester failed. Returns when the next one is due. */
@@ -744,7 +682,7 @@ static void walk_step(struct walk *w)
         uint64_t now = uv_now(w->in.loop);
         const uint64_t again_ms = resume_attempts(w, now);
         for (unsigned i = 0; i < w->plan.count; i++)
-            note_lookup(&w->attempts[i]);
+            walk_report_lookup(&w->attempts[i]);
         walk_backoff_seek_other_chain(w);
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {
