@@ -113,6 +113,10 @@ set_tests_properties(structure structure.calls structure.self-test PROPERTIES LA
 add_test(NAME promises COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_promises)
 set_tests_properties(promises PROPERTIES LABELS unit)
 
+# The sizes in ARCHITECTURE.md are current, and the code that enforces a policy is within its limit.
+add_test(NAME sizes COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/sizes --check)
+set_tests_properties(sizes PROPERTIES LABELS unit)
+
 # What the process that holds the PIN, the thin program and the library may contain.
 function(enf_check_program name target what)
   add_test(NAME ${name}.${what} COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/check_program ${what} $<TARGET_FILE:${target}> ${ARGN}
