@@ -84,6 +84,9 @@ static int check_log_keys(const struct offer *o, const struct document *d, struc
  * missed a roster cannot judge that. */
 static int check_roster(const struct offer *o, const struct document *held, const struct document *d, struct err *err)
 {
+    if (shelf_is_exempt(o->s, SHELF_SKIPS_LOG_AND_TLS_RULES))
+        return 0;
+
     TRY(check_log_keys(o, d, err));
     const bool is_consecutive = held != NULL && d->version == held->version + 1;
 
@@ -107,7 +110,7 @@ static int check_inventory(const struct shelf *s, const struct document *held, c
         TRY(rc);
     }
 
-    if (last == NULL || status == NULL)
+    if (last == NULL || status == NULL || shelf_is_exempt(s, SHELF_SKIPS_LOG_AND_TLS_RULES))
         return 0;
     return succession_revoked(last, d, status, err);
 }

@@ -33,6 +33,10 @@ enum shelf_exemption {
      * that an earlier release has accepted. */
     SHELF_SKIPS_LOG_KEYS_AFTER_GAP = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD | SHELF_TPM_LIST,
 
+    /* It does not check that a roster keeps the logs safe, or that an inventory keeps its revoked workloads. It uses
+     * neither the logs nor the workloads' TLS keys, and after a gap it may lack the documents that allowed a change. */
+    SHELF_SKIPS_LOG_AND_TLS_RULES = SHELF_TPM_LIST,
+
     /* It keeps repair records that its roster does not confirm, because the right roster may arrive later. They do not
      * count until then. A node stores and forwards what it accepts. */
     SHELF_KEEPS_PENDING_REPAIRS = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD,

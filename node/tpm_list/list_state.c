@@ -116,13 +116,6 @@ static void offer_type(struct building *b, enum document_type type)
         (void)err_set(&b->refusal, rc, "%s", why.text);
 }
 
-static void offer_handed(struct building *b)
-{
-    b->refusal = (struct err){0};
-    for (size_t i = 0; i < COUNT_OF(order); i++)
-        offer_type(b, order[i]);
-}
-
 /* Any copy with the hash that the status names will do, if the root's policy keys have signed it. */
 static void offer_policies(struct building *b, const struct status *status)
 {
@@ -142,6 +135,12 @@ static int check_fresh(const struct building *b, struct err *err)
     const bool ignores_time = status != NULL && mutant("TPM_LIST_EXPIRED");
     const int rc = shelf_fresh(b->shelf, ignores_time ? status->issued_ms : b->in->now_ms, err);
 
+    if (b->refusal.code == ERR_THRESHOLD && !b->in->has_list)
+        return err_set(err, ERR_THRESHOLD,
+                       "the node's documents do not follow from the host's directory of documents. If its status or "
+                       "inventory is very old, replace them with the current ones, and " RESET_ADVICE ": %s",
+                       b->refusal.text);
+
     /* Otherwise the node would believe that a list of the older documents is current. */
     if (b->refusal.code != 0)
         return err_set(err, b->refusal.code, "%s", b->refusal.text);
@@ -152,11 +151,8 @@ static int build(struct building *b, struct err *err)
 {
     TRY(collect(b, err));
     TRY(restore_trusted(b, err));
-
-    /* An inventory is judged by the last status, so a refused one may follow from the new status. */
-    offer_handed(b);
-    if (b->refusal.code != 0)
-        offer_handed(b);
+    for (size_t i = 0; i < COUNT_OF(order); i++)
+        offer_type(b, order[i]);
 
     TRY(check_fresh(b, err));
     offer_policies(b, &shelf_status(b->shelf)->status);

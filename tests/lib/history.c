@@ -586,7 +586,7 @@ static const struct step {
     {"remove_policy", remove_policy, 1},
     {"return_to_older_policy", return_to_older_policy, 1},
     {"renew_root_and_roster", renew_root_and_roster, 1},
-    {"exchange_mirrors", exchange_mirrors, 0},
+    {"exchange_mirrors", exchange_mirrors, 1},
     {"replace_key", replace_key, 2},
     {"restart_numbering", restart_numbering, 1},
     {"reset_clock", reset_clock, 1},

@@ -348,10 +348,50 @@ static void it_misses_a_drop_and_a_new_root_key(void **state)
     assert_follows();
 }
 
+static void it_misses_a_reused_id_and_a_new_inventory_key(void **state)
+{
+    (void)state;
+    history_take(&past, "revoke", WEB_0);
+    assert_follows();
+
+    history_take(&past, "drop", WEB_0);
+    history_take(&past, "enroll", WEB_0);
+    history_take(&past, "revoke", WEB_0);
+    history_take(&past, "replace_key", ROLE_INVENTORY);
+    assert_follows();
+}
+
+static void its_directory_has_the_former_key_of_a_revoked_workload(void **state)
+{
+    (void)state;
+    history_take(&past, "revoke", WEB_0);
+    copy_documents(&away.directory, past.node);
+
+    history_take(&past, "drop", WEB_0);
+    history_take(&past, "replace_workload_key", DB_0);
+    history_take(&past, "revoke", DB_0);
+    history_take(&past, "replace_key", ROLE_INVENTORY);
+    fetch_roots(&away.directory, past.node);
+    assert_follows();
+}
+
+static void it_misses_new_mirrors_and_a_new_root_key(void **state)
+{
+    (void)state;
+    assert_follows();
+
+    history_take(&past, "exchange_mirrors", 0);
+    history_take(&past, "replace_key", ROLE_ROOT);
+    assert_follows();
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(it_misses_a_drop_and_a_new_root_key, begin, end),
+        cmocka_unit_test_setup_teardown(it_misses_a_reused_id_and_a_new_inventory_key, begin, end),
+        cmocka_unit_test_setup_teardown(its_directory_has_the_former_key_of_a_revoked_workload, begin, end),
+        cmocka_unit_test_setup_teardown(it_misses_new_mirrors_and_a_new_root_key, begin, end),
         cmocka_unit_test(the_list_has_the_documents_of_a_fresh_node),
     };
     if (argc > 1)
