@@ -64,7 +64,8 @@ static void put_policy(const char *name, const struct document *policy, const st
     }
 }
 
-static uint32_t put_policies(const struct shelf *s, const char *node, const struct tpm_list *l, struct buf *out)
+static uint32_t put_policies(const struct shelf *s, const char *node, uint64_t now_ms, const struct tpm_list *l,
+                             struct buf *out)
 {
     const struct document *status = shelf_status(s);
     uint32_t count = 0;
@@ -75,7 +76,11 @@ static uint32_t put_policies(const struct shelf *s, const char *node, const stru
         if (status_halts(status, bytes_str(node), bytes_str(e->name)) && !mutant("TPM_LIST_HALTED"))
             continue;
 
-        put_policy(e->name, shelf_policy_of_entry(s, e), l, out);
+        const struct document *policy = shelf_policy_of_entry(s, e);
+        if (policy != NULL && policy->expires_ms <= now_ms && !mutant("TPM_LIST_ENDED"))
+            continue;
+
+        put_policy(e->name, policy, l, out);
         count++;
     }
     return count;
@@ -95,7 +100,7 @@ static int write_list(const struct shelf *s, const char *node, uint64_t now_ms, 
 
     CLEANUP(buf_done) struct buf policies;
     buf_init(&policies, TPM_LIST_FILE_MAX);
-    const uint32_t policy_count = put_policies(s, node, &l, &policies);
+    const uint32_t policy_count = put_policies(s, node, now_ms, &l, &policies);
     if (!buf_ok(&keys) || !buf_ok(&policies))
         return err_nomem(err);
 

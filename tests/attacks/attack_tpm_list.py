@@ -119,6 +119,21 @@ class Removals(Case):
         self.assert_stays_out("web-1", self.shop, ["c1"], f"halt policy/{self.shop['policy']}")
         self.assert_needs("TPM_LIST_HALTED", [], self.shop, "web-1")
 
+    def step_8_a_policy_reaches_its_end_date(self):
+        net = self.net
+        self.change(SIGNERS, "add --team pay/=carol --workloads web-1 --for pay/")
+        net.do("carol", "secret put pay/key", stdin=VALUE.encode())
+        pay = net.envelope("pay/key")
+
+        net.export("carol")
+        net["carol"].run(f"echo expires: $(date -u -d '+1 day' +%FT%TZ) >>exported/policies/{pay['policy']}.yaml")
+        net.do("carol", "plan exported/network.yaml", seconds=90)
+        self.change(("carol", "alice"), f"change sign {net.change}")
+        self.assertEqual(shares(net, pay, "web-1"), members_of(pay))
+
+        net.pass_time(36 * 3600)
+        self.assert_needs("TPM_LIST_ENDED", net.documents(), pay, "web-1")
+
 
 @story
 class FirstRoot(Case):
