@@ -34,7 +34,7 @@ enum tpm_check_attempt {
     TPM_ATTEMPT_NONE,  /* The node does not know the check. */
     TPM_ATTEMPT_FIRST, /* After a refusal, the node hands over its documents and asks again. */
     TPM_ATTEMPT_LAST,
-    TPM_ATTEMPT_UNLISTED, /* The workload passes this stage, but can never pass another one, and so is not listed. */
+    TPM_ATTEMPT_UNLISTED, /* The workload can never pass another stage, or tokend is still making its list. */
 };
 
 enum tpm_check_mode {

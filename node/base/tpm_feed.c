@@ -117,6 +117,7 @@ static void end_waits(struct feed *f, uint64_t until_ms)
 
     for (struct tpm_feed_wait *w; (w = ended) != NULL;) {
         ended = w->next;
+        w->has_timed_out = until_ms != UINT64_MAX;
         w->done(w->arg);
     }
 }
@@ -161,6 +162,13 @@ static void send_documents(struct feed *f, bool is_known_to_tokend)
     handover_send(f->running, bundle);
 }
 
+/* tokend opens its main socket last, and removes it first. A request that is made meanwhile goes to the next tokend,
+ * and so must keep its quote. */
+static bool is_tokend_away(const struct feed *f)
+{
+    return stat(f->node->config->socket, &(struct stat){0}) != 0;
+}
+
 static void begin_if_due(struct feed *f, bool is_forced)
 {
     if (f->running != NULL || f->stopped != NULL || mutant("LIE_DOCUMENTS"))
@@ -174,11 +182,12 @@ static void begin_if_due(struct feed *f, bool is_forced)
 
     f->begun = now;
     const int rc = handover_open(f->loop, f->path, f->node->config->token_uid, on_handed_over, f, &f->running);
-    f->is_wanted = rc != ERR_NOT_FOUND;
+    if (rc != ERR_NOT_FOUND || !is_tokend_away(f))
+        f->is_wanted = rc != ERR_NOT_FOUND;
     if (rc == 0)
         send_documents(f, is_same && !is_forced && f->failure_count == 0);
     else
-        note_result(f, !f->is_wanted);
+        note_result(f, rc == ERR_NOT_FOUND);
 }
 
 /* ---- the table */

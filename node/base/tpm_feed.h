@@ -12,7 +12,8 @@
 struct tpm_feed_wait {
     void (*done)(void *arg);
     void *arg;
-    uint64_t until_ms; /* these two are the feed's */
+    bool has_timed_out; /* the feed sets it if the handover was still running */
+    uint64_t until_ms;  /* these two are the feed's */
     struct tpm_feed_wait *next;
 };
 

@@ -14,7 +14,8 @@ void visit_quote_keep(void *visit, const struct appraise_evidence *e, const stru
 static enum tpm_check_attempt next_attempt(const struct visit *v)
 {
     const struct policy *p = &v->policy->policy;
-    if (v->device != NULL && !tpm_policy_may_admit(p, v->device->id) && tpm_policy_is_checked(p))
+    const bool is_omitted = v->device != NULL && !tpm_policy_may_admit(p, v->device->id) && tpm_policy_is_checked(p);
+    if (is_omitted || v->handover.has_timed_out)
         return TPM_ATTEMPT_UNLISTED;
     return v->has_been_refused ? TPM_ATTEMPT_LAST : TPM_ATTEMPT_FIRST;
 }
@@ -41,6 +42,8 @@ void visit_quote_take_refusal(struct visit *v, const struct err *why)
 {
     if (v->attempt == TPM_ATTEMPT_FIRST)
         v->has_been_refused = true;
+    else if (v->handover.has_timed_out)
+        (void)err_set(&v->err, ERR_BUSY, "tokend is still making the list for its TPM check");
     else if (v->attempt == TPM_ATTEMPT_UNLISTED)
         (void)err_set(&v->err, ERR_DEVICE, "policy %s admits %s to this stage, but not to all its stages",
                       v->policy->name, v->device->id);

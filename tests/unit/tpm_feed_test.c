@@ -231,6 +231,19 @@ static void an_older_tokend_gets_no_quotes(void **state)
     assert_true(tpm_feed_is_wanted(feed));
 }
 
+static void requests_keep_their_quotes_while_tokend_restarts(void **state)
+{
+    (void)state;
+    assert_true(tpm_feed_is_wanted(feed));
+    assert_int_equal(unlink(config.socket), 0);
+    tokend.restarts++;
+    tokend.open_code = ERR_NOT_FOUND;
+
+    const bool is_wanted = tpm_feed_is_wanted(feed);
+    assert_int_equal(close(creat(config.socket, 0600)), 0);
+    assert_true(is_wanted);
+}
+
 static void failures_are_retried_at_growing_intervals(void **state)
 {
     (void)state;
@@ -304,6 +317,7 @@ int main(void)
         CASE(a_new_tokend_gets_everything_before_the_next_request),
         CASE(root_asks_for_everything_by_touching_the_socket),
         CASE(an_older_tokend_gets_no_quotes),
+        CASE(requests_keep_their_quotes_while_tokend_restarts),
         CASE(failures_are_retried_at_growing_intervals),
         CASE(refusals_cause_one_handover_a_second),
         CASE(a_wait_ends_once_although_tokend_hangs),
@@ -315,10 +329,12 @@ int main(void)
     assert_non_null(mkdtemp(directory));
     (void)snprintf(socket, sizeof(socket), "%s/tokend", directory);
     config.socket = socket;
+    assert_int_equal(close(creat(socket, 0600)), 0);
 
     network_init(&net);
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     network_done(&net);
+    (void)unlink(socket);
     (void)rmdir(directory);
     return failed;
 }

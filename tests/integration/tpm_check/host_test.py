@@ -80,6 +80,24 @@ class Joined(Case):
         tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
         self.assertEqual(self.disagreements(), 0)
 
+    def step_4a_a_slow_list_delays_a_new_workload_and_is_no_disagreement(self):
+        net = self.net
+        locks = [net[node].start(f"flock {DIRECTORY} sh -c 'echo locked; until [ -e unlock ]; do sleep 0.1; done'") for node in NODES]
+        until(lambda: all("locked" in job.output() for job in locks), 10, "no list can be replaced")
+        net.enroll(net.add("web-3", 201), f"enfilade enroll {net.invitation} --tcti device:/dev/tpmrm0")
+        net.each(["alice", "carol"], "add --workloads web-3")
+        net.finish_enrolling()
+
+        def busy_count(node):
+            return json.loads(net.do(node, "network status --local --json", code=None).out)[0]["counters"]["busy"]
+        opening = net["web-3"].start(f"enfilade secret get {setup_page.NAME}")
+        until(lambda: any(map(busy_count, NODES)) or opening.has_ended(), 30, "a node has given up waiting for its tokend")
+        for node in NODES:
+            net[node].run("touch unlock")
+        self.assertEqual((opening.wait().out, self.disagreements()), (setup_page.VALUE, 0))
+
+        net.do("c1", "revoke web-3")
+
     def step_5_a_repeated_join_keeps_the_mode(self):
         tpm_checks.switch(self.net, "off", ["n1"])
         join = next(what for what, _ in self.net.transcript if what.startswith("n1: enfilade node join"))
