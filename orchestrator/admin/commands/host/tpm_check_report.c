@@ -167,10 +167,12 @@ static void write_advice(const struct facts *f, struct buf *out)
                 "same release: restart them with `enfilade node stop` and `enfilade node start`. If that does not "
                 "help, tokend's log says why.\n");
     else if (has_recent_disagreement(f))
-        buf_str(out,
-                "The node has asked for a release that this list does not allow, and tokend's log says why. It may "
-                "be compromised. If your own workloads are refused, make sure that the node and tokend are of the "
-                "same release, and then run " RESET ".\n");
+        buf_str(
+            out,
+            "The node has asked for a release that this list does not allow, and tokend's log says why. It may "
+            "be compromised. If your own workloads are refused, restart the node and tokend with `enfilade node "
+            "stop` and `enfilade node start`, so that they are of the same release. If that does not help, run " RESET
+            ".\n");
 
     if (f->enforces && has_recent_disagreement(f))
         buf_str(out, "Switch the check off only as a last resort, because compromised nodes can fake such a fault.\n");
@@ -182,8 +184,7 @@ static void write_text(const struct facts *f, enum node_change change, struct bu
     if (change == NODE_CHANGED)
         buf_str(out,
                 "Compare that hash with the end of what `enfilade invite` prints on an administrator's machine.\n");
-    else
-        write_policies(f, out);
+    write_policies(f, out);
 
     if (change == NODE_CHANGED || !f->enforces) {
         write_unused(f, out);

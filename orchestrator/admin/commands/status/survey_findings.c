@@ -104,6 +104,14 @@ static void find_counts_fault(struct survey *s, const struct survey_node *n)
                      "the tokend of %s has no room to count further secrets by their ids; look for a break-in as "
                      "emergencies.md says, and enlarge its file `" COUNTS_FILE "`",
                      n->entry->name);
+    else if (state != COUNTS_OK && s->remote->nodes[n - s->nodes]->level < LEVEL_TPM_CHECK)
+        findings_add(
+            s, FINDING_TOKEND_RECORD_FAILING, n,
+            "the tokend of %s cannot count its releases, or it enforces the TPM check and refuses the requests of that "
+            "older node. Run `enfilade node stop` and `enfilade node start` there, which may leave secrets without a "
+            "spare node for a moment. If the finding stays, give tokend a place for its file `" COUNTS_FILE
+            "` as its log says",
+            n->entry->name);
     else if (state != COUNTS_OK)
         findings_add(
             s, FINDING_TOKEND_RECORD_FAILING, n,
