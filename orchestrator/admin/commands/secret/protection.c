@@ -79,8 +79,10 @@ void protection_write(const struct survey *s, const struct document *envelope, c
 
     buf_str(out, "\nIf enfilade-node is taken over on every node\n");
     if (is_protected(s, envelope, p))
-        buf_str(out, "  The TPM check protects it, unless it was ever under a policy that did not demand an enrolled "
-                     "TPM. The nodes report this themselves.\n");
+        buf_str(
+            out,
+            "  The TPM check protects it, unless its value was ever under a policy that did not demand an enrolled "
+            "TPM, or had shares on further nodes that do not enforce the check. The nodes report this themselves.\n");
     else if (!tpm_policy_is_checked(p))
         buf_printf(out, "  It is not protected, because a stage of policy %s can be passed without an enrolled TPM.\n",
                    p->name);
