@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_rows.h"
@@ -285,9 +286,10 @@ static void describe_gains(const struct compared *both, const struct compared_po
 static void describe_losses(const struct compared_policy *p, const struct difference *d, struct change_words *w)
 {
     const struct description secrets = secrets_of(p->version[BEFORE], p->prefixes[BEFORE]);
+    const bool is_old = policy_prefix_of(p->version[BEFORE]).is_old;
     if (d->lost.count > 0)
-        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s.", access_names_describe(&d->lost).text,
-                         secrets.text);
+        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s%s.", access_names_describe(&d->lost).text,
+                         secrets.text, is_old ? ", as far as values are still under that old policy" : "");
     access_subjects_each(&p->version[BEFORE]->policy, NULL, describe_subject,
                          &(struct subject_comparison){p->version[AFTER], "no longer", secrets.text, w});
     if (admits_unenrolled(p->version[BEFORE]) && !admits_unenrolled(p->version[AFTER]))
