@@ -199,7 +199,7 @@ class Jumps(unittest.TestCase):
         w.set_wrong(SERVERS, 31 * DAY)
         status = self.status().out
         self.assertRegex(status, "each of c1.* has a clock that jumped")
-        self.assertEqual((status.count("has a clock"), status.count("this machine")), (1, 0), status)
+        self.assertEqual((status.count("has a clock"), status.count("this machine's")), (1, 0), status)
         w.set_wrong(SERVERS, 0)
 
         w.set_wrong(NODES, 31 * DAY)

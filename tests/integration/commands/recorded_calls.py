@@ -11,6 +11,8 @@ RECORDER = pathlib.Path(__file__).with_name("record_calls.sh")
 GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"
 # The first `put` runs while the nodes start, and these arrays show which of them were ready. Only their presence is compared.
 DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
+# Releases before 0.10 sometimes list an applied change as outdated, which upgrading.md names as a wrong result.
+CORRECTED = ('out.changes[].state = "outdated"',)
 
 
 class Call(NamedTuple):
@@ -83,4 +85,4 @@ def differences(old_calls, new_calls):
         if new.code != old.code:
             yield old.command, f"exits with {new.code}, not {old.code}"
         else:
-            yield from ((old.command, f"lacks {lost}") for lost in old.facts if lost not in new.facts)
+            yield from ((old.command, f"lacks {lost}") for lost in old.facts if lost not in (*new.facts, *CORRECTED))

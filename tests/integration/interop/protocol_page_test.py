@@ -10,7 +10,7 @@ from enfilade_ref import repair
 
 PAGE = (world.TOP / "proto/PROTOCOL.md").read_text()
 # These files stay on one host, and are no part of the protocol.
-LOCAL_FILES = {"agent", "audit-cursor", "backup-contents", "cases", "client", "consent", "network-file", "node", "spec", "tokend"}
+LOCAL_FILES = {"tpm-list", "agent", "audit-cursor", "backup-contents", "cases", "client", "consent", "network-file", "node", "spec", "tokend"}
 
 
 def source(name):
