@@ -116,12 +116,12 @@ class Removals(Case):
             self.assertEqual(obtained(), {"n1"})
 
     def step_7_halt_a_policy(self):
+        self.change(SIGNERS, "add --team pay/=carol --workloads web-1 --for pay/")  # for the next step
         self.assert_stays_out("web-1", self.shop, ["c1"], f"halt policy/{self.shop['policy']}")
         self.assert_needs("TPM_LIST_HALTED", [], self.shop, "web-1")
 
     def step_8_a_policy_reaches_its_end_date(self):
         net = self.net
-        self.change(SIGNERS, "add --team pay/=carol --workloads web-1 --for pay/")
         net.do("carol", "secret put pay/key", stdin=VALUE.encode())
         pay = net.envelope("pay/key")
 
