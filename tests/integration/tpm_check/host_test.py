@@ -159,7 +159,8 @@ class Reported(Case):
         return {name: int(value) for name, value in re.findall(r"(?m)^enfilade_tpm_check_(\w+) (\d+)$", page)}
 
     def step_1_a_secret_is_protected_until_enough_members_only_count(self):
-        until(lambda: self.protection()[0] == {"protected": True, "policy_checked": True, "not_enforcing": []}, 30, "all nodes report that they enforce")
+        protected = {"protected": True, "policy_checked": True, "not_enforcing": []}
+        until(lambda: self.protection()[0] == protected, 30, "all nodes report that they enforce")
         self.assertIn("The nodes report this themselves", self.protection()[1])
         self.assertEqual(self.findings(), [])
         self.assertEqual(self.metrics(), {"enforced": 1, "list_stale": 0, "disagreements_total": 0, "disagreed": 0})
@@ -185,7 +186,8 @@ class Reported(Case):
         shutdown.expects_disagreements = True
         self.net["n1"].run(f"truncate --size 100 {DIRECTORY}/list")
         until(lambda: self.net.opens() and tpm_checks.state(self.net, "n1")["disagreements"], 60, "a walk visits n1")
-        until(lambda: self.findings() == [("tpm-check-disagreement", "n1", "warning"), ("tpm-check-list-stale", "n1", "degraded")], 30, "status reports both")
+        both = [("tpm-check-disagreement", "n1", "warning"), ("tpm-check-list-stale", "n1", "degraded")]
+        until(lambda: self.findings() == both, 30, "status reports both")
         self.assertEqual(self.metrics() | {"disagreements_total": 0}, {"enforced": 1, "list_stale": 1, "disagreements_total": 0, "disagreed": 1})
         self.assertNotIn("tpm-check off", Follower(self.net).status("alice"))
 
