@@ -23,8 +23,8 @@ SCHEMAS = {  # page: section: the directory whose source has its keys, and a wor
     "formats": {name: ("common", f"schema {name}_schema = ") for name in ("envelope", "status", "record")}}
 FORMATS = TOP / "common/documents/FORMATS.md"  # of the documents that nobody writes by hand
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
-RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
-                    r"|\blevels? [1-9]\b|--level\b")
+RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\d?\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
+                    r"|\blevels? [1-9]\d?\b|--level\b")
 OUTPUT_TERMS = ("roster", "inventory", "holder", "denial", "token key")  # everyday commands print them
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 

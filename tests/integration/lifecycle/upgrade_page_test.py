@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# upgrade_page_test: a network of release 0.8 has that release's faults. Its people follow each instruction of upgrading.md, and then go back.
+# upgrade_page_test: networks of releases 0.9 and 0.8 have those releases' faults. Their people follow the manual's upgrade, and then go back.
 """The machines have no systemd. tests/integration/packages runs the page's commands for it, and tests/integration/monitoring loads the alerts."""
 import datetime
 import json
@@ -8,10 +8,13 @@ import sys
 import textwrap
 import unittest
 
+import hardware_keys
 import machines
 import releases
 import setup_page
+import tpm_checks
 import world
+from finding_names import findings_named
 from setup_page import NAME, VALUE, Opening, blocks_of
 from story import story
 
@@ -19,30 +22,114 @@ sys.path.append(str(world.TOP / "tests/integration/applications"))
 from applications import Applications  # noqa: E402
 
 PAGE = (world.TOP / "deploy/manual/upgrading.md").read_text()
-WORKLOADS, APPROVERS, REPORT = map(textwrap.dedent, re.findall(r"(?ms)^ +```sh host\n(.*?)^ +```$", PAGE))
+SECTION_08 = "If you used release 0.8 or earlier"
+STEPS_08 = (world.TOP / "deploy/manual/reference/earlier-releases.md").read_text().split(f"\n## {SECTION_08}\n")[1].split("\n## ")[0]
+WORKLOADS, APPROVERS, REPORT = map(textwrap.dedent, re.findall(r"(?ms)^ +```sh host\n(.*?)^ +```$", STEPS_08))
 RESTART = "; ".join(re.search(r"without systemd, run `(.*?)` and then `(.*?)`", PAGE).groups())
 FEED = re.search(r"(?m)^ExecStart=(.*)", (world.TOP / "deploy/systemd/enfilade-audit.service").read_text())[1]
 PAIRS = "add --workloads web-2 --for shop/ --workloads mail-1 --for mail/"
 SIGN = "enfilade sign release/app --in /etc/passwd >signature; openssl dgst -sha256 -verify old.pem -signature signature /etc/passwd"
+ADD_WORKLOAD = "add --workloads web-2 --for shop/"
 
 
-@story
-class UpgradePage(unittest.TestCase):
+def release_under(heading):
+    return re.search(r"%s_([\d.]+)\+", blocks_of(heading, "upgrading")[-1])[1]
+
+
+class Fido2Applications(Applications, hardware_keys.Fido2Network):
+    pass
+
+
+class Upgrade(unittest.TestCase):
+    release, network = "0.9", Applications
+
     @classmethod
     def setUpClass(cls):
-        with setup_page.programs_of("0.8"):
-            cls.net = Applications(setup_page.page_of("0.8"))
+        with setup_page.programs_of(cls.release):
+            cls.net = cls.network(setup_page.page_of(cls.release))
         cls.addClassCleanup(cls.net.close)
 
     def install(self, programs):
         net = self.net
         with Opening(net):
             setup_page.replace_programs(net.programs, programs)
-            for host in setup_page.ADDRESSES:
+            for host in [name for name in net.machines if re.fullmatch(r"[cn]\d", name)]:
                 net[host].run(RESTART, seconds=90)
                 net.await_agreement("alice")
                 net[host].run(f"cmp /proc/$(pidof enfilade-node)/exe - <{net[host].run('command -v enfilade-node').out.strip()}")
         net.do("alice", "audit verify", seconds=90)
+
+
+class From09(Upgrade):
+    level = 6
+
+    def status(self):
+        return json.loads(self.net.do("alice", "network status --json", seconds=90).out)
+
+    def assert_runs(self, release):
+        """The page's commands name the packages of the release that the nodes and the signers then report."""
+        status = self.status()
+        self.assertEqual({row["version"] for row in status["nodes"]}, {release})
+        self.assertEqual({row["release"] + ".0" for row in status["signers"]}, {release})
+        self.assertEqual(status["network_level"], self.level)
+
+    def enforcing(self):
+        return {tpm_checks.state(self.net, node)["enforces"] for node in tpm_checks.NODES}
+
+    def step_1_release_0_9_keeps_older_values_from_a_workload_that_is_added_after_a_fit(self):
+        net = self.net
+        net.new_node("n5", "bob")
+        net.agree("add --nodes n5=bob")
+        net.agree("add --fit shop/")
+        net.new_workload("web-2")
+        net.agree(ADD_WORKLOAD)
+        self.assertEqual(net.opens("web-2").code, 3)
+
+    def step_2_workloads_open_during_the_upgrade(self):
+        self.install(world.BIN)
+        self.assert_runs(release_under("Upgrade the nodes"))
+
+    def step_3_the_hosts_only_count_until_their_operators_switch_the_check_on(self):
+        self.assertEqual(self.enforcing(), {False})
+        self.assertTrue(findings_named(self.status(), "tpm-check-off"))
+        with Opening(self.net):
+            self.net.follow_block(blocks_of("The TPM check", "guides/maintenance")[0])
+        self.assertEqual(self.enforcing(), {True})
+
+    def step_4_the_repeated_add_opens_the_older_values(self):
+        self.net.agree(ADD_WORKLOAD)
+        self.assertEqual(self.net.opens("web-2").out, VALUE)
+
+    def step_5_the_way_back_keeps_secrets_and_a_pending_change(self):
+        net = self.net
+        net.put("shop/upgraded")
+        net.do("alice", "remove web-2", seconds=90)
+        net.follow_block(blocks_of("Go back", "upgrading")[0])
+        self.install(releases.programs("0.9"))
+        self.assert_runs(release_under("Go back"))
+
+        self.assertTrue(net.can_open("web-1", "shop/upgraded"))
+        net.agree("remove web-2", ("carol",))
+        self.assertEqual(net.opens("web-2").code, 3)
+
+    def step_6_after_another_upgrade_the_hosts_only_count(self):
+        self.install(world.BIN)
+        self.assertEqual(self.enforcing(), {False})
+
+
+@story
+class From09AtLevel6(From09):
+    pass
+
+
+@story
+class From09AtLevel9(From09):
+    network, level = Fido2Applications, 9
+
+
+@story
+class From08(Upgrade):
+    release = "0.8"
 
     def step_1_release_0_8_gives_secrets_to_the_wrong_workloads(self):
         net = self.net
@@ -68,7 +155,7 @@ class UpgradePage(unittest.TestCase):
         net["web-1"].run(f"enfilade enroll; enfilade sign release/app --public >old.pem; {SIGN}")
 
     def step_3_the_check_before_the_upgrade_finds_a_deleted_status_key(self):
-        [check] = blocks_of("Before you begin", "upgrading")
+        [check] = blocks_of(SECTION_08, "reference/earlier-releases")
         self.net.follow_block(check)
         self.net["n2"].run("mv /etc/enfilade/keys/status.pem .")
         self.net.follow_block(check.replace("c1, ", ""), code=2)
