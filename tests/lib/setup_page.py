@@ -33,11 +33,10 @@ def page_of(release):
 
 
 def replace_programs(directory, source):
-    """Like a package upgrade, it leaves running programs alone."""
+    """Like a package upgrade, it leaves running programs alone, and no program is ever missing."""
     for installed in directory.glob("*bin/enfilade*"):
         if (source / installed.name).exists():
-            installed.unlink()
-            shutil.copy(source / installed.name, installed)
+            shutil.copy(source / installed.name, installed.with_name(".new")).replace(installed)
 
 
 def programs_of(release):
