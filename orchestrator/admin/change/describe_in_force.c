@@ -10,9 +10,11 @@
 
 struct listing {
     const struct in_force_request *request;
+    const struct document *status_document; /* may be NULL */
     const struct status *status;
     struct change_words words;
-    struct access_names workloads;
+    struct access_names workloads, revoked;
+    bool is_shortened;
 };
 
 static const struct document *find_policy(const struct in_force_request *q, const struct status_entry *e)
@@ -74,9 +76,14 @@ static void list_owners(struct listing *k, const struct document *root)
 static int list_workload(void *arg, const struct device *d)
 {
     struct listing *k = arg;
+    const bool is_revoked =
+        k->status_document != NULL && status_revokes(k->status_document, REVOKED_DEVICE, bytes_str(d->id));
+    if (is_revoked)
+        access_names_add(&k->revoked, d->id);
+
     if (k->request->is_full)
         describe_workload_in_force(d, &k->words);
-    else
+    else if (!is_revoked || !k->is_shortened)
         access_names_add(&k->workloads, d->id);
     return 0;
 }
@@ -88,6 +95,9 @@ static void list_workloads(struct listing *k, const struct document *inventory)
     if (k->workloads.count > 0)
         change_words_add(&k->words, WORDS_CHANGES, "Workloads: %s. --full shows their keys.",
                          access_names_describe(&k->workloads).text);
+    if (k->revoked.count > 0)
+        change_words_add(&k->words, WORDS_CHANGES, "Removed or revoked workloads: %s.",
+                         access_names_describe(&k->revoked).text);
     if (rc != 0)
         change_words_add(&k->words, WORDS_CHANGES, "The inventory has further workloads, which this machine lacks.");
 }
@@ -115,9 +125,11 @@ static int list_all(struct listing *k, struct err *err)
 {
     const struct shelf *base = k->request->base;
     const struct document *root = shelf_root(base), *roster = shelf_roster(base), *inventory = shelf_inventory(base);
-    if (roster != NULL)
+    const bool knows_nodes_and_keys =
+        k->is_shortened && has_signed(k->request->signer, root) && has_signed(k->request->signer, roster);
+    if (roster != NULL && !knows_nodes_and_keys)
         TRY(describe_roster_in_force(roster, &k->words, err));
-    if (root != NULL) {
+    if (root != NULL && !knows_nodes_and_keys) {
         describe_root_in_force(root, k->request->next_root, &k->words);
         list_owners(k, root);
     }
@@ -130,7 +142,10 @@ int describe_in_force(const struct in_force_request *q, struct change_words *w, 
 {
     static const struct status no_status;
     const struct document *status = q->status != NULL ? q->status : shelf_last_status(q->base);
-    struct listing k = {.request = q, .status = status != NULL ? &status->status : &no_status};
+    struct listing k = {.request = q,
+                        .status_document = status,
+                        .status = status != NULL ? &status->status : &no_status,
+                        .is_shortened = w->is_grouped};
     if (!is_needed(q, k.status) || mutant("SHOWS_IN_FORCE"))
         return 0;
 

@@ -19,7 +19,8 @@ struct in_force_request {             /* borrowed pointers */
 };
 
 /* Fills WORDS_IN_FORCE. With a new root, it adds nothing if the signer has signed the present root, roster and
- * inventory. Otherwise it adds something only for a signer who has signed none of them, and no policy. ERR_NOMEM. */
+ * inventory. Otherwise it adds something only for a signer who has signed none of them, and no policy. A grouped
+ * description omits the root and the roster if the signer has signed both. ERR_NOMEM. */
 MUST_CHECK int describe_in_force(const struct in_force_request *q, struct change_words *w, struct err *err);
 
 #endif

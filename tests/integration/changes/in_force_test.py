@@ -138,6 +138,23 @@ class InForce(unittest.TestCase):
         self.assertIn("more-6/", full)
         self.assertNotIn(HEADING, w.on("bolt", "change", "sign", w.dir / "renewal").out, "Bolt has signed all of it by now")
 
+    def step_5_whoever_has_signed_the_root_and_the_roster_reads_only_the_rest(self):
+        w = self.w
+        w.described["retention_days"] = 41
+        w.described["roles"]["inventory"] = {"threshold": 1, "holders": ["acme"]}
+        w.change("acme", "bolt")
+        w.enroll("web-2", tpm=False)
+        w.change("acme")
+        w.on("c1", "revoke", "web-1")
+        w.settle("acme")
+
+        w.described["auditors"] = []
+        w.plan("c1", "--allow-removals")
+        self.assertEqual([line.split(".")[0] for line in in_force(w.on("bolt", "change", "show", w.planned).out).splitlines()],
+                         ["  Workloads: web-2", "  Removed or revoked workloads: web-1", "  Policies: first and old"])
+        listed = "\n".join(json.loads(w.on("bolt", "change", "show", w.planned, "--json").out)["in_force"])
+        self.assertRegex(listed, r"(?s)node n1 .*administrators.*Workloads: web-1 and web-2.*Removed or revoked workloads: web-1")
+
 
 if __name__ == "__main__":
     unittest.main()
