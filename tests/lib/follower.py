@@ -21,6 +21,7 @@ import re
 import time
 
 from setup_page import NAME, VALUE
+from wording import weakened
 from world import PATIENCE, TOP, Result
 
 REPEATS_PROPOSAL = r"proposer runs their command again|need the command from its proposer|let (?:that|it) finish first"
@@ -94,8 +95,10 @@ def concerns(text, secret):
     words = {word.rstrip(".") for word in re.findall(r"[\w./-]+", text)}
     prefixes = tuple(word for word in words if word.endswith("/"))
     policies = [name.rstrip(".") for name in re.findall(r"\b[Pp]olicy(?:/|:? )([\w.-]+)", text)]
-    if version := re.search(r"\(version (\d+)\)", text):  # A description's reason may name a policy that keeps its other secrets.
-        return secret["name"] in words and int(version[1]) == secret["generation"]
+    if "Each of these secrets" in text:
+        return any(name == secret["name"] and str(secret["generation"]) in versions.split(", ") for name, _, versions in weakened(text))
+    if versions := re.search(r"\(versions? ([\d, ]+)\)", text):  # A description's reason may name a policy that keeps its other secrets.
+        return secret["name"] in words and str(secret["generation"]) in versions[1].split(", ")
     return secret["name"] in words or secret["name"].startswith(prefixes) or secret["policy"] in policies or bool(re.search(ALL_SECRETS, text))
 
 

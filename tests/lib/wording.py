@@ -4,6 +4,8 @@
 Many tests put these phrases into regular expressions without escaping them, so add no character that is special there.
 A `{}` stands for a part that varies, and is filled in with format()."""
 
+import re
+
 # Configuration files and other input
 CHECK_PATH = "check the path"
 NO_SUCH_FILE = "no such file; check the path"
@@ -185,3 +187,11 @@ NOT_BACKED_UP = "were never backed up"
 # Neither the pages of the manual's main path nor the output of its commands may have these words.
 FURTHER_TERMS = (r"(?i)\b(?:factor|quote|envelope|visit|walk|chain|ledger|roster|inventory|role|holder|template|guest|collateral|tokend|reseal"
                  r"|checkpoint|quorum|voucher|receipt|salt|witness)(?:e?s)?\b")
+
+
+def weakened(description):
+    """Yields each secret that tolerates fewer node failures, with that number and the text that lists its versions."""
+    yield from re.findall(r"Secret (\S+) of .*? tolerates (\d+) node failure.*\(versions? (.*)\)", description)
+    for tolerance, secrets in re.findall(r"Each of these secrets tolerates (\d+) node failure[^:]*: (.*)", description):
+        for name, versions in re.findall(r"(?:^|, )(\S+) of [^(]*\(versions? ([^)]*)\)", secrets):
+            yield name, tolerance, versions

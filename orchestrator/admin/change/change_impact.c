@@ -1,10 +1,12 @@
 /* change_impact: puts the guard's findings, and the repairs that it has predicted, into sentences. */
 #include "orchestrator/admin/change/change_impact.h"
 #include "common/admission/tolerance.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -12,6 +14,7 @@
 #include "orchestrator/cli/description.h"
 #include "proto/level.h"
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,26 +24,34 @@ struct describing {
     struct change_words *words;
     struct buf *list; /* NULL unless the versions that close are collected */
     struct change_repairs repairs;
+    json_t *reduced; /* {EFFECT: {SECRET: {VERSION: true}}}, for a grouped description */
     size_t closed_count, removed_count, reduced_count, spared_count;
     size_t unlisted_count;
 };
 
 /* ---- one version */
 
+static struct description name_secret(const struct guard_version *v)
+{
+    const struct document *d = v->envelope;
+    struct description name = {""};
+    description_add(&name, "", "%s of %s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
+                    v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner");
+    return name;
+}
+
 /* Adds the line "Secret shop/db of frank WHAT (version 2)." */
 __attribute__((format(printf, 4, 5))) static void add_line(struct change_words *w, enum words_section section,
                                                            const struct guard_version *v, const char *format, ...)
 {
-    const struct document *d = v->envelope;
     char what[2 * ERR_TEXT_MAX];
     va_list ap;
     va_start(ap, format);
     (void)vsnprintf(what, sizeof(what), format, ap);
     va_end(ap);
 
-    change_words_add(w, section, "Secret %s of %s %s (version %" PRIu64 ").",
-                     d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
-                     v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner", what, d->version);
+    change_words_add(w, section, "Secret %s %s (version %" PRIu64 ").", name_secret(v).text, what,
+                     v->envelope->version);
 }
 
 static int predict_repair(void *arg, const struct guard_version *v, const struct chain_world *w,
@@ -73,12 +84,21 @@ static void describe_reduced(struct describing *k, const struct guard_version *v
     if (k->reduced_count > GUARD_NAMED_MAX)
         return;
 
+    struct description effect = {""}, version = {""};
     if (margin < v->failures.before)
-        add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failures instead of %d, until %s", margin,
-                 v->failures.before, remedy);
+        description_add(&effect, "", "tolerates %d node failures instead of %d, until %s", margin, v->failures.before,
+                        remedy);
     else
-        add_line(k->words, WORDS_SECRETS, v, "tolerates %d node failure%s, and lacks a member until %s", margin,
-                 margin == 1 ? "" : "s", remedy);
+        description_add(&effect, "", "tolerates %d node failure%s, and lacks a member until %s", margin,
+                        margin == 1 ? "" : "s", remedy);
+    if (!k->words->is_grouped) {
+        add_line(k->words, WORDS_SECRETS, v, "%s", effect.text);
+        return;
+    }
+
+    description_add(&version, "", "%" PRIu64, v->envelope->version);
+    json_auto_t *part = json_pack("{s{s{sb}}}", effect.text, name_secret(v).text, version.text, true);
+    k->words->lines[WORDS_SECRETS].failed |= json_object_update_recursive(k->reduced, part) != 0;
 }
 
 static bool loses_mirrors(const struct guard_version *v)
@@ -139,9 +159,38 @@ static void count_others(struct change_words *w, enum words_section section, siz
         change_words_add(w, section, "%zu more versions %s.", count - GUARD_NAMED_MAX, what);
 }
 
+static struct description list_versions(json_t *versions)
+{
+    struct description numbers = {""}, text = {""};
+    for (EACH_MEMBER(i, versions))
+        description_add(&numbers, ", ", "%s", json_object_iter_key(i));
+    description_add(&text, "", "version%s %s", description_plural(json_object_size(versions)), numbers.text);
+    return text;
+}
+
+static void describe_effect(const char *effect, json_t *secrets, struct change_words *w)
+{
+    if (json_object_size(secrets) == 1) {
+        void *only = json_object_iter(secrets);
+        change_words_add(w, WORDS_SECRETS, "Secret %s %s (%s).", json_object_iter_key(only), effect,
+                         list_versions(json_object_iter_value(only)).text);
+        return;
+    }
+
+    CLEANUP(buf_done) struct buf list;
+    buf_init(&list, DOCUMENT_MAX);
+    for (EACH_MEMBER(i, secrets))
+        buf_printf(&list, "%s%s (%s)", list.len > 0 ? ", " : "", json_object_iter_key(i),
+                   list_versions(json_object_iter_value(i)).text);
+    change_words_add(w, WORDS_SECRETS, "Each of these secrets %s: %.*s.", effect, PRINTF_BYTES(list));
+    w->lines[WORDS_SECRETS].failed |= !buf_ok(&list);
+}
+
 static void describe_rest(const struct describing *k, const struct guard_report *report)
 {
     struct change_words *w = k->words;
+    for (EACH_MEMBER(i, k->reduced))
+        describe_effect(json_object_iter_key(i), json_object_iter_value(i), w);
     count_others(w, WORDS_SECRETS, k->closed_count, "close");
     count_others(w, WORDS_SECRETS, k->removed_count, "can no longer be restored");
     count_others(w, WORDS_SECRETS, k->spared_count, "are allowed to close");
@@ -326,7 +375,9 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     }
 
     const size_t repair_phase = change_repair_phase(c);
-    struct describing k = {.change = c, .words = w, .list = list, .repairs = {.change = c, .remote = live->remote}};
+    json_auto_t *reduced = json_object();
+    struct describing k = {
+        .change = c, .words = w, .list = list, .reduced = reduced, .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
                                      .counts_stops = true,
                                      .counts_failures = true,

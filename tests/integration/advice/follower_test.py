@@ -78,9 +78,13 @@ class Checks(unittest.TestCase):
     def test_descriptions(self):
         closes = "Secret shop/db of carol closes: too few nodes (version 2)."
         weakens = "Secret shop/db of carol tolerates 1 node failures instead of 2, until its owner reseals it (version 2)."
+        several = "Each of these secrets tolerates 1 node failures instead of 2, until its owner reseals it: {}."
         for tolerance, output, is_excused in (
                 (CLOSED, closes + SIGNED, True),
                 (1, weakens + SIGNED, True),
+                (1, weakens.replace("version 2", "versions 3, 2") + SIGNED, True),
+                (1, several.format("shop/api of carol (version 1), shop/db of carol (versions 2, 1)") + SIGNED, True),
+                (1, several.format("shop/api of carol (version 2), shop/db of carol (version 1)") + SIGNED, False),
                 (CLOSED, "alice can no longer open shop/*." + SIGNED, True),
                 (CLOSED, "web-2 can no longer open shop/*." + SIGNED, False),
                 (1, "Until n5 serves, all secrets may tolerate fewer node failures." + SIGNED, True),

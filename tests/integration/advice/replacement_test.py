@@ -8,10 +8,15 @@ import unittest
 import machines
 from changing import HAS_LOST, WAITS, Changing
 from follower import cures
+from wording import weakened
 from world import until
 
 AS_BEFORE = "c1 n1 n2 n3 n4"
 FRAGILE = "lost a member|no further node failure"
+
+
+def without_spare_node(description):
+    return [name for name, tolerance, _ in weakened(description) if tolerance == "0"]
 
 
 class Replacement(Changing):
@@ -122,7 +127,7 @@ class Replacement(Changing):
 
         self.join("n6", "erin")
         said = self.type("alice", "add --replace n2=n6 --nodes n6=erin")
-        self.assertEqual(re.findall(r"Secret (\S+) of carol tolerates 0", said), ["shop/meanwhile"], said)
+        self.assertEqual(without_spare_node(said), ["shop/meanwhile"], said)
         self.assertIn("It matches what you have typed", self.type("carol", "add --replace n5=n6 --nodes n6=erin"))
         self.await_serving("n6")
         self.people.clear(WAITS)
@@ -136,7 +141,7 @@ class Replacement(Changing):
         self.begin("n2", "n5", "bob")
         self.move_some_shares("n5")
         self.net["n2"].power_off()
-        self.assertIn("Secret shop/db of carol tolerates 0 node failures", self.type("alice", "remove n5 --dry-run"))
+        self.assertIn("shop/db", without_spare_node(self.type("alice", "remove n5 --dry-run")))
         self.assertIn("waiting for `enfilade repair`", self.net.do("c1", "change apply --wait 1s", code=4).err)
 
         self.net.do("c1", "revoke n1", code=None)
@@ -249,7 +254,7 @@ class Replacement(Changing):
         self.join("n5", "carol")
         self.net.do("n3", "node stop")
         done, change = self.people.propose("alice", f"enfilade {command}")
-        self.assertIn("Secret shop/db of carol tolerates 0 node failures instead of 1", done.out)
+        self.assertIn("shop/db", without_spare_node("\n".join(re.findall(".* instead of 1.*", done.out))))
         [advice] = re.findall(r".*n3 did not answer, so it is removed and revoked at once.*", done.out)
 
         self.people.follow("alice", advice)
@@ -286,7 +291,7 @@ class Replacement(Changing):
         self.net.do("c1", "revoke n5", code=None)
         self.assertIn("n5 does not serve", self.net.do("c1", "change apply --wait 1s", code=4).err)
         skipped = self.net.do("c1", "change apply --skip-repair", seconds=90)
-        self.assertRegex(skipped.err, r"(?s)removes and revokes the old nodes.*Secret shop/db of carol tolerates 0")
+        self.assertIn("shop/db", without_spare_node(skipped.err.partition("removes and revokes the old nodes")[2]))
         until(lambda: "n2" not in self.states(), 20, "n2 has left")
 
 

@@ -16,12 +16,12 @@ import yaml
 import adding
 from story import story
 from three_people import FIRST_CHANGE, ThreePeople
-from wording import WEAKER_HEADING
+from wording import WEAKER_HEADING, weakened
 from world import TOP, until
 
 TWO = ("alice", "carol")
 KEY = r" \(example\.net/\S+\)"
-SINGULAR = {"Node", "serves", "it", "workload", "is"}
+SINGULAR = {"Node", "Secret", "version", "serves", "it", "workload", "is"}
 READS_MODE = r"(?:->|\.)(?:is_brief|is_short|is_grouped|has_many_removals)\b"
 
 FORGERIES = (("tag_profile: 2", "tag_profile: 1"), ("# admit-enrolled-keys\n", r"# founding-root: yes\n\g<0>"), ("    profile: 1", "    profile: 4"),
@@ -49,7 +49,7 @@ SHORTENING = set("""
 add_changed_conditions add_workload change_impact change_repair_describe change_session_show change_signing_say_missing change_words_stronger
 change_words_typed compare compare_entry describe describe_admission describe_auditors describe_change describe_comparison describe_document
 describe_evidence describe_first_roles describe_gains describe_holders describe_kept describe_known_people describe_lint describe_new_hsms
-describe_new_mirrors describe_one describe_people describe_policy describe_published describe_removal describe_roles describe_small_network
+describe_in_force describe_new_mirrors describe_one describe_people describe_policy describe_published describe_reduced describe_removal describe_roles describe_small_network
 describe_step describe_teams say_other write_text
 """.split())
 
@@ -203,7 +203,8 @@ class Weakening(unittest.TestCase):
         w = self.w
         w.enroll("web-1")
         self.typed(FIRST_CHANGE, "c1 n1 n2 n3 n4 alice bob carol web-1", proposer="c1", signers=TWO)
-        w.on("carol", "secret", "put", "shop/db", stdin=b"shop")
+        for name in ("shop/db", "shop/db", "shop/api"):
+            w.on("carol", "secret", "put", name, stdin=b"shop")
 
     def step_2_workloads_and_prefixes(self):
         w = self.w
@@ -241,7 +242,11 @@ class Weakening(unittest.TestCase):
         said = self.typed("add --nodes n5=bob,n6=bob", "n5 n6")
         self.assertEqual([said.count(cause) for cause in ("can receive shares", "more mirrors must cosign")], [1, 1], said)
         self.typed("add --replace n1=n5 --nodes n5=bob", "n5")
-        self.typed("remove n1 --force")
+        reduced = [line for line in section(self.typed("remove n1 --force"), "Secrets") if "tolerates" in line]
+        with self.subTest("one cause gets one sentence"):
+            self.assertEqual(len(reduced), 1, reduced)
+            self.assertEqual({name: sorted(re.findall(r"\d+", versions)) for name, _, versions in weakened(reduced[0])},
+                             {"shop/db": ["1", "2"], "shop/api": ["1"]})
         w.describe("nodes", "n6")
         self.typed("add --nodes n5=bob", "n5", signers=("carol",))
         w.on("c1", "revoke", "web-2")

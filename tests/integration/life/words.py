@@ -5,6 +5,7 @@ import re
 from allowed import allow
 from applications import access_in, section
 from record import NEEDED_NODES
+from wording import weakened
 
 LAST_WORKLOAD = "unavailable, because no workload"
 FIT = "`enfilade add --fit "
@@ -54,7 +55,7 @@ def check_availability(record, description, abandoned):
 
 
 def note_weakening(record, description):
-    for secret, tolerance, numbers in re.findall(r"Secret (\S+) of \S+ tolerates (\d+) node failures? instead.*\(versions? (.*)\)", description):
+    for secret, tolerance, numbers in weakened("\n".join(re.findall(r".* node failures? instead .*", description))):
         for version in record.versions.get(secret, ()):
             if str(version.number) in names_in(numbers):
                 version.tolerance = min(version.tolerance, int(tolerance))
