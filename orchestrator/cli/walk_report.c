@@ -13,10 +13,20 @@
 
 #define REPORT_MAX (16u * 1024u * 1024u)
 #define SLOW_MS 1000.0
+#define AS_ABOVE "refused as above"
 
-static void print_failure(const struct enf_visit *v)
+/* Did a node refuse the workload for a reason that the policy explains? Such a reason is long, and all nodes give it.
+ */
+static bool is_not_admitted(const struct enf_visit *v)
 {
-    fprintf(stderr, "enfilade: stage %s: %s: %s%s%s\n", v->stage, v->node, v->detail,
+    return v->denial_id[0] != '\0' && (v->result == ERR_DEVICE || v->result == ERR_EVIDENCE || v->result == ERR_POLICY);
+}
+
+static void print_failure(struct walk_report *r, const struct enf_visit *v)
+{
+    const bool is_repeated = is_not_admitted(v) && str_equal(v->detail, r->printed_refusal);
+    snprintf(r->printed_refusal, sizeof(r->printed_refusal), "%s", is_not_admitted(v) ? v->detail : "");
+    fprintf(stderr, "enfilade: stage %s: %s: %s%s%s\n", v->stage, v->node, is_repeated ? AS_ABOVE : v->detail,
             v->denial_id[0] != '\0' ? ", denial " : "", v->denial_id);
 }
 
@@ -28,7 +38,7 @@ static void on_visit(void *arg, const struct enf_visit *v)
     if (r->is_again)
         return;
     if (r->progress && v->result != 0 && v->result != ERR_CLOSED)
-        print_failure(v);
+        print_failure(r, v);
     else if (r->progress && v->milliseconds > SLOW_MS)
         fprintf(stderr, "enfilade: stage %s: %s: %s after %.0f ms\n", v->stage, v->node,
                 v->result == 0 ? "done" : "no longer waited for", v->milliseconds);
@@ -78,11 +88,11 @@ void walk_report_again(struct walk_report *r)
     r->is_again = true;
 }
 
-void walk_report_give_up(const struct walk_report *r)
+void walk_report_give_up(struct walk_report *r)
 {
     for (size_t i = 0; r->progress && r->is_again && i < r->count; i++)
         if (r->visits[i].denial_id[0] != '\0')
-            print_failure(&r->visits[i]);
+            print_failure(r, &r->visits[i]);
 }
 
 void walk_report_print_heads(void)
@@ -199,12 +209,25 @@ void walk_report_pass(const struct walk_report *r, bool json)
     print(&b);
 }
 
+static int fail_in_text(const struct walk_report *r, const struct err *err)
+{
+    const char *repeated = r->printed_refusal[0] != '\0' ? strstr(err->text, r->printed_refusal) : NULL;
+    if (repeated == NULL)
+        return cli_fail(err, false);
+
+    struct err shorter = *err;
+    const size_t kept_len = (size_t)(repeated - err->text);
+    snprintf(shorter.text + kept_len, sizeof(shorter.text) - kept_len, AS_ABOVE "%s",
+             repeated + strlen(r->printed_refusal));
+    return cli_fail(&shorter, false);
+}
+
 int walk_report_fail(const struct walk_report *r, const struct err *err, bool json)
 {
     struct buf b;
     struct json j;
     if (!json)
-        return cli_fail(err, false);
+        return fail_in_text(r, err);
     buf_init(&b, REPORT_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '{');

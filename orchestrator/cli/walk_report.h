@@ -13,14 +13,16 @@ struct walk_report {
     bool is_again;          /* but not of every later try */
     struct buf explanation; /* why this chain, where that was asked for */
     struct enf *e;          /* whose notices are shown; NULL: it could not be opened */
+
+    char printed_refusal[ERR_TEXT_MAX]; /* the reason that the last failure has printed, if it is not to be repeated */
 };
 
 /* Before a walk: could the report be written there? path NULL is fine. ERR_USAGE. */
 MUST_CHECK int walk_report_check(const char *path, struct err *err);
 /* From now on the report sees the walks of e. */
 void walk_report_watch(struct walk_report *r, struct enf *e);
-void walk_report_again(struct walk_report *r);         /* before another try: the last one is forgotten */
-void walk_report_give_up(const struct walk_report *r); /* after the last try has failed: prints its denials */
+void walk_report_again(struct walk_report *r);   /* before another try: the last one is forgotten */
+void walk_report_give_up(struct walk_report *r); /* after the last try has failed: prints its denials */
 
 /* The error line, or with json one object {error, text, exit_code, failures, notices} on stderr; returns the exit code.
  * Before open_free. */

@@ -83,7 +83,9 @@ class Defaults(Case):
         self.assertTrue(self.opens("pay-1", "pay/card"))
         self.assertFalse(self.opens("pay-1", "shop/db"))
         self.assertIn("run `enfilade enroll` again", w.on("web-1", "secret", "get", "pay/card", code=2).err)
-        denial = re.search(r"denial ([0-9a-f]{32})", w.on("pay-1", "secret", "get", "shop/db", code=3).err)[1]
+        refusal = w.on("pay-1", "secret", "get", "shop/db", code=3).err
+        self.assertEqual(refusal.count("does not name the workload"), 1, refusal)
+        denial = re.search(r"denial ([0-9a-f]{32})", refusal)[1]
         self.assertIn("the policy does not name this workload", w.on("frank", "audit", "explain", denial).out)
         self.assert_unchanged()
 
