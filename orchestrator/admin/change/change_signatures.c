@@ -551,6 +551,19 @@ static bool is_redundant(const struct change_signatures *s, const struct change_
     return false;
 }
 
+/* An administrator whose key is replaced may sign with either, but each counts for another root. */
+static const char *which_key(const struct change *c, const struct note_key *key)
+{
+    const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT], *after = &last_root(c)->root.role[ROLE_ROOT];
+    const bool is_old = role_keys_include(before, key->public);
+    const struct role_keys *other = is_old ? after : before;
+    if (is_old != role_keys_include(after, key->public))
+        for (size_t i = 0; i < other->count; i++)
+            if (str_equal(other->keys[i].name, key->name))
+                return is_old ? " with the old key" : " with the new key";
+    return change_hardware_which_key(c, key);
+}
+
 static void write_missing(const struct change_signatures *s, bool has_roles, struct buf *out)
 {
     const char *between_needs = "";
@@ -567,7 +580,8 @@ static void write_missing(const struct change_signatures *s, bool has_roles, str
             if (change_signatures_has(s, n->keys[i].public))
                 continue;
             buf_printf(out, "%s%s%s", between_keys, change_key_name(s->change->network, &n->keys[i]),
-                       change_hardware_which_key(s->change, &n->keys[i]));
+                       has_roles ? change_hardware_which_key(s->change, &n->keys[i])
+                                 : which_key(s->change, &n->keys[i]));
             between_keys = ", ";
         }
 

@@ -6,7 +6,10 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/secret_name.h"
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/lint.h"
+#include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -190,7 +193,8 @@ static void say_other(const struct warnings *k, const struct diagnostic *m)
 {
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
-    buf_printf(&text, "%s: ", diagnostics_heading(m->topic));
+    if (!k->words->is_brief || m->topic != TOPIC_WEAKEST)
+        buf_printf(&text, "%s: ", diagnostics_heading(m->topic));
     diagnostics_write_one(m, k->words->is_brief ? take_stages(k, m).text : m->stage, &text);
 
     if (buf_cstr(&text) != NULL)
@@ -246,6 +250,33 @@ static bool is_property_of_network(const struct compared *both, const struct com
     return has_all_hsm_nodes(roster, m) || (m->cause == LINT_MIRRORS && has_new_prefix);
 }
 
+static bool is_met_without_evidence(const struct factor *leaf, const void *status)
+{
+    if (leaf->type != &device_name_factor || device_name_is_spiffe(leaf))
+        return leaf->type != &evidence_factor;
+
+    const struct device_name_terms *t = leaf->terms;
+    for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++)
+        if (p->has_star || !status_revokes(status, REVOKED_DEVICE, bytes_str(p->head)))
+            return true;
+    return false;
+}
+
+/* Can only revoked workloads pass without evidence? describe_evidence names those. */
+static bool concerns_only_revoked(const struct compared *both, const struct compared_policy *p,
+                                  const struct diagnostic *m)
+{
+    const struct document *status = both->network[AFTER].status;
+    const struct policy *policy = &p->version[AFTER]->policy;
+    if (status == NULL || !str_equal(m->code, "no-evidence"))
+        return false;
+
+    for (size_t i = 0; i < policy->template_count; i++)
+        if (lint_template_is_passable(&policy->templates[i], is_met_without_evidence, status))
+            return false;
+    return true;
+}
+
 static int describe_one(const struct compared *both, const struct compared_policy *p, struct warnings k,
                         struct err *err)
 {
@@ -264,7 +295,8 @@ static int describe_one(const struct compared *both, const struct compared_polic
         for (const struct diagnostic *m = after.first; m != NULL; m = m->next) {
             if (m->topic != t || !m->is_warning)
                 continue;
-            if (!is_brief || !(is_among(m, &before) || is_property_of_network(both, p, m)))
+            if (!is_brief ||
+                !(is_among(m, &before) || is_property_of_network(both, p, m) || concerns_only_revoked(both, p, m)))
                 k.at[k.count++] = m;
         }
 

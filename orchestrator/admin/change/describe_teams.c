@@ -173,12 +173,18 @@ static void compare(const struct leaver *k, const struct leaver_document *d, str
 
 static void describe_exceptions(const struct leaver *k, struct comparison *c)
 {
-    change_words_add(
-        k->words, WORDS_SECRETS,
-        "Nodes refuse whatever %s has signed or will sign for %s*, except: %zu version%s of secrets%s%s%s%s.", k->name,
-        k->line->prefix, c->version_count, description_plural(c->version_count),
-        c->policies.count > 0 ? "; the signature on policy " : "", names_text(&c->policies),
-        c->records.count > 0 ? "; the last removal, restore or rollback of " : "", names_text(&c->records));
+    struct description versions = {""};
+    if (c->version_count > 0)
+        description_add(&versions, "", "%zu version%s of secrets", c->version_count,
+                        description_plural(c->version_count));
+
+    const bool has_policies = c->policies.count > 0, has_records = c->records.count > 0;
+    change_words_add(k->words, WORDS_SECRETS,
+                     "Nodes refuse whatever %s has signed or will sign for %s*%s%s%s%s%s%s%s%s.", k->name,
+                     k->line->prefix, c->kept_count > 0 ? ", except: " : "", versions.text,
+                     has_policies && c->version_count > 0 ? "; " : "", has_policies ? "the signature on policy " : "",
+                     names_text(&c->policies), has_records && (has_policies || c->version_count > 0) ? "; " : "",
+                     has_records ? "the last removal, restore or rollback of " : "", names_text(&c->records));
     if (c->omitted.count > 0)
         describe_omitted(k, names_text(&c->omitted));
 }

@@ -309,7 +309,19 @@ class Sites(unittest.TestCase):
         self.assertEqual(report["access"]["alone"], [])
         self.assertRegex(net.printed["carol", "cat check/network.yaml"], r"(?s)name: carol.*name: n1.*name: app")
         self.assertRegex(net.printed["carol", "enfilade add --fit shop/"], "accepts app .* removed or revoked")
+        self.check_the_wording_of_growth(net)
         self.check_the_withdrawn_version(net)
+
+    def check_the_wording_of_growth(self, net):
+        with self.subTest("a removed workload causes no warning"):
+            self.assertIn("Policy alice: a workload can pass without evidence", net.said)
+            self.assertNotIn("can pass without evidence", net.printed["carol", "enfilade add --fit shop/"])
+        with self.subTest("two keys of one person are told apart"):
+            self.assertNotRegex(net.said, r"Still to sign: (.*); and \1\.")
+        with self.subTest("a removal lists only the exceptions that exist"):
+            self.assertRegex(net.said, r"spare-1 has signed or will sign for shop/\*, except: the signature on policy alice\.")
+        with self.subTest("the advice can be pasted"):
+            self.assertIn("`enfilade secret withdraw shop/db --before 2`", net.said)
 
     def check_the_withdrawn_version(self, net):
         net.do("bob", "secret withdraw shop/db --before 2")

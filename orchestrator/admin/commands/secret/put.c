@@ -294,7 +294,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         warn_after_success(c);
     }
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
-        (void)fprintf(stderr, "enfilade: warning: %s\n", p->plan.warning);
+        (void)fprintf(stderr, "enfilade: warning: %s\n", put_plan_warning(&p->plan, p->version).text);
 
     const bool is_kept = rc == ERR_STALE && c->if_absent && p->found > 0 && p->stored == PUT_STORED_NO;
     if (is_kept && p->difference.code != 0)

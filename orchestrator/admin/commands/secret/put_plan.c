@@ -13,6 +13,7 @@
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "proto/status_get.h"
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -250,6 +251,19 @@ static int choose_members(struct remote *r, const struct put_choices *c, struct 
 
 /* ---- the previous version */
 
+static const char keeps_earlier_rules[] = "the earlier versions keep their own rules";
+
+struct description put_plan_warning(const struct put_plan *plan, uint64_t version)
+{
+    struct description text = {""};
+    description_add(&text, "", "%s", plan->warning);
+    if (plan->warning == keeps_earlier_rules)
+        description_add(&text, "",
+                        ", and open under them until you run `enfilade secret withdraw %s --before %" PRIu64 "`",
+                        plan->secret.name, version);
+    return text;
+}
+
 bool put_plan_is_special(const struct envelope *e)
 {
     for (size_t i = 0; i < e->stage_count; i++)
@@ -298,8 +312,7 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
     if (loses_protection)
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
     if (held->current != NULL && (fitted != NULL || put_plan_check_kept(c, &held->current->envelope, NULL) != 0))
-        plan->warning = "the earlier versions keep their own rules, and open under them until you run `enfilade secret "
-                        "withdraw NAME --before N` with the new version";
+        plan->warning = keeps_earlier_rules;
 
     if (c->policy != NULL && !str_equal(c->policy, previous->policy_name))
         return 0;

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/token_key.h"
+#include "orchestrator/cli/description.h"
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
     const char *policy, *operation, *weakest;
@@ -43,6 +44,8 @@ MUST_CHECK int put_plan_make(struct remote *r, const char *name, const struct pu
 /* Call this before keeping an existing version in place of a new one. Returns ERR_STALE if the choices name a policy,
  * an operation or a weakest template that differs from that version's. */
 MUST_CHECK int put_plan_check_kept(const struct put_choices *choices, const struct envelope *kept, struct err *err);
+/* Returns plan->warning, which must not be NULL, with any advice for the version that was stored. */
+struct description put_plan_warning(const struct put_plan *plan, uint64_t version);
 bool put_plan_is_special(const struct envelope *e); /* Is it pinned, or does it refer to a token key? */
 bool put_plan_is_move(const struct put_plan *plan); /* Is the name new, or does it get another policy? */
 void put_plan_done(struct put_plan *plan);

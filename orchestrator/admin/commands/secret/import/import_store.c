@@ -276,7 +276,7 @@ static int put_alone(struct import *im, struct import_item *item, struct put *p,
     if (p->stored == PUT_STORED_YES)
         mark_stored(im, item, p->version);
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
-        (void)fprintf(stderr, "enfilade: warning: %s: %s\n", p->name, p->plan.warning);
+        (void)fprintf(stderr, "enfilade: warning: %s: %s\n", p->name, put_plan_warning(&p->plan, p->version).text);
 
     /* Another command may have stored the secret in the meantime. It is then kept. */
     if (rc != ERR_STALE || p->found == 0 || p->stored == PUT_STORED_YES)
