@@ -94,6 +94,13 @@ static bool is_same_tokend(const struct version *a, const struct version *b)
     return a->tokend_restarts == b->tokend_restarts && a->socket_ns == b->socket_ns;
 }
 
+/* tokend judges them by the system clock, so it would refuse them while that is wrong. */
+static bool are_documents_fresh(const struct node *n)
+{
+    uint64_t now_ms = 0;
+    return node_now_for_others(n, &now_ms, NULL) == 0 && shelf_fresh(n->shelf, now_ms, NULL) == 0;
+}
+
 static bool is_retry_due(const struct feed *f)
 {
     const uint64_t pause_ms = min_u64((uint64_t)RETRY_MIN_MS << min_u64(f->failure_count, 20) >> 1, RETRY_MAX_MS);
@@ -177,7 +184,7 @@ static void begin_if_due(struct feed *f, bool is_forced)
     const struct version now = current_version(f);
     const bool is_same = is_same_tokend(&now, &f->begun);
     const bool is_due = is_forced || !is_same || !hash_equal(now.documents, f->begun.documents) || is_retry_due(f);
-    if (!is_due || shelf_fresh(f->node->shelf, node_believed_ms(f->node), NULL) != 0)
+    if (!is_due || !are_documents_fresh(f->node))
         return;
 
     f->begun = now;

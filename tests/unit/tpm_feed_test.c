@@ -96,10 +96,11 @@ static void answer(bool is_accepted)
 
 /* ---- the node */
 
-uint64_t node_believed_ms(const struct node *n)
+int node_now_for_others(const struct node *n, uint64_t *ret_ms, struct err *err)
 {
-    (void)n;
-    return history.now_ms;
+    (void)n, (void)err;
+    *ret_ms = history.now_ms;
+    return 0;
 }
 
 static uint64_t read_monotonic(void *arg)
