@@ -14,7 +14,8 @@ FIRST, SECOND = "planted-first", "planted-second"
 LONGEST_LIST = 1024
 # These lists of KEY=VALUE lose no value: their commands refuse a repeated key, or use all of its values.
 KEEP_EVERY_VALUE = {("run", "--file"), ("run", "--template"), ("run", "--env"), ("reseal", "--replace"), ("build sign", "--value"),
-                    ("add", "--nodes"), ("add", "--replace"), ("add", "--team"), ("add", "--writers"), ("add", "--approvers")}
+                    ("add", "--nodes"), ("add", "--replace"), ("add", "--team"), ("add", "--writers"), ("add", "--approvers"),
+                    ("add", "--wait-for-approval")}
 
 
 def warning(option, which="last"):
