@@ -20,7 +20,7 @@ static void note_health(const struct attempt *a, bool down)
 
 static void attempt_stop(struct attempt *a)
 {
-    walk_report_lookup(a);
+    walk_progress_lookup(a);
     client_free(a->client);
     a->client = NULL;
     a->again_ms = 0;
@@ -32,16 +32,16 @@ static void stop_all(struct walk *w, const char *why)
     for (unsigned i = 0; i < w->plan.count; i++) {
         if (w->plan.members[i].state != PLAN_RUNNING)
             continue;
-        walk_report_lookup(&w->attempts[i]);
+        walk_progress_lookup(&w->attempts[i]);
         if (plan_is_late(&w->plan, i, uv_now(w->in.loop) - w->plan.members[i].lookup_ms))
             note_health(&w->attempts[i], true);
 
         const bool lacks_evidence = client_awaits_evidence(w->attempts[i].client) || w->attempts[i].again_ms != 0;
         attempt_stop(&w->attempts[i]);
         if (lacks_evidence)
-            walk_report_no_evidence(&w->attempts[i]);
+            walk_progress_no_evidence(&w->attempts[i]);
         else
-            walk_report_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
+            walk_progress_visit(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
         w->plan.members[i].state = PLAN_FAILED;
     }
 }
@@ -98,7 +98,7 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     a->lacked_quorum = lacks_quorum;
     a->disagrees = walk_may_be_outdated(why->code);
     if (!is_again)
-        walk_report_visit(a, why->code, why->text, denial_id, NULL);
+        walk_progress_visit(a, why->code, why->text, denial_id, NULL);
     a->retry_after_ms = 0;
 
     if (turned_away) /* a node that has no room for a connection cannot answer Busy */
@@ -324,7 +324,7 @@ static void on_alive(void *arg, uint64_t quiet_until_ms)
     if (m->since_ms > now) /* it has waited for our attester, which is no part of the visit's time */
         a->started_us = min_u64(a->started_us + (now - m->quoting_from_ms) * 1000, uv_hrtime() / 1000);
 
-    walk_report_lookup(a);
+    walk_progress_lookup(a);
     walk_backoff_answered(a, false);
     plan_alive(&w->plan, a->member, now);
     if (quiet_until_ms > now)
@@ -417,7 +417,7 @@ static void on_no_evidence(void *arg, const struct err *why)
         return;
     }
 
-    walk_report_waiting(w, "attester", why->text, "; trying again until the deadline");
+    walk_progress_waiting(w, "attester", why->text, "; trying again until the deadline");
     walk_step(w);
 }
 
@@ -467,7 +467,7 @@ static void accept_grant(struct attempt *a, const struct harvested *g)
     note_health(a, false);
     walk_backoff_answered(a, true);
     plan_got(&w->plan, a->member);
-    walk_report_visit(a, 0, g->factors, BYTES_NONE, g);
+    walk_progress_visit(a, 0, g->factors, BYTES_NONE, g);
 }
 
 static void on_release(void *arg, const struct msg_release *release)
@@ -631,7 +631,7 @@ static void stage_done(struct walk *w)
 {
     route_passed(w->in.route, w->stage - 1, &w->plan);
     stop_all(w, "no longer needed");
-    walk_report_own_delays(w);
+    walk_progress_own_delays(w);
     int rc = walk_grants_combine(w);
     if (rc != 0 || w->stage == w->in.chain->chain.stage_count) {
         walk_finish(w, rc);
@@ -657,7 +657,7 @@ static void give_up_member(struct walk *w, unsigned member, int code)
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "no answer in time");
     note_health(a, true);
-    walk_report_visit(a, code, a->why, BYTES_NONE, NULL);
+    walk_progress_visit(a, code, a->why, BYTES_NONE, NULL);
 }
 
 /* Starts the visits that have paused for long enough after our attester failed. Returns when the next one is due. */
@@ -682,7 +682,7 @@ static void walk_step(struct walk *w)
         uint64_t now = uv_now(w->in.loop);
         const uint64_t again_ms = resume_attempts(w, now);
         for (unsigned i = 0; i < w->plan.count; i++)
-            walk_report_lookup(&w->attempts[i]);
+            walk_progress_lookup(&w->attempts[i]);
         walk_backoff_seek_other_chain(w);
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {

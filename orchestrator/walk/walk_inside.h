@@ -94,13 +94,13 @@ void walk_errors_explain_policy(const struct walk *w, struct err *why); /* the s
 void walk_errors_add_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
                               struct err *why); /* appends */
 
-/* walk_report.c */
-void walk_report_visit(struct attempt *a, int result, const char *detail, struct bytes denial_id,
-                       const struct harvested *g);
-void walk_report_no_evidence(struct attempt *a);
-void walk_report_waiting(const struct walk *w, const char *name, const char *news, const char *more);
-void walk_report_own_delays(const struct walk *w);
-void walk_report_lookup(struct attempt *a);
+/* walk_progress.c */
+void walk_progress_visit(struct attempt *a, int result, const char *detail, struct bytes denial_id,
+                         const struct harvested *g);
+void walk_progress_no_evidence(struct attempt *a);
+void walk_progress_waiting(const struct walk *w, const char *name, const char *news, const char *more);
+void walk_progress_own_delays(const struct walk *w);
+void walk_progress_lookup(struct attempt *a);
 
 /* walk_members.c */
 MUST_CHECK int walk_members_init(struct walk *w, struct err *err);

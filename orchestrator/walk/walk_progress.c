@@ -1,4 +1,4 @@
-/* walk_report: reports each visit with its time, and tells the application of delays that its own host has caused. */
+/* walk_progress: reports each visit with its time, and tells the application of delays that its own host has caused. */
 #include "common/base/minmax.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
@@ -6,8 +6,8 @@
 #define SLOW_EVIDENCE_MS 5000
 #define SLOW_LOOKUP_MS 2500
 
-void walk_report_visit(struct attempt *a, int result, const char *detail, struct bytes denial_id,
-                       const struct harvested *g)
+void walk_progress_visit(struct attempt *a, int result, const char *detail, struct bytes denial_id,
+                         const struct harvested *g)
 {
     uint64_t took_us = uv_hrtime() / 1000 - a->started_us;
     struct walk *w = a->walk;
@@ -24,13 +24,13 @@ void walk_report_visit(struct attempt *a, int result, const char *detail, struct
 }
 
 /* The node was never asked, so the visit took none of its time. */
-void walk_report_no_evidence(struct attempt *a)
+void walk_progress_no_evidence(struct attempt *a)
 {
     a->started_us = uv_hrtime() / 1000;
-    walk_report_visit(a, ERR_CLOSED, "the workload's own evidence was not ready", BYTES_NONE, NULL);
+    walk_progress_visit(a, ERR_CLOSED, "the workload's own evidence was not ready", BYTES_NONE, NULL);
 }
 
-void walk_report_waiting(const struct walk *w, const char *name, const char *news, const char *more)
+void walk_progress_waiting(const struct walk *w, const char *name, const char *news, const char *more)
 {
     char text[ERR_TEXT_MAX + 64];
     snprintf(text, sizeof(text), "%s%s", news, more);
@@ -40,18 +40,18 @@ void walk_report_waiting(const struct walk *w, const char *name, const char *new
 }
 
 /* The visits' times leave out the wait for evidence and for lookups, so this explains a slow walk. */
-void walk_report_own_delays(const struct walk *w)
+void walk_progress_own_delays(const struct walk *w)
 {
     char span[32];
     snprintf(span, sizeof(span), "%llu s", (unsigned long long)(w->plan.quoted_ms / 1000));
     if (w->plan.quoted_ms >= SLOW_EVIDENCE_MS)
-        walk_report_waiting(w, "attester", "this workload's attester took ", span);
+        walk_progress_waiting(w, "attester", "this workload's attester took ", span);
     if (w->plan.lookup_ms >= SLOW_LOOKUP_MS)
-        walk_report_waiting(w, "network", "the lookup of a node's name was slow", "; check this host's name servers");
+        walk_progress_waiting(w, "network", "the lookup of a node's name was slow", "; check this host's name servers");
 }
 
 /* The lookup of a name is this host's own delay, and so no part of the visit's time. */
-void walk_report_lookup(struct attempt *a)
+void walk_progress_lookup(struct attempt *a)
 {
     struct plan *plan = &a->walk->plan;
     const uint64_t known_ms = plan->members[a->member].lookup_ms;
