@@ -248,10 +248,13 @@ int tpm_feed_start(uv_loop_t *loop, struct node *n, struct ask *a, struct tpm_fe
     return 0;
 }
 
+/* A node that catches up gets the roots first. A list with only those would refuse a missed inventory that the former
+ * root role has signed, so until then only a visit causes a handover. */
 void tpm_feed_tick(struct tpm_feed *table)
 {
     struct feed *f = (struct feed *)table;
-    begin_if_due(f, false);
+    if (!f->node->is_catching_up)
+        begin_if_due(f, false);
     end_waits(f, monotonic_ms(f));
 }
 
