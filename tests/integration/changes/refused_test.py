@@ -102,9 +102,10 @@ class Refused(unittest.TestCase):
         w, clock = self.w, self.w.dir / "standby-clock"
         clock.write_bytes(b"150 0".ljust(32))
         shifted = {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", str(world.SHIMS / "libshift.so")), "ENFILADE_SHIFT_FILE": str(clock)}
-        for programs, env, fault in ((self.old, {}, "still runs release 0.5"), (world.BIN, shifted, f"{wording.SIGNER_FAULT}: .*clock")):
+        for programs, env, name, fault in ((self.old, {}, "signer-release-old", "still runs release 0.5"),
+                                           (world.BIN, shifted, "signer-fault", f"{wording.SIGNER_FAULT}: .*clock")):
             self.start_signer(self.standby, programs, **env)
-            until(lambda: self.warns("signer-fault", f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
+            until(lambda: self.warns(name, f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
             self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
         w.kill(self.standby, ["signer"])
 
