@@ -84,6 +84,7 @@ ON_HOST = {
     "node import": ["/root/early --allow-incomplete"],
     "collateral import": ["/etc/enfilade/node.yaml"],
     "node consent": ["--replace n4 --successor n5=$(printf %064d 1)"],
+    "node tpm-check": ["reset", "off"],
     "node key": ["shop/key --policy carol"],
     "node attest": ["/etc/enfilade/node.yaml --vendor yubihsm"],
     "node post-quantum": [""],

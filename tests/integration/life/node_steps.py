@@ -108,7 +108,8 @@ def repair(people):
     for row in json.loads(people.do("alice", "repair --json", code=None).out)["consents"]:
         people.do(row["node"], row["command"].removeprefix("enfilade "))
     if (done := people.do("alice", "repair", code=None)).code != 0:
-        allow("share without a successor", record.fragile(), done)
+        holders = set(re.findall(r"share of ([\w-]+):", done.out))  # A version can lack a removed member, and still have a spare.
+        allow("share without a successor", record.fragile() or (holders and holders <= set(record.former_nodes)), done)
     await_removal(people)
 
 
