@@ -1,6 +1,5 @@
 /* tpm_feed: compares what tokend was last given with what the shelf has now. */
 #include "node/base/tpm_feed.h"
-#include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
@@ -14,7 +13,7 @@
 #include <sys/stat.h>
 
 #define RETRY_MIN_MS 1000u
-#define RETRY_MAX_MS (5 * MINUTE_MS)
+#define RETRY_MAX_MS 30000u
 #define REFUSAL_PAUSE_MS 1000u /* Refusals cause at most one handover of the same documents in this time. */
 
 struct version { /* of everything whose change makes a handover due */

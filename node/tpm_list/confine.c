@@ -70,6 +70,8 @@ static int add_rules(scmp_filter_ctx filter)
 {
     for (size_t i = 0; i < COUNT_OF(allowed); i++)
         TRY(seccomp_rule_add(filter, SCMP_ACT_ALLOW, allowed[i], 0));
+    if (IS_SANITIZED) /* ASan asks for it before each call that does not return */
+        TRY(seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(sigaltstack), 0));
 
     TRY(allow_on(filter, SCMP_SYS(read), STDIN_FILENO));
     TRY(allow_on(filter, SCMP_SYS(write), STDOUT_FILENO));

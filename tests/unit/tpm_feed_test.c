@@ -255,7 +255,7 @@ static void failures_are_retried_at_growing_intervals(void **state)
         answer(false);
         assert_int_equal(tpm_feed_report(feed).is_refused, failures >= 2);
 
-        const uint64_t pause_ms = failures < 10 ? UINT64_C(500) << failures : 5 * MINUTE_MS;
+        const uint64_t pause_ms = failures < 6 ? UINT64_C(500) << failures : 30000;
         assert_false(tick_after(pause_ms - 1));
         assert_true(tick_after(1) && tokend.has_inventory);
     }
