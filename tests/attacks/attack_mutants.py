@@ -10,6 +10,7 @@ import time
 
 import builds
 import only_case
+import shutdown
 import world as worlds
 from attacker import ATTACKS, Attacker, Missed
 import attack_begin  # noqa: F401  (registers its attacks)
@@ -97,6 +98,7 @@ def run(mutants, attacks):
 
 
 def main():
+    shutdown.expects_disagreements = True
     programs_are_clean(worlds.BIN)
     worlds.BIN = builds.folder()
     attacks = [a for a in ATTACKS if a[2] and (not sys.argv[1:] or a[2] in sys.argv[1:])]

@@ -16,6 +16,7 @@ from unittest import mock
 
 import only_case
 import platform_page
+import shutdown
 import world
 from mutant_cases import GROUPS
 
@@ -85,6 +86,7 @@ def run_class(cls, rows):
 
 
 def main(group):
+    shutdown.expects_disagreements = True
     file, rows = GROUPS[group]
     rows = only_case.select_steps(rows, lambda row: f"{row.mutant} {row.case}")
     platform_page.TEST_BIN = world.BIN  # the mutants' build has no test-bin, and these cases need no vendor's root

@@ -92,5 +92,7 @@ def report_logged_crashes(directory):
     crash = rf"worker \d+ died \(signal (?:{numbers})\)" + ("" if has_damaged_store else f"|{wording.STORE_CRASHED}")
     crash += "" if expects_disagreements else f"|{DISAGREEMENT}"
     lines = [line for log in logs for line in re.findall(crash, log.read_text(errors="replace"))]
+    causes = {line for log in logs if lines for line in re.findall("the list was not replaced.*", log.read_text(errors="replace"))}
+    lines += sorted(causes)
     if lines and "ENFILADE_REPORTS" in os.environ:
         pathlib.Path(os.environ["ENFILADE_REPORTS"], f"logged.{os.urandom(4).hex()}").write_text("\n".join(lines))

@@ -11,6 +11,7 @@ import unittest
 
 import machines
 import setup_page
+import shutdown
 import wording
 from finding_names import findings_named
 from setup_page import VALUE
@@ -152,6 +153,7 @@ class Outages(unittest.TestCase):
 
     def test_full(self):
         """A signer's host revokes on its own full disk."""
+        shutdown.expects_disagreements = True
         for host in setup_page.ADDRESSES:
             self.net.fill(host)
             said = self.live_through(host, host if host in SIGNERS else "c1", is_full=True)
