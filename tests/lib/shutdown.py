@@ -14,7 +14,8 @@ LIMIT_S = 120
 CRASH_SIGNALS = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "SIGTRAP")
 has_damaged_store = False  # A test sets this when it overwrites a store on purpose.
 expects_disagreements = False  # A test sets this when it makes tokend's TPM check refuse a request or the node's documents.
-DISAGREEMENT = "the TPM check disagrees with the node.*|tokend does not accept the documents.*"
+REFUSED_DOCUMENTS = "tokend does not accept the documents"
+DISAGREEMENT = f"the TPM check disagrees with the node.*|{REFUSED_DOCUMENTS}"
 
 
 def end(process):
@@ -92,7 +93,8 @@ def report_logged_crashes(directory):
     crash = rf"worker \d+ died \(signal (?:{numbers})\)" + ("" if has_damaged_store else f"|{wording.STORE_CRASHED}")
     crash += "" if expects_disagreements else f"|{DISAGREEMENT}"
     lines = [line for log in logs for line in re.findall(crash, log.read_text(errors="replace"))]
-    causes = {line for log in logs if lines for line in re.findall("the list was not replaced.*", log.read_text(errors="replace"))}
-    lines += sorted(causes)
+    if REFUSED_DOCUMENTS in lines:  # The node also says that if a test has killed its tokend, which then gives no reason.
+        causes = {line for log in logs for line in re.findall("the list was not replaced.*", log.read_text(errors="replace"))}
+        lines = [line for line in lines if line != REFUSED_DOCUMENTS] + sorted(causes)
     if lines and "ENFILADE_REPORTS" in os.environ:
         pathlib.Path(os.environ["ENFILADE_REPORTS"], f"logged.{os.urandom(4).hex()}").write_text("\n".join(lines))

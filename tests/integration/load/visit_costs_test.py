@@ -34,7 +34,7 @@ def expected(links, before, after):
     return {
         ("tokend", "token calls"): (calls, calls),
         ("tokend", "signed"): (1, 1),
-        ("tokend", "verified"): (0, 0),
+        ("tokend", "verified"): (1, 1),  # the quote, for the TPM check
         ("tokend", "syncs"): (0, 0),
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
