@@ -14,7 +14,6 @@
 #include "orchestrator/cli/description.h"
 #include "proto/level.h"
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
