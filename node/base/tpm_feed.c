@@ -93,7 +93,7 @@ static bool is_same_tokend(const struct version *a, const struct version *b)
     return a->tokend_restarts == b->tokend_restarts && a->socket_ns == b->socket_ns;
 }
 
-/* tokend judges them by the system clock, so it would refuse them while that is wrong. */
+/* tokend checks them by the system clock, so it would refuse them while that is wrong. */
 static bool are_documents_fresh(const struct node *n)
 {
     uint64_t now_ms = 0;

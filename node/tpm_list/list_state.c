@@ -85,7 +85,7 @@ static int restore_trusted(struct building *b, struct err *err)
 
 /* A document is offered at the time of its issue, because an expired one may be a baseline, and one that is dated ahead
  * may be in force after a reset of the clocks. Only a status from the future is refused, since it would stay valid for
- * too long. shelf_fresh judges the result by the real time. */
+ * too long. shelf_fresh checks the result by the real time. */
 static int offer(struct building *b, const struct text *t, struct err *err)
 {
     CLEANUP(shelf_judges_done) struct shelf_judges judges;
