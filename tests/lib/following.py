@@ -18,16 +18,17 @@ from three_people import ThreePeople
 AUDITOR = "siem"
 FILLED_POLICY = "11" * 32
 GUIDE = (world.TOP / "deploy/manual/guides/audit.md").read_text()
+SETUP = (world.TOP / "deploy/manual/setup.md").read_text()
 UNIT = world.TOP / "deploy/systemd/enfilade-audit.service"
 
 
 class Audited(ThreePeople):
-    """The network of setup.md, to which two administrators have added the feed's key as audit.md says."""
+    """The network of setup.md, to which two administrators have added the feed's key as that page says."""
 
     def first_change(self):
         super().first_change()
         self.connect(AUDITOR, "--no-passphrase")
-        command = re.search(r"`enfilade (add --auditors) audit-feed`", GUIDE)[1]
+        command = re.search(r"enfilade (add --auditors) audit-feed", SETUP)[1]
         adding.agree(self, ("alice", "bob"), f"{command} {AUDITOR}", AUDITOR)
 
 

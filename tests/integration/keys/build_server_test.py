@@ -18,7 +18,14 @@ from world import until
 COSIGN = installed.require("cosign")
 PUT_SECRETS, SIGN_WITH_SECRETS = printed("As an ordinary secret")
 CREATE_KEY, SIGN_IN_HSM = printed("In an HSM")
-CREATE_SECOND, SIGN_WITH_SECOND, VERIFY_SECOND = printed("Two keys at two operators")
+
+
+def for_second_key(block):
+    """The section "Two keys at two operators" repeats these commands with another node, key and bundle."""
+    for first, second in (("on n3", "on n2"), ("release/app", "release/second"), ("cosign.pub", "second.pub"),
+                          ("SHA256SUMS.sigstore", "second.sigstore")):
+        block = block.replace(first, second)
+    return block
 
 
 def steps(block):
@@ -140,8 +147,8 @@ class BuildServer(unittest.TestCase):
         self.assertFalse(is_unsaved())
 
     def step_6_a_second_operators_key_signs_the_same_checksums(self):
-        self.follow(CREATE_SECOND)
-        self.release(SIGN_WITH_SECOND, key_from="build-1", verify=VERIFY_SECOND)
+        self.follow(for_second_key(CREATE_KEY.partition("--for release/\n")[2]))
+        self.release(for_second_key(SIGN_IN_HSM), key_from="build-1", verify=for_second_key(VERIFY))
         users = [json.loads(self.net.do("carol", f"secret show {name} --json").out)["groups"]["read"] for name in ("release/app", "release/second")]
         self.assertEqual([[group["people"] for group in groups] for groups in users], [[["carol"]], [["bob"]]])
 

@@ -23,6 +23,31 @@ refused() { if "$@"; then echo "this should have failed: $*"; exit 1; fi; }
 set -x
 eval "$(enfilade dev start network)"
 """
+PREPARATIONS = {  # what a section has the reader do in words; LINES are those of its block for nginx
+    "nginx": r"""
+new_certificate() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=localhost/O=$1" -keyout - -out -
+}
+new_certificate first | enfilade secret put shop/web-tls
+openssl passwd -6 'correct horse' | sed 's/^/admin:/' | enfilade secret put shop/web-users
+
+mkdir site && echo welcome > site/index.html
+cat > nginx.conf <<END
+daemon off;
+user www-data;
+pid /run/web.pid;
+events {}
+http {
+    access_log off;
+    server {
+        listen 127.0.0.1:8443 ssl;
+        root $PWD/site;
+        LINES
+    }
+}
+END
+""",
+}
 CHECKS = {
     "PostgreSQL": r"""
 server=$!
@@ -37,6 +62,9 @@ test ! -e /run/db-secrets
 """,
     "nginx": r"""
 server=$!
+until curl -fsk -u 'admin:correct horse' https://127.0.0.1:8443/; do sleep 0.2; done
+new_certificate second | enfilade secret put shop/web-tls
+until openssl s_client -connect 127.0.0.1:8443 </dev/null 2>&1 | grep 'O *= *second'; do sleep 0.5; done
 test "$(curl -sk -o /dev/null -w '%{http_code}' -u admin:wrong https://127.0.0.1:8443/)" = 401
 test "$(curl -fsk -u 'admin:correct horse' https://127.0.0.1:8443/)" = welcome
 kill $server
@@ -54,10 +82,16 @@ SOPS_AGE_KEY_CMD='enfilade open shop/age' refused sops decrypt settings.yaml
 }
 
 
+def blocks(section, language):
+    return "".join(re.findall(rf"(?ms)^```{language}\n(.*?)^```$", section))
+
+
 def script():
     text, checks = SETUP, dict(CHECKS)
     for section in (TOP / "deploy/manual/guides/programs.md").read_text().split("\n## "):
-        text += "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", section)) + checks.pop(section.partition("\n")[0], "")
+        heading = section.partition("\n")[0]
+        text += PREPARATIONS.get(heading, "").replace("LINES", blocks(section, "nginx"))
+        text += blocks(section, "sh host") + checks.pop(heading, "")
     assert not checks, f"the page has no section {list(checks)}"
     return text
 

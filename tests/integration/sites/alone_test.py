@@ -35,6 +35,14 @@ def before_last_signature(address_of_n1="n1.example.net"):
     return SET_UP.split(LAST_SIGNATURE)[0].replace("n1.example.net", address_of_n1) + "```\n"
 
 
+def fitting():
+    """The steps of policies.md to which the page leads, with the page's people and policy. The workload then opens the new value."""
+    text = "".join(setup_page.blocks_of("Fit a policy to the network", "guides/policies")[:2])
+    for theirs, ours in (("on alice,", "on bob,"), ("on carol", "on bob"), ("--before N", "--before 2"), ("policy/carol", "policy/alice")):
+        text = text.replace(theirs, ours)
+    return f"```sh host\n{text}# on web-1\nenfilade secret get {NAME}\n```\n"
+
+
 def warnings_in(said):
     """Returns the lines that are marked as warnings, and those of a description's two sections that warn."""
     sections = "".join(re.findall(r"(?m)^(?:Warnings|What becomes weaker)\n((?:  .*\n)+)", said))
@@ -285,10 +293,9 @@ class Sites(unittest.TestCase):
         net.value = NEW_VALUE
         net.do("c1", "invite")
         net["c1"].run("mkdir kept; cp -r .config/enfilade spare-1 spare-2 kept")
-        growing, replacing = GROWTH.split("The policy still lets")
-        net.follow_text(growing)
+        net.follow_text(GROWTH)
         old = self.envelope(net, 1)
-        net.follow_text(replacing)
+        net.follow_text(fitting())
         self.assertEqual(net.opened, NEW_VALUE)
         self.assertEqual(re.findall(r"trying (\d) new address", net.said), ["1", "3"])
 
