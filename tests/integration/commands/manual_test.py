@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# manual_test: the manual agrees with the sources, its links lead somewhere, and its main path stays short. It runs no command.
+# manual_test: the manual agrees with the sources, its links lead somewhere, and its pages stay short. It runs no command.
 import functools
 import pathlib
 import re
@@ -186,8 +186,11 @@ class Pages(unittest.TestCase):
         self.assert_none([f"{page}: {line[:60]}" for page in (*GUIDES, *REFERENCE) for line in page.read_text().splitlines()
                           if re.search(r"\| \|---|^- .*\. - [A-Z]", line)])
 
-    def test_the_main_path_and_the_readme_are_short(self):
-        for name, pages, limit in (("main path", main_path(), 9500), ("README.md", [TOP / "README.md"], 900)):
+    def test_the_pages_are_short(self):
+        """The guides are all pages outside the reference but upgrading.md. Release 0.9's had 48,184 words."""
+        guides = [page for page in GUIDES if page != MANUAL / "upgrading.md"]
+        for name, pages, limit in (("main path", main_path(), 9500), ("README.md", [TOP / "README.md"], 900), ("guides", guides, 48183),
+                                   ("performance.md", [reference.REFERENCE / "performance.md"], 1320)):
             with self.subTest(name):
                 self.assertLessEqual(sum(len(page.read_text().split()) for page in pages), limit, "words, as `wc -w` counts them")
 
