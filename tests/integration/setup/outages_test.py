@@ -4,6 +4,7 @@
 
 In each host's turn web-1 must keep opening the secret, and web-2 is revoked on the second day. Afterwards the host is repaired, and the
 administrators lift that revocation."""
+import contextlib
 import json
 import re
 import subprocess
@@ -15,7 +16,7 @@ import shutdown
 import wording
 from finding_names import findings_named
 from setup_page import VALUE
-from world import Late, until
+from world import Late, until, within
 
 DAY_S = 86400
 WRONG_S = 600
@@ -172,6 +173,13 @@ class Outages(unittest.TestCase):
         texts = [finding["text"] for finding in self.report()["findings"] if finding["node"] == host]
         return any(re.search("is 10 minutes|differs from this machine", text) for text in texts)
 
+    def believes_corrected_clock(self):
+        """Passing time makes the nodes close the signers' connections as idle. Each signer connects again at its own moment of the next second,
+        so status lists both only if no further time passes meanwhile."""
+        self.net.pass_time(WRONG_S)
+        with contextlib.suppress(Late):
+            return within(self.is_in_order, 3, "both signers have polled")
+
     def check_wrong_clocks(self, wrong_s):
         self.net.set_clock("c1", wrong_s * 90 // WRONG_S)
         [drifting] = findings_named(self.report(), "clock-*")
@@ -183,7 +191,7 @@ class Outages(unittest.TestCase):
             self.expect(lambda host=host: self.believes_wrong_clock(host), "the node believes its clock")
             self.live_through(host, self.other_signer(host), code=None)
             self.net.set_clock(host, 0)
-            self.expect(lambda: self.net.pass_time(WRONG_S) or self.is_in_order(), "the corrected clock is believed")
+            self.expect(self.believes_corrected_clock, "the corrected clock is believed")
             self.recover()
         self.net.do("carol", "audit verify", seconds=90)
 
