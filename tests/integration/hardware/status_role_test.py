@@ -7,6 +7,7 @@ import unittest
 
 import cases
 import hardware_keys
+import known_faults
 import machines
 import releases
 import renewing
@@ -56,6 +57,8 @@ class Refusals(unittest.TestCase):
         net = self.net
         described = " ".join(net.each(("bob", "carol"), "add --signers bob").split())
         self.assertIn(f"The status key of bob is a FIDO2 key, which {CANNOT_SIGN}", described)
+        warnings = [row["text"] for row in renewing.status(net)["findings"] if CANNOT_SIGN in row["text"]]
+        known_faults.expect("Status does not warn of a status key that is marked", warnings, faulty=[])
 
         net.do("c1", "halt network")
         self.assertIn(CANNOT_SIGN, net.do("bob", "halt network", code=2).err)

@@ -5,6 +5,7 @@ import re
 import shutil
 import unittest
 
+import known_faults
 import machines
 import releases
 import renewing
@@ -46,7 +47,7 @@ class LostKey(unittest.TestCase):
         return done.err
 
     def restore(self, name, number):
-        """The new host gets all backups. Returns what the restore has said."""
+        """The new host gets all backups. Returns what the restore has said, and what the administrators have read."""
         net = self.net
         net["n3"].power_off()
         host = renewing.new_host(net, "n3", number)
@@ -54,10 +55,10 @@ class LostKey(unittest.TestCase):
             host.run("base64 -d | tar -x", stdin=packed)
 
         said = net.notice(host.run(f"enfilade node restore {name} --address {host.address}:7600", seconds=90)).err
-        net.follow_block("# on alice, carol\nenfilade add --nodes n3=carol\n")
+        added = [net.do(person, "add --nodes n3=carol", stdin=net.messages["n3"].encode(), seconds=90) for person in ("alice", "carol")]
         until(lambda: [row["state"] for row in self.status()["nodes"]] == ["serving"] * 5, 120, "all nodes serve")
         net.await_agreement("alice")
-        return said
+        return said, "".join(done.out + done.err for done in added)
 
     def sign(self):
         job = self.net["web-1"].start(SIGN)
@@ -100,9 +101,11 @@ class LostKey(unittest.TestCase):
         self.assertEqual(self.findings("token-key-missing"), [])
 
     def step_3_after_the_older_backup_everything_names_the_loss(self):
-        said = self.restore("older", 23)
+        said, described = self.restore("older", 23)
         with self.subTest("the restore"):
             self.assertIn("signing keys that n3 got after this backup are lost", said)
+        with self.subTest("the change that admits the node"):
+            known_faults.expect("the `add` that admits it does not warn", re.findall(".*(?:release/|signing key).*", described), faulty=[])
         with self.subTest("status"):
             self.assertEqual(self.findings("token-key-missing", "release/app"), [("degraded", "n3")])
             self.assertEqual(self.status()["state"], "outage")

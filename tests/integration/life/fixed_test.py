@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # fixed_test: runs a fixed list of steps, which its argument names.
 """To repeat a random run, paste the steps that it has printed into LISTS, and give its ENFILADE_SEED."""
+import json
 import os
 import sys
 
+import known_faults
 import machines
 from world import TOP
 
@@ -18,6 +20,7 @@ LISTS = {
     "later_node": ["add_workload web-2 shop/", "take_away web-2 shop/", "add_node n5 dave", "add_auditor erin"],
     "opposite_change": ["add_workload web-2 shop/", "propose take_away web-2 shop/", "without n4 sign take_away web-2 shop/", "grant web-2 shop/"],
     "waiting_replacement": ["give_share n3", "replace_node n3 n5", "repair", "give_share n2", "replace_node n2 n6", "add_auditor erin", "give_up"],
+    "given_up": ["give_share n3", "replace_node n3 n5", "give_up"],
     "dropped_workload": ["add_workload web-2 shop/", "remove_workload web-2", "drop_revoked web-2", "reuse_name web-2 shop/"],
     "lifted_halt": ["halt network", "lift_halt", "halt network", "lift_halt", "halt policy/carol", "lift_halt"],
     "cancelled": ["propose add_auditor erin", "without n3 cancel add_auditor erin", "without n1 add_owner shop/ alice", "wait 1", "put shop/db"],
@@ -35,9 +38,19 @@ LISTS = {
     "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],
 }
 
+
+def check_given_up(people):
+    """The checks after each step accept `lost` for this replacement, but its ending should be `cancelled`."""
+    [name] = (name for name, change in people.record.changes.items() if change.step == "replace_node n3 n5")
+    shown = json.loads(people.do("alice", f"change show {name} --json").out)
+    known_faults.expect("can be listed with the ending `lost`", (shown["state"], shown["ending"]), faulty=("outdated", "lost"))
+
+
 if __name__ == "__main__":
     machines.isolate()
     steps = LISTS[sys.argv[1]] if sys.argv[1] in LISTS else sys.argv[1:]
     life = Life(os.environ.get("ENFILADE_SEED", "1"), is_first_day=steps[0] == FROM_FIRST_DAY[0])
     for step in steps:
         life.take(step)
+    if sys.argv[1] == "given_up":
+        check_given_up(life.people)

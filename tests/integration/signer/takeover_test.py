@@ -6,6 +6,7 @@ import shutil
 import signal
 import unittest
 
+import known_faults
 import signers
 import testnet
 import wording
@@ -120,6 +121,23 @@ class Takeover(unittest.TestCase):
         e.logs(wording.RENEWED_STATUS)
         self.assertTrue(all(word in net.held("status") for word in ("early", "late", "more-in-parts", f"— {e.name} ")))
         self.opens()
+
+
+class SlowNode(unittest.TestCase):
+    def test_the_signer_keeps_its_lease(self):
+        """Each change would leave the secret to the frozen n2. The signer waits five seconds for that node before it puts a change off."""
+        net = signers.Net("slow-node")
+        self.addCleanup(net.w.close)
+        for _ in range(4):
+            net.change([re.sub(r"(?m)^  - name: n1\n(    .*\n)+", "", net.next_text("roster"))]).post().sign()
+        net.w.freeze([net.w.pid("n2")])
+        self.addCleanup(net.w.thaw, [net.w.pid("n2")])
+        net.first.start()
+
+        holders = set()
+        until(lambda: holders.add(net.signer()) or "would close versions" in net.first.log(), 30, "the signer has tried all changes")
+        known_faults.expect("The signer's lease can expire", "" in holders, faulty=True)
+        until(lambda: net.signer() == net.first.name, 30, "the signer has the lease again")
 
 
 if __name__ == "__main__":
