@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-# old_manual_test: the commands in the manual of release 0.8 give the same exit codes and JSON with that release's programs and with today's.
+# old_manual_test: the commands in the manual of release 0.9 give the same exit codes and JSON with that release's programs and with today's.
 """`old_manual_test.py PART` follows some pages once with each release, and compares the calls of `enfilade`. It ignores all text.
 
-  development   The ```sh blocks, each page on a development network of its own.
-  a story       The ```sh host blocks of its pages, one page after the other on setup.md's network.
-  remaining     The commands of all other ```sh host blocks, which need hardware, a cloud or other programs. They run without a network,
-                so this shows only that both releases fail alike. old_options_test.py shows that their options are still known."""
+  development     The ```sh blocks, each page on a development network of its own.
+  STORY           The ```sh host blocks of the story's pages, one page after the other on setup.md's network.
+  STORY.waiting   The same, while an unrelated change and a request for approval wait.
+  remaining       The commands of all other ```sh host blocks, which need hardware, a cloud or other programs. They run without a network,
+                  so this shows only that both releases fail alike. old_options_test.py shows that their options are still known."""
 import contextlib
 import json
 import os
@@ -23,10 +24,10 @@ import recorded_calls
 import releases
 import setup_page
 import world
-from old_readers import Readers
+from old_readers import Readers, ReadersAmongOthers
 from recorded_calls import RECORDER, Call
 
-OLD = "0.8"
+OLD = "0.9"
 STORIES = {
     "changes": ["changes"],
     "nodes": ["nodes"],
@@ -43,6 +44,9 @@ enfilade secret show shop/db
 enfilade secret history shop/db
 enfilade change list --all
 enfilade device list
+"""
+WHAT_WAITS = """enfilade change list
+enfilade approve
 """
 
 
@@ -86,14 +90,18 @@ def record_development(pages, release):
     return calls
 
 
-def record_story(pages, names):
+def record_story(pages, part):
+    story, _, is_waiting = part.partition(".")
     setup = new_records("setup")
-    readers = Readers(pages["setup"].read_text(), setup)
+    readers = (ReadersAmongOthers if is_waiting else Readers)(pages["setup"].read_text(), setup)
+    readers.finish_setup()
     calls = {"setup": recorded_calls.read(setup)}
-    for name in names:
+    for name in STORIES[story]:
         records = new_records(name)
         readers.follow_further_page(host_blocks(pages[name]), records)
         readers.follow_script("carol", INSPECTION)
+        if is_waiting:
+            readers.follow_script("olga", WHAT_WAITS)
         calls[name] = recorded_calls.read(records)
     return calls
 
@@ -118,7 +126,7 @@ def record(part, release):
     if part == "development":
         return record_development(pages, release)
     with programs_of(release):
-        return record_remaining(pages) if part == "remaining" else record_story(pages, STORIES[part])
+        return record_remaining(pages) if part == "remaining" else record_story(pages, part)
 
 
 def recorded_apart(part, release):
@@ -137,6 +145,9 @@ def check_comparison(calls):
 
 
 def compare(part):
+    upgrading = (world.TOP / "deploy/manual/upgrading.md").read_text()
+    assert all(words in upgrading for _, _, words in recorded_calls.CORRECTED), "upgrading.md must name each corrected result"
+
     old, new = recorded_apart(part, OLD), recorded_apart(part, "today")
     faults = [f"{page}: enfilade {command}: {text}" for page in old for command, text in recorded_calls.differences(old[page], new[page])]
 

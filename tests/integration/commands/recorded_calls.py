@@ -11,14 +11,16 @@ RECORDER = pathlib.Path(__file__).with_name("record_calls.sh")
 GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60,}|/\S*/enf-\S+|/dev/fd/\d+"
 # The first `put` runs while the nodes start, and these arrays show which of them were ready. Only their presence is compared.
 DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
-# Releases before 0.10 sometimes list an applied change as outdated, which upgrading.md names as a wrong result.
-CORRECTED = ('out.changes[].state = "outdated"',)
+# The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
+CORRECTED = (('out.changes[].state = "outdated"', "", "An applied change could become `outdated`."),
+             ('out.findings[].state = "ok"', "(?s)is the successor of.*add --fit", "Status advised a fit during a replacement"))
 
 
 class Call(NamedTuple):
     command: str
     code: int
     facts: list
+    output: str
 
 
 def documents(text):
@@ -59,7 +61,7 @@ def read_call(directory):
     facts = {fact(path, value) for stream in ("out", "err") for document in documents(text(stream)) for path, value in leaves(document, stream)}
     if text("command").startswith("secret put"):
         facts = {one for one in facts if not one.startswith(DEPENDS_ON_TIMING)}
-    return Call(re.sub(GENERATED, "…", text("command")), int(text("code") or -1), sorted(facts))
+    return Call(re.sub(GENERATED, "…", text("command")), int(text("code") or -1), sorted(facts), text("out") + text("err"))
 
 
 def read(records):
@@ -83,6 +85,7 @@ def differences(old_calls, new_calls):
 
         remaining.remove(new)
         if new.code != old.code:
-            yield old.command, f"exits with {new.code}, not {old.code}"
+            yield old.command, f"exits with {new.code}, not {old.code}. It has printed:\n{new.output}\nThe old release has printed:\n{old.output}"
         else:
-            yield from ((old.command, f"lacks {lost}") for lost in old.facts if lost not in (*new.facts, *CORRECTED))
+            excused = [wrong for wrong, pattern, _ in CORRECTED if re.search(pattern, old.output)]
+            yield from ((old.command, f"lacks {lost}") for lost in old.facts if lost not in (*new.facts, *excused))
