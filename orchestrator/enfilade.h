@@ -42,6 +42,8 @@
  * locked memory, or opening fails. What OpenSSL holds is wiped after use, but is neither locked nor omitted from core
  * dumps: the device's private key, the key pair of a walk, which decrypts its shares, TLS keys, random generators, and
  * the working copies of a hash, key derivation or decryption. See ENF_ALLOW_SECURE_HEAP.
+ * An abandoned thread may use OpenSSL while your program exits, so enf_open asks OpenSSL not to free its state then. If
+ * you use OpenSSL before enf_open, begin with OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) for the same reason.
  *
  * fork. Handles and requests belong to the parent. In a child, calls on them return ENF_ERR_USAGE, and closing or
  * freeing them does nothing. The child must call enf_open itself, which fails only if a walk, or a check of a

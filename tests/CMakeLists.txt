@@ -10,7 +10,7 @@ endif()
 
 # The sanitizers' settings are part of each program, because many tests clear the environment.
 add_library(sanitizer_settings OBJECT EXCLUDE_FROM_ALL lib/sanitizer_settings.c)
-add_library(tokend_leak_check OBJECT EXCLUDE_FROM_ALL lib/tokend_leak_check.c)
+add_library(tokend_leak_check OBJECT EXCLUDE_FROM_ALL lib/tokend_leak_check.c lib/secure_heap_root.c)
 if(SANITIZE)
   foreach(target enfilade enfilade-admin enfilade-bridge enfilade-collateral enfilade-gpu-evidence enfilade-jwt enfilade-manifest enfilade-node
                  enfilade-tokend enfilade-tpm-list)
@@ -18,6 +18,9 @@ if(SANITIZE)
   endforeach()
 endif()
 if(SANITIZE MATCHES address)
+  foreach(target enfilade enfilade-admin enfilade-bridge enfilade-tokend)
+    target_sources(${target} PRIVATE lib/secure_heap_root.c)
+  endforeach()
   target_sources(enfilade-tokend PRIVATE lib/tokend_leak_check.c)
   target_link_options(enfilade-tokend PRIVATE LINKER:--wrap=_exit)
 endif()

@@ -2,6 +2,7 @@
 #include "orchestrator/api/process.h"
 #include "common/base/locked_heap.h"
 #include "common/base/minmax.h"
+#include "common/base/openssl_exit.h"
 #include "orchestrator/enfilade.h"
 #include <pthread.h>
 #include <signal.h>
@@ -62,6 +63,7 @@ int process_prepare(struct err *err)
                        "request is running, or exec");
 
     has_begun = true;
+    openssl_exit_keep_state();
     secret_choose_heap((allowed & ENF_ALLOW_SECURE_HEAP) != 0 ? &locked_heap_openssl : &locked_heap_private);
     return secret_heap(locked, may_swap(), err);
 }

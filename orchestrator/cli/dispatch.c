@@ -3,6 +3,7 @@
 #include "common/base/abort_unless.h"
 #include "common/base/file.h"
 #include "common/base/locked_heap.h"
+#include "common/base/openssl_exit.h"
 #include "common/base/option_repeats.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/help.h"
@@ -295,6 +296,8 @@ int dispatch_main(const struct dispatch_program *program, int argc, char **argv)
     struct err err = {0};
     if (file_hold_standard(&err) != 0)
         return cli_fail(&err, false);
+
+    openssl_exit_keep_state();
     secret_choose_heap(&locked_heap_openssl);         /* also for the commands that call enf_open */
     const char *swap = getenv("ENFILADE_ALLOW_SWAP"); /* for all commands, and for scripts that call them */
     if (swap != NULL && str_equal(swap, "1"))

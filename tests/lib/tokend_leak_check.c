@@ -3,17 +3,14 @@
  * Only a build with AddressSanitizer links this file into enfilade-tokend, with the linker option --wrap=_exit. */
 #include <dlfcn.h>
 #include <openssl/crypto.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 void __lsan_do_leak_check(void);
 void __lsan_ignore_object(void *object);
-void __lsan_register_root_region(const void *start, size_t len);
+void search_secure_heap_too(void); /* secure_heap_root.c */
 _Noreturn void __real__exit(int status);
 __attribute__((visibility("hidden"))) _Noreturn void __wrap__exit(int status);
-
-#define PAGE_LEN 4096u
 
 /* SoftHSM leaks the curve's name, an ASN.1 string or object, with each Ed25519 key and signature. A suppression could
  * tell that from other leaks only with slow stack traces, because OpenSSL has no frame pointers. */
@@ -36,22 +33,6 @@ __attribute__((visibility("default"))) int dlclose(void *handle)
 {
     (void)handle;
     return 0;
-}
-
-/* OpenSSL's exit handler has not run, so its random generators are still in the secure heap, with pointers to
- * ordinary memory. OpenSSL does not say where that heap is, but it says of any address whether it is inside. */
-static void search_secure_heap_too(void)
-{
-    const uint8_t *inside = CRYPTO_secure_malloc_initialized() ? OPENSSL_secure_malloc(1) : NULL;
-    if (inside == NULL)
-        return;
-
-    const uint8_t *from = inside - (uintptr_t)inside % PAGE_LEN, *to = from;
-    while (CRYPTO_secure_allocated(from - PAGE_LEN))
-        from -= PAGE_LEN;
-    while (CRYPTO_secure_allocated(to))
-        to += PAGE_LEN;
-    __lsan_register_root_region(from, (size_t)(to - from));
 }
 
 _Noreturn void __wrap__exit(int status)

@@ -19,7 +19,7 @@ enf_test(library.many PYTHON many_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.names PYTHON names_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.old_image PYTHON old_image_test.py TIMEOUT 180 ENV ${LIBRARY} ${SHIFT})
 enf_test(library.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})
-enf_test(library.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${LIBRARY} ${SHIFT})
+enf_test(library.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${env} ENFILADE_LATE_EXIT=$<TARGET_FILE:late_exit>)
 # This test changes the machine's core_pattern while it runs, and aborts the programs to search their core dumps.
 enf_test(library.leak PYTHON leak_test.py UNSANITIZED TIMEOUT 540 ENV ${LIBRARY} ENFILADE_EXPECTED_CRASH=SIGABRT
          PROPERTIES RESOURCE_LOCK core_pattern)

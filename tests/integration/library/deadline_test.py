@@ -93,6 +93,23 @@ class DeadlineTest(unittest.TestCase):
         self.w.freeze([self.tpm])
         self.gives_up(workload, "deadline", "TPM")
 
+    def step_1_a_tpm_that_answers_while_the_program_exits(self):
+        """The abandoned thread then goes on to use OpenSSL."""
+        programs = {"command": ([world.BIN / "enfilade", "open", "unlock-db", "--config", self.short], 4),
+                    "library": ([f"{os.environ['ENFILADE_HOSTS']}/host", "once", self.short, "unlock-db"], 0)}
+        for name, (command, exit_code) in programs.items():
+            with self.subTest(name):
+                self.frozen([self.tpm])
+                program = subprocess.Popen(command, env={**self.w.env, "LD_PRELOAD": os.environ["ENFILADE_LATE_EXIT"]},
+                                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+                self.addCleanup(program.kill)
+                self.assertIn("the exit handlers have run\n", program.stderr)
+                self.assertGreater(len(os.listdir(f"/proc/{program.pid}/task")), 1)
+
+                self.w.thaw([self.tpm])
+                _, errors = program.communicate(timeout=world.LONG_S)
+                self.assertEqual(program.returncode, exit_code, errors)
+
     def step_2_nodes_that_hang(self):
         self.frozen(self.nodes)
         self.gives_up(Workload(self.short, self.chain), "deadline", "stage gate", "n1: no connection yet")
