@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 # replace_test: a node whose ledger is dated far ahead is replaced by a node with a new name.
+import contextlib
 import re
 import shutil
 import unittest
 
 import wording
 from testnet import DAY, Network
-from world import BIN, execute, until
+from world import BIN, Late, execute, until, within
 
 SETTLED_S = 301  # CLOCK_SETTLE_MS: a clock that has held for so long is believed
 
@@ -26,6 +27,15 @@ class Replace(unittest.TestCase):
 
     def says(self, words):
         until(lambda: words in self.w.log("n1"), 10, words)
+
+    def pass_time_until_trusted(self):
+        """Time that passes before or during n1's look at its clock does not count as stable. Returns the seconds that have passed."""
+        for passed_s in range(SETTLED_S, 10 * SETTLED_S, SETTLED_S):
+            self.set_clock(DAY, passed_s)
+            with contextlib.suppress(Late):
+                within(lambda: wording.CLOCK_TRUSTED in self.w.log("n1"), 5, wording.CLOCK_TRUSTED)
+                return passed_s
+        self.fail("n1 does not trust its clock again")
 
     def publish(self, name, text):
         """The next version of a document that a role signs."""
@@ -58,10 +68,9 @@ class Replace(unittest.TestCase):
         w.localnet("start")
         self.set_clock(DAY, 0)
         self.says(wording.CLOCK_SET_FORWARD)
-        self.set_clock(DAY, SETTLED_S)
-        self.says(wording.CLOCK_TRUSTED)
+        passed_s = self.pass_time_until_trusted()
         w.enfilade("open", "unlock")  # n1 writes an entry of that day
-        self.set_clock(-SETTLED_S, SETTLED_S)
+        self.set_clock(-passed_s, passed_s)
         self.says(wording.CLOCK_BEHIND_LEDGER)
         w.localnet("stop", "n1")  # or five minutes
         w.localnet("start", "n1", env=own)
