@@ -138,8 +138,11 @@ static void write_unused(const struct facts *f, struct buf *out)
     }
 
     if (unused.count > 0)
-        buf_printf(out, "The check has never seen a request here for %s %s. Try a secret of each.\n",
-                   unused.count == 1 ? "the policy" : "the policies", access_names_describe(&unused).text);
+        buf_printf(out,
+                   "The check has never seen a request here for %s %s. Try one of %s secrets, unless this node holds "
+                   "no share of them.\n",
+                   unused.count == 1 ? "the policy" : "the policies", access_names_describe(&unused).text,
+                   unused.count == 1 ? "its" : "each policy's");
 }
 
 static void write_consents(const struct facts *f, struct buf *out)
