@@ -106,13 +106,14 @@ def build_id(program):
 
 
 def check_as_operator(package, sums):
-    """Runs setup.md's check on a host that has one builder's package and the other's checksums."""
+    """Runs setup.md's check on a host that has one builder's package and the other's checksums. Returns the files that it rejects."""
     command, = re.findall(r"`(sha256sum [^`]+)`", (TOP / "deploy/manual/setup.md").read_text())
     host = tempfile.mkdtemp(dir=work)
     for file in (package, sums):
         shutil.copy(file, host)
-    done = subprocess.run(command.split(), cwd=host, capture_output=True, text=True, env=os.environ | {"LC_ALL": "C"})
-    return done.returncode, done.stdout
+    done = subprocess.run(command.replace("*.deb", f"*{package.suffix}"), shell=True, cwd=host, capture_output=True, text=True)
+    assert done.stderr == "", done.stderr
+    return done.stdout.split()[1::2]
 
 
 class Builds(unittest.TestCase):
@@ -120,7 +121,7 @@ class Builds(unittest.TestCase):
         (first, printed), (second, _) = [build(clone, script, target) for clone in CLONES]
         for file in map(pathlib.Path, re.findall(r"/\S+(?:\.deb|\.tar\.gz)$", printed, re.M)):
             with self.subTest("an operator accepts the first build with the checksums of the second", file=file.name):
-                self.assertEqual(check_as_operator(file, second / file.relative_to(first).with_name("SHA256SUMS")), (0, f"{file.name}: OK\n"))
+                self.assertEqual(check_as_operator(file, second / file.relative_to(first).with_name("SHA256SUMS")), [])
 
         found = differences(first, second)
         with self.subTest("the builds are identical"):
@@ -198,15 +199,16 @@ class Builds(unittest.TestCase):
         (work / "two/extra").touch()
         self.assertEqual(differences(work / "one", work / "two"), ["a.tar.gz", "a.tar.gz: other", "extra"])
 
-    def test_an_operator_notices_an_altered_package(self):
+    def test_an_operator_notices_an_altered_or_added_package(self):
         built = pathlib.Path(tempfile.mkdtemp(dir=work))
         for name in ("one.deb", "two.deb"):
             (built / name).write_text(name)
         (built / "SHA256SUMS").write_text(output("sha256sum", "one.deb", "two.deb", cwd=built))
-        self.assertEqual(check_as_operator(built / "one.deb", built / "SHA256SUMS"), (0, "one.deb: OK\n"))
+        self.assertEqual(check_as_operator(built / "one.deb", built / "SHA256SUMS"), [])
 
-        (built / "one.deb").write_text("altered")
-        self.assertEqual(check_as_operator(built / "one.deb", built / "SHA256SUMS"), (1, "one.deb: FAILED\n"))
+        for name in ("one.deb", "unlisted.deb"):
+            (built / name).write_text("altered")
+            self.assertEqual(check_as_operator(built / name, built / "SHA256SUMS"), [name])
 
     def test_packages_for_debian_12(self):
         self.check_packages("12")
