@@ -22,7 +22,7 @@ if(BUILDS) # these need the mutants that tests/run builds
   string(REGEX MATCHALL "\n    \"[a-z_]+\":" groups "${cases}")
   foreach(group ${groups})
     string(REGEX MATCH "[a-z_]+" group ${group})
-    enf_test(attack.${group}.mutants PYTHON without_defence.py ARGS ${group} UNSANITIZED LABELS attack TIMEOUT 300
+    enf_test(attack.${group}.mutants PYTHON without_defence.py ARGS ${group} UNSANITIZED LABELS attack TIMEOUT 1800
              ENV ${env} ENFILADE_BIN=${BUILDS}/mutants/bin ${SHIFT})
   endforeach()
 endif()

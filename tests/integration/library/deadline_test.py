@@ -16,6 +16,7 @@ import wording
 import world
 from embed_test import Workload
 from story import story
+from tpm_relay import Relay
 
 SHIFT = os.environ["ENFILADE_SHIFT"]
 DEADLINE_S = 2
@@ -93,20 +94,27 @@ class DeadlineTest(unittest.TestCase):
         self.w.freeze([self.tpm])
         self.gives_up(workload, "deadline", "TPM")
 
-    def step_1_a_tpm_that_answers_while_the_program_exits(self):
-        """The abandoned thread then goes on to use OpenSSL."""
-        programs = {"command": ([world.BIN / "enfilade", "open", "unlock-db", "--config", self.short], 4),
-                    "library": ([f"{os.environ['ENFILADE_HOSTS']}/host", "once", self.short, "unlock-db"], 0)}
+    def step_1_a_quote_that_arrives_while_the_program_exits(self):
+        """The abandoned thread then hashes the PCRs with OpenSSL."""
+        relay = Relay(self.w.dir / "relay", self.w.dir / "tpm/tpm")
+        self.addCleanup(relay.close)
+        relay.slow_down(3000)  # the time in which the test freezes it
+        config = self.configure("relayed", f"deadline_s: {2 * DEADLINE_S}\n", f"path={self.w.dir}/tpm/tpm", f"path={relay.dir}/tpm")
+        programs = {"command": ([world.BIN / "enfilade", "open", "unlock-db", "--config", config], 4),
+                    "library": ([f"{os.environ['ENFILADE_HOSTS']}/host", "once", config, "unlock-db"], 0)}
+
         for name, (command, exit_code) in programs.items():
             with self.subTest(name):
-                self.frozen([self.tpm])
+                quotes = relay.quotes()
                 program = subprocess.Popen(command, env={**self.w.env, "LD_PRELOAD": os.environ["ENFILADE_LATE_EXIT"]},
                                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
                 self.addCleanup(program.kill)
+                world.until(lambda: relay.quotes() > quotes, 10, "the TPM is asked for a quote")
+                self.w.freeze([relay.process.pid])
                 self.assertIn("the exit handlers have run\n", program.stderr)
                 self.assertGreater(len(os.listdir(f"/proc/{program.pid}/task")), 1)
 
-                self.w.thaw([self.tpm])
+                self.w.thaw([relay.process.pid])
                 _, errors = program.communicate(timeout=world.LONG_S)
                 self.assertEqual(program.returncode, exit_code, errors)
 
