@@ -30,7 +30,7 @@ def message_from(document):
 
 class Readers(setup_page.Network):
     def __init__(self, setup, records):
-        self.records = records
+        self.records, self.asked = records, None
         self.backup_key = subprocess.run(["age-keygen"], capture_output=True, text=True, check=True).stdout
         super().__init__(setup)
 
@@ -62,7 +62,8 @@ class Readers(setup_page.Network):
         return self.answer(name, "change list").get("changes", [])
 
     def requests(self, name):
-        return self.answer(name, "approve")
+        """The nodes may still list a finished request for another secret."""
+        return [request for request in self.answer(name, "approve") if request["secret_name"] == self.asked]
 
     def await_agreement(self, name):
         if not self.changes(name):
@@ -122,6 +123,7 @@ class Readers(setup_page.Network):
                   "each node has asked its mirrors again")
         elif "--reason" in script:  # It waits for approvals, and needs the configuration that `enroll` writes.
             self.finish_enrolling()
+            self.asked = re.search(r"secret get (\S+)", script)[1]
             self.enrolling.append(self[name].start(line))
             if "rehearsal" in script:  # The page refers to its earlier step.
                 for approver in ("carol", "erin"):
@@ -181,9 +183,6 @@ class ReadersAmongOthers(Readers):
 
     def changes(self, name):
         return [change for change in super().changes(name) if change["id"] not in self.unrelated]
-
-    def requests(self, name):
-        return [request for request in super().requests(name) if request["secret_name"] != "other/key"]
 
     def keep_change_waiting(self):
         """Olga proposes it, because an administrator who had signed it could not sign the pages' changes."""
