@@ -30,5 +30,8 @@ MUST_CHECK int host_keys_change_pin(const struct host *h, struct err *err);
 MUST_CHECK int host_keys_signing_key(const struct host *h, const char *file, struct ed25519_key **ret, struct err *err);
 /* The same for HOST_STATUS_KEY, of which it returns only the public key. */
 MUST_CHECK int host_keys_status_key(const struct host *h, struct note_key *ret, struct err *err);
+/* Returns whether an earlier root of the host lists the status key in this file, and the newest one does not. A key
+ * that cannot be loaded does not count as removed. */
+bool host_keys_was_removed(const struct host *h, const char *path);
 
 #endif

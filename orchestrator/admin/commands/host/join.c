@@ -1,5 +1,6 @@
 /* join: `node join` turns an empty host into a node that waits to be added to the roster. */
 #include "common/base/file.h"
+#include "orchestrator/admin/commands/host/backup.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
@@ -106,8 +107,17 @@ static int fetch_documents(struct host *h, struct err *err)
 /* A signer may still be running with an earlier key. It is started again with the node. */
 static int add_status_key(const struct host *h, struct err *err)
 {
-    if (!host_has(h, HOST_STATUS_KEY))
+    const struct path path = path_in(h->etc.text, HOST_STATUS_KEY);
+    if (!host_has(h, HOST_STATUS_KEY)) {
         TRY(host_units_stop_signer(h, err));
+        if (host_has(h, "node.yaml"))
+            backup_record_keys(h, bytes_str("\n")); /* no backup has the new key */
+    } else if (host_keys_was_removed(h, path.text)) {
+        (void)fprintf(stderr,
+                      "enfilade: warning: the network has removed this status key, so do not add it again. Delete %s, "
+                      "and run this command again\n",
+                      path.text);
+    }
     return host_keys_status_key(h, &(struct note_key){.name = ""}, err);
 }
 

@@ -339,6 +339,16 @@ static int put_status_key(const struct host *h, const char *from, struct err *er
 {
     if (!path_exists(from, "status.pem") || host_has(h, HOST_STATUS_KEY))
         return 0;
+
+    if (host_keys_was_removed(h, path_in(from, "status.pem").text)) {
+        (void)fprintf(stderr,
+                      "enfilade: warning: the network has removed the status key in this backup, so it is not "
+                      "restored. To run a signer here, give %s a new key once it serves, and name its present address "
+                      "(manual: guides/planning.md, The signer)\n",
+                      h->name);
+        return 0;
+    }
+
     TRY(user_make_directory(USER_SELF, path_in(h->etc.text, HOST_KEYS).text, 0700, err));
     return user_copy_secret(USER_SELF, path_in(from, "status.pem").text, USER_SELF,
                             path_in(h->etc.text, HOST_STATUS_KEY).text, err);
