@@ -120,7 +120,7 @@ int secret_version_select(struct depot *d, const struct client_operation *wanted
     if (wanted->generation > 0 && wanted->generation < secret.state.blocked_below)
         return err_set(err, ERR_REVOKED,
                        "the status has withdrawn version %" PRIu64
-                       " of the secret '%s'. The root role can lift that with `enfilade plan --lift-withdrawal`",
+                       " of the secret '%s'. The administrators can lift that with `enfilade plan --lift-withdrawal`",
                        wanted->generation, config_secret_name(wanted));
 
     /* The shelf lacks the version that a server sent. Offering it again gives the reason. */

@@ -238,9 +238,9 @@ static void describe_early_removals(const struct change *c, size_t phases_done, 
                              n->name, n->name);
 }
 
-/* Only a node with shares waits for its successor. */
+/* Only a node with shares waits for its successor. A revoked one has stopped serving already. */
 static void describe_replaced_servers(const struct document *before, const struct document *after,
-                                      struct change_words *w)
+                                      const struct shelf *live, struct change_words *w)
 {
     bool adds_node = false;
     for (const struct roster_node *n = after->roster.nodes; n < after->roster.nodes + after->roster.count; n++)
@@ -248,7 +248,8 @@ static void describe_replaced_servers(const struct document *before, const struc
 
     for (const struct roster_node *n = before->roster.nodes;
          adds_node && n < before->roster.nodes + before->roster.count; n++)
-        if ((n->roles & NODE_HSM) == 0 && roster_find(after, bytes_str(n->name)) == NULL)
+        if ((n->roles & NODE_HSM) == 0 && roster_find(after, bytes_str(n->name)) == NULL &&
+            !status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
             change_words_add(w, WORDS_WARNINGS,
                              "Node %s leaves at once, with any signer that it runs, even if the new server never "
                              "starts. If %s still works, add the new one first, "
@@ -389,7 +390,7 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     describe_early_removals(c, phases_done, live->shelf, w);
     describe_new_mirrors(c, phases_done, w);
     describe_replaced_servers(change_find(c, phases_done, DOCUMENT_ROSTER, ""),
-                              change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), w);
+                              change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), live->shelf, w);
     describe_list(c, w);
     int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)

@@ -110,7 +110,7 @@ class Losses(unittest.TestCase):
         self.put("shop/hidden")
         self.assertEqual([(state, "older versions of 1 secret;" in text) for state, text in self.findings("secret-*withdrawn")], [("ok", True)])
 
-        lift = re.search(r"`enfilade (plan --lift-withdrawal shop/hidden)`", said)[1].split()
+        lift = re.search(r"`enfilade (plan --lift-withdrawal shop/hidden) --sign`", said)[1].split()
         w.sign("alice", "bob", change=json.loads(w.on("alice", *lift, "--json").out)["id"])
         w.settle()
         self.assertEqual(self.findings("secret-*withdrawn"), [])

@@ -144,8 +144,8 @@ static int roll_back(const struct edit *e, const struct remote_secret *s, struct
     const struct document *current = secret_state_current(&state, s->envelopes, s->count);
     if (current == NULL && wanted->version < state.blocked_below)
         return err_set(err, ERR_REVOKED,
-                       "the status withdraws version %" PRIu64 " of '%s'. Only the root role can lift that", e->version,
-                       e->name);
+                       "the status withdraws version %" PRIu64 " of '%s'. Only the administrators can lift that",
+                       e->version, e->name);
     if (current == NULL)
         return err_set(err, ERR_REVOKED,
                        "version %" PRIu64 " of '%s' is removed or withdrawn. Add --restore to make it and all later "

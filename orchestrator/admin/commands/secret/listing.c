@@ -540,7 +540,7 @@ static void write_closed_lines(const struct listing *l, struct buf *out)
         clock_text(row->delete_ms, until);
         buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
         if (row->access == SECRET_BLOCKED)
-            buf_str(out, " by a withdrawal in the status, which only the root role can lift.\n");
+            buf_str(out, " by a withdrawal in the status, which only the administrators can lift.\n");
         else if (is_being_deleted(row))
             buf_str(out, ", and the nodes are deleting it.\n");
         else if (has_halted_policy(l, row))
@@ -569,7 +569,7 @@ static const char *const remarks[CAUSE_COUNT] = {
     [CAUSE_NO_RECOVERY] = "These are sealed to none of their policy's recovery keys, so put or reseal them",
     [CAUSE_OTHER_RECOVERY] = "These are sealed to others than their policy's recovery keys, so put or reseal them",
     [CAUSE_REBUILT] = "These have a rebuilt share, so open each once to verify it",
-    [CAUSE_BLOCKED] = "These are blocked by a withdrawal in the status, which only the root role can lift",
+    [CAUSE_BLOCKED] = "These are blocked by a withdrawal in the status, which only the administrators can lift",
     [CAUSE_DELETING] = "The nodes are deleting these",
     [CAUSE_HALTED] = "These would not open after a restore, because their policy is halted or removed",
 };
@@ -719,7 +719,8 @@ static const char list_description[] =
     "\n"
     "A STATE is `current`, `older`, `expired` (workloads do not fall back to an older version), or `foreign` if the "
     "root gives the name to another owner. The owner can restore a version that is `removed` or `withdrawn`. Only the "
-    "root role can restore one that is `blocked` by the status. In JSON, those three are in the array `removed`, with "
+    "administrators can restore one that is `blocked` by the status. In JSON, those three are in the array `removed`, "
+    "with "
     "`restorable_until` if the nodes will delete them. Without --removed, `withdrawn_count` counts the secrets whose "
     "current version is blocked, if there are any. `value_of` is the version in which the value was put, which is "
     "lower after a reseal. `recovery` says whether the version is encrypted to its policy's recovery keys: `current`, "

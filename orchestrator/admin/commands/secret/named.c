@@ -112,9 +112,9 @@ int named_absent(const char *name, const struct remote_secret *s, struct err *er
     else if (s->latest != NULL && secret_state_is_closed(&s->state, secret_version_of(s->latest)))
         (void)snprintf(advice, sizeof(advice), ". `enfilade secret restore %s` undoes that", name);
     else if (s->latest != NULL)
-        (void)snprintf(
-            advice, sizeof(advice),
-            " by a withdrawal in the status. Only the root role can lift that (`enfilade plan --lift-withdrawal`)");
+        (void)snprintf(advice, sizeof(advice),
+                       " by a withdrawal in the status. Only the administrators can lift that (`enfilade plan "
+                       "--lift-withdrawal`)");
     return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed%s", name, advice);
 }
 

@@ -40,9 +40,9 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
     const char *name = j->edit.name;
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
     if (current == NULL && j->state.blocked_below > 0)
-        return err_set(err, ERR_REVOKED,
-                       "the nodes keep '%s' now, but the status withdraws it too. Only the root role can lift that",
-                       name);
+        return err_set(
+            err, ERR_REVOKED,
+            "the nodes keep '%s' now, but the status withdraws it too. Only the administrators can lift that", name);
     if (current == NULL)
         return err_set(err, ERR_NOT_FOUND,
                        "the nodes have deleted the value of '%s' that was current; choose another with `enfilade "

@@ -115,7 +115,7 @@ static int close_versions(struct edit_job *j, struct err *err)
 #define UNDO_HELP                                                                                                      \
     "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window_s`. Then the nodes " \
     "delete the versions. In a network below level 4, the signer service enters a withdrawal into the status, and "    \
-    "only the root role can lift it. A workload that has already read a value still knows it. After exit code 4 "      \
+    "only the administrators can lift it. A workload that has already read a value still knows it. After exit code 4 " \
     "the command may still take effect, so repeat it."
 static const char exit_codes[] = "0 done, 1 internal, 2 usage or no such secret, 3 the secret is not yours, 4 the "
                                  "signer service or too many nodes do not answer.";

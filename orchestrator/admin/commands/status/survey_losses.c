@@ -147,7 +147,7 @@ static int add_withdrawn(void *survey, struct document *d, struct err *err)
     s->withdrawn_count++;
     findings_add_with(s, (struct finding){.name = FINDING_SECRET_WITHDRAWN, .state = state, .subject = name},
                       "%s%s cannot be opened, because a status has withdrawn its current version %" PRIu64
-                      ". The root role undoes that with `enfilade plan --lift-withdrawal %s`%s",
+                      ". The administrators undo that with `enfilade plan --lift-withdrawal %s --sign`%s",
                       name, has_new_owner ? " of a former owner" : "", d->version, name, advice.text);
     return 0;
 }

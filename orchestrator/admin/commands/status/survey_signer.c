@@ -222,7 +222,8 @@ void survey_signer_write(const struct survey *s, struct buf *out)
 
     buf_str(out, "; no standby");
     if (s->hsm_count > 1) /* otherwise the network tolerates no failure anyway */
-        buf_str(out, ", so all secrets stop opening within days if this signer stops. Add one (manual: The signer)");
+        buf_str(out, ", so all secrets stop opening within days if this signer stops. Add one (manual: "
+                     "guides/planning.md, The signer)");
 }
 
 void survey_signer_write_json(const struct survey *s, struct json *j)
