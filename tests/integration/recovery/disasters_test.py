@@ -17,11 +17,14 @@ import machines
 import setup_page
 import testnet
 import wording
+from finding_names import findings_named
 from setup_page import VALUE, Opening, blocks_of
 from world import Late, until, within
 
 DAY_S = 86400
 FIVE_MINUTES_S = 310
+START_FEED = "systemctl enable --now enfilade-audit"  # These hosts have no systemd.
+AS_FEED = "--config /var/lib/enfilade-audit/client.yaml"
 
 
 class Disasters(unittest.TestCase):
@@ -63,7 +66,7 @@ class Disasters(unittest.TestCase):
         self.net["n1"].power_off()
         self.assertEqual(self.net.opens().out, VALUE, "n5 has the share")
 
-    def lose_after_backup(self, host, successor, number):
+    def carry_backup(self, host, successor, number):
         """The successor is an empty host with the encrypted keys."""
         recipient = self.net[host].run("rm -rf key-backup backup.key; age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
         self.net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
@@ -71,6 +74,8 @@ class Disasters(unittest.TestCase):
         for file in ("keys.age", "backup.key"):
             self.net.carry(host, file, successor)
 
+    def lose_after_backup(self, host, successor, number):
+        self.carry_backup(host, successor, number)
         for _ in range(4):  # entries that the backup lacks
             self.assert_opens()
         self.net[host].power_off()
@@ -200,6 +205,9 @@ class Disasters(unittest.TestCase):
         """The thief revokes the other people's nodes, and switches off Alice's.
 
         Bob has once helped to lift a halt. That status is valid again when he gets the role, but must not undo what came after it."""
+        self.net.follow_block(blocks_of("8. Start the feed", "setup")[0].replace(START_FEED, "true"))
+        self.carry_backup("n2", "n2-new", 22)
+        self.assertNotIn("n2", self.lacking_backups())
         self.net.do("carol", "secret put shop/db", stdin=VALUE.encode())
         self.net.do("c1", "halt network")
         self.net.do("bob", "plan --lift-halt network --sign", seconds=90)
@@ -230,6 +238,8 @@ class Disasters(unittest.TestCase):
             self.assert_recovered(lost=("c1", "n1"))
 
             self.assertEqual(self.net.opens(name="shop/db --version 1").out, "")
+            with self.subTest("the messages name the administrators"):
+                self.assertIn("only the administrators can lift", self.net.do("carol", "secret list --all --removed").out)
             case.follow(7)
             until(lambda: self.net.opens(name="shop/db --version 1").out == VALUE, 20, "the withdrawn version opens")
 
@@ -238,10 +248,54 @@ class Disasters(unittest.TestCase):
             self.net.do("n1", "node start", seconds=90)
             self.assertNotEqual(self.net.do("c1", "halt network", code=None, seconds=90).code, 0, "her key is useless")
             self.add("c2", 20, "enfilade-node")
-            case.follow(8, 9)
+            said = case.follow(8, 9)
+            with self.subTest("nobody is advised to keep the revoked node"):
+                self.assertNotIn("If c1 still works", said)
             case.interrupt("bob")
             case.follow(10)
+
+            self.net.do("c1", f"secret list --all {AS_FEED}", seconds=90)
+            case.follow(11, options={START_FEED: f"enfilade audit report {AS_FEED}"})
+            self.net.do("c1", f"secret list --all {AS_FEED}", code=3, seconds=90)
+
+        with self.subTest("the status asks for a backup of the new status key"):
+            self.assertIn("n2", self.lacking_backups())
+        case.assert_names(12, "nodes.md#back-up")
+        self.net.do("n2", "node backup key-backup", seconds=90)
+        self.assertNotIn("n2", self.lacking_backups())
         self.assert_opens()
+        self.restore_with_removed_status_key()
+
+    def lacking_backups(self):
+        report = json.loads(self.net.do("carol", "network status --json", code=None, seconds=90).out)
+        return " ".join(row["text"] for row in findings_named(report, "key-backup-missing"))
+
+    def restore_with_removed_status_key(self):
+        """n2 is lost, and Bob has only the backup from before the theft."""
+        net, host = self.net, self.net["n2-new"]
+        net["n2"].power_off()
+        restore, add = blocks_of("Restore or move a node", "nodes")
+        said = net.notice(host.run(restore, seconds=90))
+        self.assertIn("the network has removed the status key in this backup", said.err)
+        self.assertNotIn("key: ", said.out)
+        net.follow_block(add)
+        until(lambda: self.report()[2]["n2"] == "serving", 20, "the restored node serves")
+
+        # The key may also come back by hand, as in deleted-key.md.
+        join = f"node join n2 {net.invitation} --status-key --address 10.0.0.22 --region east --operator bob"
+        host.run("install -D -m 600 key-backup/status.pem /etc/enfilade/keys/status.pem")
+        self.assertIn("Delete /etc/enfilade/keys/status.pem, and run this command again", net.do("n2-new", join, seconds=90).err)
+        removed = net.rows["n2", "key"]
+        host.run("rm /etc/enfilade/keys/status.pem")
+        self.assertNotIn("has removed", net.do("n2-new", join, seconds=90).err)
+        self.assertNotEqual(net.rows["n2", "key"], removed)
+
+        self.assertIn("give --replace n2=n2", net.do("bob", "add --signers n2", stdin=net.messages["n2"].encode(), code=2).err)
+        net.each(("bob", "carol"), "add --signers n2 --replace n2=n2")
+        try:
+            until(lambda: "; standby: " in net.do("carol", "network status", code=None, seconds=90).out, 10, "both signers run")
+        except Late:
+            self.fail(net.do("carol", "network status", code=None, seconds=90).out + host.run("cat /var/log/enfilade*signer*").out)
 
     def test_stolen_status_key_with_key_files(self):
         """The thief keeps publishing. Bob first follows the page, and then takes the role with his own key, which needs no temporary one."""
