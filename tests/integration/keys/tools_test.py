@@ -188,6 +188,34 @@ class Plugin(unittest.TestCase):
                 arguments = base64.b64decode(json.loads(answer)["signMessage"]["signature"]).decode()
                 self.assertRegex(arguments, r"--wait-for-approval 8\d\ds")
 
+    def start_waiting(self):
+        """Starts the plugin from a shell in cosign's place. A stand-in for `enfilade` waits for people, and fails after a line on stdin."""
+        sh(f"mkdir -p waiting; cp {PLUGIN} waiting; touch waiting/enfilade; chmod +x waiting/enfilade")
+        (home / "waiting/enfilade").write_text("#!/bin/sh\necho 'enfilade: note: it waits' >&2; read -r line\n"
+                                               "printf 'enfilade: n1: denial\\nenfilade: carol said no\\n' >&2; exit 3\n")
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, writer)
+        plugin = f"""waiting/{PLUGIN.name} v1 '{{"initOptions":{{"hashFunc":5}},"methodName":"signMessage"}}'"""
+        process = self.enterContext(subprocess.Popen(["sh", "-c", f"{plugin}; true"], env=env, cwd=home, stdin=reader,
+                                                     stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        os.close(reader)
+        self.assertEqual(process.stderr.readline(), b"enfilade: note: it waits\n")
+        return process, writer
+
+    def test_the_error_repeats_no_progress(self):
+        process, writer = self.start_waiting()
+        os.write(writer, b"\n")
+        self.assertEqual(json.load(process.stdout), {"errorMessage": "enfilade sign has failed: enfilade: n1: denial enfilade: carol said no"})
+
+    def test_a_cancelled_build_blames_no_timeout(self):
+        process, _ = self.start_waiting()
+        process.stdout.close()
+        process.kill()
+        process.wait()
+        self.assertEqual(process.stderr.readline(), b"enfilade: the request was stopped, because cosign has ended\n")
+        process.stderr.read()  # until the plugin has ended
+
     def test_other_requests(self):
         self.assertIn(self.ask("defaultAlgorithm")["defaultAlgorithm"]["defaultAlgorithm"],
                       self.ask("supportedAlgorithms")["supportedAlgorithms"]["supportedAlgorithms"])
