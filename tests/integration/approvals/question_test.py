@@ -5,6 +5,7 @@ import itertools
 import json
 import shutil
 import unittest
+from unittest import mock
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
@@ -15,6 +16,7 @@ from enfilade_ref import note
 from enfilade_ref.th import th
 from fake_evidence import jwt
 from terminal import Terminal
+from testnet import NODES
 from world import read_line, until
 
 PROMPT = "to others: "
@@ -125,6 +127,15 @@ class Answers(Case):
         watch.shows(f"(?s)request {second.id}\n.*{PROMPT}")
         self.assertEqual(self.fx.listed()[second.id]["approved_by"], [])
 
+    def test_the_question_names_its_request_below_another_ones_ending(self):
+        watch = self.watch()
+        first = self.asked(watch)
+        self.approvers_after(watch, "y\n", first.id)
+        second = self.asked(watch)
+        self.fx.approve("alice", "yes", first.id)
+        watch.shows(rf"Request {first.id} has ended.*\nApprove {second.id}\? .*{PROMPT}")
+        self.assertEqual(self.approvers_after(watch, "y\n", second.id), ["dave"])
+
     def test_input_that_was_typed_ahead(self):
         first, second = self.ask(), self.ask()
         watch = self.watch()
@@ -152,7 +163,7 @@ class Answers(Case):
         watch = self.watch()
         first = self.asked(watch)
         watch.types("n\n")
-        watch.shows("Why not.*: ")
+        watch.shows("Why not.*not sent until.*: ")
         watch.types("wrong ")
         first.close()
         second = self.ask()
@@ -218,6 +229,11 @@ class Evidence(Case):
         watch.shows(f"(?s){workload.id} is withdrawn.*request {workload.id}\n.*the nodes disagree.*{PROMPT}")
         self.assertEqual(self.approvers_after(watch, "y\n", workload.id), [])
 
+        self.fx.crash("n2", "n3")
+        watch.shows(f"Request {workload.id} is no longer listed, but may still wait")
+        self.fx.w.localnet("start", "n2", "n3")
+        watch.shows(f"Request {workload.id} is listed again")
+
 
 class Endings(Case):
     def test_each_ending_on_a_terminal_and_in_json(self):
@@ -251,6 +267,7 @@ class Endings(Case):
 
         expired = asked("pair", "--wait-for-approval", "40s")
         fx.w.jump(40)
+        watch.shows(f"{expired.id} is withdrawn, because (?!the nodes no longer list it)\\w")
         ended(expired, "expired", "expired according to n.*")
         until(lambda: expired.id not in fx.listed(), 10, "it has expired at all members")
         self.assertIn("Your refusal is logged", fx.approve("bob", "no", expired.id, "--comment", "late", code=2).err)
@@ -270,6 +287,42 @@ class Endings(Case):
         self.refuse(second)
         watch.shows(f"(?s){first.id} is withdrawn.*request {first.id}\n.*bob refused this workload.*{PROMPT}")
         self.assertEqual(self.approvers_after(watch, first.id[:4] + "\n", first.id), [], "the old screen needed these characters")
+
+
+class Connections(Case):
+    def watch_with_own_clock(self):
+        """Returns the watch and its clock file."""
+        w, clock = self.fx.w, self.fx.w.dir / "watch.clock"
+        w.set_clock(passed_s=w.ahead_s, file=clock)
+        with mock.patch.dict(w.env, ENFILADE_SHIFT_FILE=str(clock)):
+            return self.watch(), clock
+
+    def test_nodes_that_are_silent_for_a_while(self):
+        w, (watch, clock) = self.fx.w, self.watch_with_own_clock()
+        workload = self.asked(watch)
+        self.approvers_after(watch, "y\n", workload.id)
+
+        pids = [w.pid(node) for node in NODES]
+        w.freeze(pids)
+        try:
+            w.set_clock(passed_s=w.ahead_s + 70, file=clock)
+            watch.shows("(?s)n1: no answer.*still trying\n")
+        finally:
+            w.thaw(pids)
+        watch.shows("enfilade: connected again, to 3 of 3 nodes\n")
+
+    def test_a_request_that_has_expired_at_the_approver(self):
+        w, (watch, clock) = self.fx.w, self.watch_with_own_clock()
+        workload = self.asked(watch)
+        w.set_clock(wrong_s=7300, passed_s=w.ahead_s, file=clock)
+        self.fx.approve("alice", "yes", workload.id)
+        self.assertEqual(watch.shows(r"skipped a request from n\d: (.*)\n")[1], "it has expired")
+
+    def test_the_end_of_a_login(self):
+        watch, _ = self.watch_with_own_clock()
+        self.asked(watch)
+        self.fx.w.jump(12 * 3600)
+        self.assertEqual(watch.shows(r"enfilade: n\d: (.*)\n")[1], "your login has expired")
 
 
 class Refusals(Case):

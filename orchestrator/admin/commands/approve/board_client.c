@@ -101,7 +101,7 @@ static void on_deny(struct board_node *s, int code)
     else if (code == ERR_REVOKED)
         text = "your approver key, or the workload in your client.yaml, is revoked";
     else if (code == ERR_EXPIRED)
-        text = "its clock differs too much from this host's";
+        text = s->awaited == MESSAGE_BOARD ? "its clock differs too much from this host's" : "your login has expired";
 
     struct err why = {0};
     err_set(&why, code, "%s", text);
@@ -111,7 +111,7 @@ static void on_deny(struct board_node *s, int code)
 static void on_message(void *arg, struct message *m)
 {
     struct board_node *s = arg;
-    conn_deadline(dial_conn(s->dial), SILENCE_MS, "waiting for updates");
+    conn_deadline(dial_conn(s->dial), SILENCE_MS, "no answer for a minute");
     if (m->type == s->awaited)
         answered(s);
 

@@ -288,7 +288,10 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
             err_set(&why, ERR_STAGE, "that node is not a member of its stage, or there are too many requests");
     }
     if (m == NULL) {
-        err_set(&d->skipped, why.code, "skipped a request from %s: %s", s->node, why.text);
+        /* The check's own text for this case advises the workload. */
+        const bool has_expired = why.code == ERR_EXPIRED && new.until_ms <= now_ms();
+        err_set(&d->skipped, why.code, "skipped a request from %s: %s", s->node,
+                has_expired ? "it has expired" : why.text);
         return;
     }
 

@@ -34,6 +34,7 @@ void question_open(struct question *q, const struct inbox_item *m, size_t id_len
 {
     q->item = inbox_item_copy(m);
     q->id_len = id_len;
+    q->was_interrupted = false;
     discard_input(q);
 }
 
@@ -58,6 +59,7 @@ void question_interrupt(struct question *q)
         (void)puts("");
     (void)fflush(stdout);
     q->is_prompt_shown = false;
+    q->was_interrupted = true;
 }
 
 void question_prompt(struct question *q)
@@ -67,15 +69,14 @@ void question_prompt(struct question *q)
 
     const int len = (int)q->id_len;
     const char *id = q->item->id;
-    if (q->awaits_comment && needs_id(q))
-        (void)printf("Why not %s? One line, which the requester will read: ", id);
-    else if (q->awaits_comment)
-        (void)fputs("Why not? One line, which the requester will read: ", stdout);
+    if (q->awaits_comment)
+        (void)printf("Why not %s? Your refusal is not sent until you enter one line, which the requester will read: ",
+                     id);
     else if (needs_id(q))
         (void)printf("Approve it? Type %.*s to approve, no %.*s to refuse, Enter to leave it to others: ", len, id, len,
                      id);
     else
-        (void)fputs("Approve it? [y]es, [n]o, Enter to leave it to others: ", stdout);
+        (void)printf("Approve %s? [y]es, [n]o, Enter to leave it to others: ", q->was_interrupted ? id : "it");
     q->is_prompt_shown = true;
 }
 

@@ -23,6 +23,7 @@ struct question {            /* zeroed: none */
 
     /* private to question.c */
     bool is_prompt_shown;
+    bool was_interrupted; /* other lines are between the request and the prompt */
     unicode_line_text line;
     size_t line_len;
 };

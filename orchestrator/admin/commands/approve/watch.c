@@ -15,6 +15,7 @@
 
 #define FOLLOWED_MAX (2 * INBOX_MAX)
 #define REMEMBERED_MS 600000u /* after a request's deadline */
+#define WEIGHT_UNLISTED 1u    /* of a request that no node lists or reports as ended */
 
 enum progress { NEW, ANNOUNCED, DISPLAYED };
 
@@ -32,6 +33,7 @@ struct watch {
     size_t count;
     struct question question;
     uint8_t warnings[HASH_LEN]; /* hash of the last warnings that were printed */
+    size_t missing_count;       /* of the nodes, at the last update */
 };
 
 /* ---- the requests that it follows */
@@ -95,8 +97,10 @@ static void follow(struct watch *w, const struct inbox_item *m)
 /* Returns NULL if the question is still valid. */
 static const char *why_outdated(const struct watch *w, const struct inbox_item *m)
 {
-    if (m == NULL)
-        return "the nodes no longer list it";
+    if (m == NULL) {
+        const struct ending e = ending_read(&w->run->inbox, &w->run->client, w->question.item);
+        return e.kind != REQUEST_PENDING ? "it is over" : "the nodes no longer list it";
+    }
     if (m->obstacle != NULL)
         return m->obstacle;
     if (!m->is_awaited)
@@ -165,7 +169,7 @@ static unsigned weight_of(const struct ending *e)
     if (!e->is_over)
         return 0;
     if (e->kind == REQUEST_PENDING)
-        return 1;
+        return WEIGHT_UNLISTED;
     return 2u + (e->tally.no != NULL ? 1u : 0u) + (e->kind == REQUEST_GRANTED ? 2u : 0u);
 }
 
@@ -175,6 +179,11 @@ static void tell_ending(struct watch *w, struct followed *f)
         return;
 
     const struct ending e = ending_read(&w->run->inbox, &w->run->client, f->item);
+    if (!e.is_over && f->told_weight == WEIGHT_UNLISTED && w->asks) {
+        f->told_weight = 0;
+        question_interrupt(&w->question);
+        (void)printf("Request %s is listed again.\n", f->item->id);
+    }
     if (weight_of(&e) <= f->told_weight)
         return;
 
@@ -278,6 +287,21 @@ static void print_new_warnings(struct watch *w, const struct err *failure)
     memcpy(w->warnings, hash, HASH_LEN);
 }
 
+/* Otherwise a warning would remain the last line of a watch that works. */
+static void print_recovery(struct watch *w, const struct err *failure)
+{
+    const struct board_client *r = &w->run->client;
+    size_t missing_count = 0;
+    for (size_t i = 0; i < r->count; i++)
+        missing_count += failure->code != 0 || r->nodes[i]->board == NULL;
+
+    if (missing_count < w->missing_count) {
+        question_interrupt(&w->question);
+        (void)fprintf(stderr, "enfilade: connected again, to %zu of %zu nodes\n", r->count - missing_count, r->count);
+    }
+    w->missing_count = missing_count;
+}
+
 /* ---- the loop */
 
 static void report_changes(struct watch *w)
@@ -304,6 +328,7 @@ static int run_loop(struct watch *w, struct err *err)
         report_changes(w);
         TRY(hardware_key_check(&d->user_key.signer, err));
         print_new_warnings(w, &failure);
+        print_recovery(w, &failure);
         if (failure.code == 0)
             review(w);
 
