@@ -185,10 +185,24 @@ int approval_notes_load(struct approval_state *b, struct bytes value)
     return append(b, &a, &kept);
 }
 
+static bool approves_any(const struct approval *a, const struct request *list)
+{
+    while (list != NULL && !is_about(a, APPROVAL_YES, list->c.asked.subject))
+        list = list->next;
+    return list != NULL;
+}
+
+/* An expired approval no longer counts, but its request's ending names it. */
+static bool is_needed(const struct approval_state *b, const struct approval *a, uint64_t now_ms)
+{
+    const uint64_t end_ms = a->expires_ms + (is_answer(a) ? APPROVAL_STATE_LINGER_MS : 0);
+    return end_ms > now_ms || approves_any(a, b->requests) || approves_any(a, b->ended);
+}
+
 void approval_notes_expire(struct approval_state *b, uint64_t now_ms)
 {
     for (struct approval_entry **at = &b->notes; *at != NULL;)
-        if ((*at)->a.expires_ms + (is_answer(&(*at)->a) ? APPROVAL_STATE_LINGER_MS : 0) <= now_ms)
+        if (!is_needed(b, &(*at)->a, now_ms))
             remove_entry(at);
         else
             at = &(*at)->next;

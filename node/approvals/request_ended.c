@@ -54,7 +54,7 @@ static const char *occasion_of(enum request_ending ending)
 }
 
 struct answers {
-    struct approval_tally all; /* with the approvals of revoked keys */
+    struct approval_tally all; /* with expired approvals and those of revoked keys */
     unsigned valid_count;
 };
 
@@ -63,12 +63,15 @@ static struct answers collect_answers(const struct approval_state *b, const stru
     struct answers answers = {.all = request_tally(b, r, now_ms - min_u64(now_ms, APPROVAL_STATE_LINGER_MS))};
     answers.valid_count = answers.all.count;
     for (const struct approval_entry *note = b->notes; note != NULL; note = note->next)
+        if (r->ending != REQUEST_GRANTED && note->a.kind == APPROVAL_YES && note->a.expires_ms <= now_ms)
+            approval_tally_add(&r->c, approval_state_status(b), note->a.issued_ms, &note->a, &answers.all);
+    for (const struct approval_entry *note = b->notes; note != NULL; note = note->next)
         approval_tally_add_revoked(&r->c, approval_state_status(b), &note->a, &answers.all);
     return answers;
 }
 
-/* Could other members have granted it? After a restart, it is unknown whether a key was revoked before the last
- * approval arrived. */
+/* Could other members have granted it? After a restart, it is unknown whether a key was revoked, or an approval had
+ * expired, before the last approval arrived. */
 static bool may_be_granted(const struct request *r, const struct answers *answers)
 {
     if (r->ending == REQUEST_REFUSED || r->ending == REQUEST_FAILED)
@@ -117,7 +120,7 @@ static void log_denial(const struct approval_state *b, struct request *r, const 
     else if (cause != NULL)
         why = *cause;
     else
-        (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", answers.valid_count,
+        (void)err_set(&why, ERR_APPROVALS, "it had %u of the %u approvals of %s when %s", answers.valid_count,
                       r->c.terms->count, r->c.terms->of, occasion_of(r->ending));
     write_denial(b, r, &answers, &why);
 }
