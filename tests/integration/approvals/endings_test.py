@@ -170,6 +170,36 @@ class Endings(Network):
         self.assertEqual({(event["ending"], event["reason"], len(event["approvers"]), event["approved_by"][0]["signature"])
                           for event in self.feed(name)}, {("expired", "Öffnen", 0, "ok")})
 
+    def test_an_approval_that_expires_before_its_request_is_reported(self):
+        name, other = self.secrets(2)
+        workload = self.ask([name], "lapsed", "--wait-for-approval", "100s")
+        self.ask([other], "shorter", "--wait-for-approval", "40s")
+        expiry = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.w.ahead_s + 30))
+        text = re.sub(r"(?m)^expires: .*", f"expires: {expiry}", self.w.on("carol", "approve", "show", workload.id).out)
+        for member in self.listed()["lapsed"]["members"]:
+            self.assertEqual(post(self.w, "carol", member["node"], text), "ok")
+
+        self.w.jump(41)
+        until(lambda: "shorter" not in self.listed(), 10, "the nodes have dropped what has expired")
+        self.answer(workload, alice="yes")
+        self.let_requests_end()
+        self.assert_reported(name, ("refused", "expired", "lapsed", {"alice": True, "carol": True}))
+
+    def test_a_member_that_was_down_does_not_move_the_end(self):
+        name, = self.secrets()
+        workload = self.ask([name], "down", "--wait-for-approval", "60s")
+        down = self.listed()["down"]["members"][0]["node"]
+        self.w.node(down, "stop")
+        try:
+            self.answer(workload, bob="no")
+            self.assertEqual(workload.wait(LONG_S), 3)
+            self.w.jump(GRACE_S)
+        finally:
+            self.w.node(down, "start")
+
+        row, = until(lambda: [row for row in self.rows(name) if down in (entry["node"] for entry in row["entries"])], 20, "it has logged an ending")
+        self.assertEqual((row["ending"], row["ended_ms"]), ("refused", row["entries"][0]["time_ms"]))
+
     def test_a_late_refusal_leaves_the_ending_and_its_time(self):
         name, = self.secrets()
         workload = self.ask([name], "missed", "--wait-for-approval", "30s")
@@ -207,9 +237,20 @@ class Endings(Network):
 
     def test_a_refusal_is_reported_for_each_secret(self):
         names = self.secrets(2)
-        self.answer(self.ask(names, "both"), alice="yes", bob="no")
+        workload = self.ask(names, "both")
+        self.answer(workload, alice="yes")
+        self.w.on("bob", "approve", "no", workload.id, "--comment", "später")
         for name in names:
             self.assert_reported(name, ("refused", "refused", "both", {"alice": True, "bob": False}))
+
+        with self.subTest("a filter by use finds it"):
+            for use, expected in (("open", set(names)), ("sign", set())):
+                self.assertEqual({row.get("secret") for row in json.loads(self.audit("--json", "--use", use).out)} & set(names), expected)
+        with self.subTest("the feed decodes the comment"):
+            self.assertEqual({event["text"].partition(" said no: ")[2] for event in self.feed(names[0])}, {"später"})
+        with self.subTest("a proof says that it omits it"):
+            self.assertIn("Attempts that every node refused are not listed.",
+                          self.audit("--policy", "asked", "--since", "1h", "--proof", "made.proof", code=None).out)
 
     def test_a_board_keeps_a_refusal_and_shows_it_only_from_level_10_on(self):
         workload = self.ask(self.secrets(), "kept")

@@ -344,7 +344,11 @@ static void put_denial(struct json *j, const struct follow_entry *e)
     put_number(j, "stage", e->denial.stage);
     put_text(j, "workload", bytes_str(e->denial.device));
     put_text(j, "address", bytes_str(e->denial.address));
-    put_text(j, "text", bytes_str(e->denial.text));
+
+    CLEANUP(buf_done) struct buf text;
+    buf_init(&text, TEXT_MAX_LEN);
+    unicode_line_message(bytes_str(e->denial.text), false, &text);
+    put_text(j, "text", buf_ok(&text) ? buf_view(&text) : bytes_str(e->denial.text));
 }
 
 static void put_approvers(struct json *j, const char *key, const struct msg_entry *entry, struct bytes notes)

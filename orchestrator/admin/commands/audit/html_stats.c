@@ -156,7 +156,7 @@ static void reasons(const struct walk_history *c, struct buf *out)
         }
 
         if (is_first)
-            buf_str(out, "<table><tr><th class=\"n\">count</th><th>code</th><th>meaning</th><th>last</th></tr>\n");
+            buf_str(out, "<table><tr><th class=\"n\">entries</th><th>code</th><th>meaning</th><th>last</th></tr>\n");
         buf_str(out, "<tr>");
         cell(out, all[top].count);
         buf_printf(out, "<td class=\"bad\">%s</td><td class=\"words\">", err_name(err_from_wire(top)));

@@ -147,7 +147,8 @@ static void write_verdict(const struct proof *p, struct buf *out)
     else
         buf_str(out, "\nThe logs cover no part of the period.\n");
 
-    buf_str(out, "A walk is one attempt by a program, called a workload, to open a secret.\n");
+    buf_str(out, "A walk is one attempt by a program, called a workload, to open a secret.\n"
+                 "Attempts that every node refused are not listed.\n");
     if (count < p->walk_count)
         buf_printf(out, "The list includes %zu more from outside that period, where others may be missing.\n",
                    p->walk_count - count);

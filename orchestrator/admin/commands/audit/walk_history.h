@@ -95,13 +95,14 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     struct log_event **events; /* by time */
     size_t event_count;
     uint64_t last_ms;  /* the time of its last entry */
-    uint64_t ended_ms; /* the same, but without late refusals, and that of its last grant if it was granted */
+    uint64_t ended_ms; /* the same, or that of its last grant if it was granted, or of its request's ending */
     bool is_in_period;
     enum outcome outcome;
     bool lacks_entries; /* it counts as granted because the grants that it lacks may be in entries that are missing */
     bool is_denied;     /* a node logs the denial of a shared walk for only one of its secrets, and it counts for all */
     uint64_t denial_code;
-    uint64_t late_refusal_ms;       /* of the first refusal after its request had ended without a grant, or 0 */
+    bool has_late_refusal;          /* after its request had ended without a grant */
+    uint64_t ending_ms;             /* of the first entry that has `ending` */
     enum request_ending ending;     /* of its request for approval; REQUEST_PENDING if no node has stored one */
     const struct log_event *denial; /* the last one, or NULL */
     const char *device, *operation, *address, *message; /* NULL if unknown. message describes the denial. */
@@ -113,6 +114,7 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     const char *held_by;                                /* likewise, as in struct secret_change */
     uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN]; /* of a document's secret */
     const struct document *envelope;                        /* of its secret, if that is on the shelf */
+    const struct document *denied_envelope;                 /* the same according to a denial; it shows only the use */
 
     struct walk_approver *approvers;
     struct walk_build *builds;

@@ -77,8 +77,12 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     memcpy(p->owner, d->owner.p, sizeof(p->owner));
     memcpy(p->id, d->id.p, sizeof(p->id));
 
-    if (is_grant && (c->filter.secret == NULL || bytes_is(d->name, c->filter.secret)))
+    if (c->filter.secret != NULL && !bytes_is(d->name, c->filter.secret))
+        return;
+    if (is_grant)
         p->envelope = candidates_envelope(c->candidates, walk_history_node(c, e), p->owner, p->id);
+    else if (e->type == ENTRY_DENY && p->version != 0)
+        p->denied_envelope = candidates_envelope(c->candidates, walk_history_node(c, e), p->owner, p->id);
 }
 
 /* A document is listed once for each version, and a walk gets the callers of all. So a filter finds either. */

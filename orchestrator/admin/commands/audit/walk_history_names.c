@@ -41,7 +41,7 @@ const char *walk_history_lateness(const struct walk_record *p, const struct walk
         return "";
     if (p->outcome == OUTCOME_GRANTED)
         return p->last_ms > p->ended_ms ? " after the release" : "";
-    return p->late_refusal_ms != 0 && p->ending != REQUEST_REFUSED ? " after the request had ended" : "";
+    return p->has_late_refusal && p->ending != REQUEST_REFUSED ? " after the request had ended" : "";
 }
 
 const char *walk_history_revocation(const struct walk_approver *a)
@@ -184,8 +184,7 @@ const char *walk_history_ending(const struct walk_record *p)
 /* The row keeps the cause from the entry with which that member had logged the ending. */
 static void pass_over_late_refusal(struct walk_record *p, const struct log_event *late)
 {
-    if (p->late_refusal_ms == 0 || late->time_ms < p->late_refusal_ms)
-        p->late_refusal_ms = late->time_ms;
+    p->has_late_refusal = true;
 
     for (size_t i = 0; p->denial == late && p->events[i] != late; i++) {
         if (p->events[i]->type != ENTRY_DENY || p->events[i]->node != late->node)
@@ -215,9 +214,12 @@ static int take_ending(struct walk_history *c, const struct log_event *e, const 
     if (entry->approvers.count > 0 && rank_of(ending->ending) > 0 && ending->ending != REQUEST_REFUSED)
         pass_over_late_refusal(p, e);
 
+    if (ending->ending == p->ending)
+        p->ending_ms = min_u64(p->ending_ms, e->time_ms);
     if (rank_of(ending->ending) <= rank_of(p->ending))
         return 0;
     p->ending = (enum request_ending)ending->ending;
+    p->ending_ms = e->time_ms;
 
     /* The members that the workload did not return to log later, and do not know the cause. */
     if (p->denial->code == err_wire(ERR_APPROVALS) && e->code != p->denial->code) {

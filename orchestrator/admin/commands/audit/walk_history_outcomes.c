@@ -32,6 +32,12 @@ const char *walk_history_use_name(const struct walk_record *p)
     if (p->has_input)
         return p->input.use != KEY_USE_NONE ? context_use_name(p->input.use) : "open";
 
+    const bool is_never_granted = p->outcome == OUTCOME_REFUSED && !p->has_details;
+    if (is_never_granted && p->denied_envelope != NULL) {
+        const enum key_use use = p->denied_envelope->envelope.key.use;
+        return use != KEY_USE_NONE ? context_use_name(use) : "open";
+    }
+
     bool has_no_key = p->envelope != NULL && p->envelope->envelope.key.use == KEY_USE_NONE;
     return has_no_key && !p->has_false_input ? "open" : NULL;
 }
@@ -318,17 +324,6 @@ static enum outcome outcome_of(const struct walk_history *c, const struct walk_r
     return ends_with_denial && !has_last_stage_granted(c, p) ? OUTCOME_REFUSED : OUTCOME_GRANTED;
 }
 
-static uint64_t last_ms_without_late_refusals(const struct walk_record *p)
-{
-    if (p->late_refusal_ms == 0 || p->ending == REQUEST_REFUSED)
-        return p->last_ms;
-
-    size_t last = p->event_count - 1;
-    while (last > 0 && p->events[last]->time_ms >= p->late_refusal_ms)
-        last--;
-    return p->events[last]->time_ms;
-}
-
 /* ---- the filter */
 
 bool walk_history_may_be_late_copy(const struct walk_history *c, const struct walk_record *p)
@@ -436,7 +431,7 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
         p->operation = policy->policy.operations[0];
     p->outcome = outcome_of(c, p);
     if (p->outcome != OUTCOME_GRANTED)
-        p->ended_ms = last_ms_without_late_refusals(p);
+        p->ended_ms = p->ending_ms != 0 ? max_u64(p->ended_ms, p->ending_ms) : p->last_ms;
     p->lacks_entries = p->outcome == OUTCOME_GRANTED && !shows_enough(c, p);
 
     /* These are counted regardless of the filter, because this may be the walk that the user is looking for. */
