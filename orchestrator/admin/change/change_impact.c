@@ -238,7 +238,7 @@ static void describe_early_removals(const struct change *c, size_t phases_done, 
                              n->name, n->name);
 }
 
-/* Only a node with shares waits for its successor. A revoked one has stopped serving already. */
+/* Only a node with shares waits for its successor. Nobody should keep a revoked one. */
 static void describe_replaced_servers(const struct document *before, const struct document *after,
                                       const struct shelf *live, struct change_words *w)
 {
@@ -247,14 +247,19 @@ static void describe_replaced_servers(const struct document *before, const struc
         adds_node |= (n->roles & NODE_HSM) == 0 && roster_find(before, bytes_str(n->name)) == NULL;
 
     for (const struct roster_node *n = before->roster.nodes;
-         adds_node && n < before->roster.nodes + before->roster.count; n++)
-        if ((n->roles & NODE_HSM) == 0 && roster_find(after, bytes_str(n->name)) == NULL &&
-            !status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
-            change_words_add(w, WORDS_WARNINGS,
-                             "Node %s leaves at once, with any signer that it runs, even if the new server never "
-                             "starts. If %s still works, add the new one first, "
-                             "and run `enfilade remove %s` once that serves.",
-                             n->name, n->name, n->name);
+         adds_node && n < before->roster.nodes + before->roster.count; n++) {
+        if ((n->roles & NODE_HSM) != 0 || roster_find(after, bytes_str(n->name)) != NULL)
+            continue;
+
+        struct description advice = {""};
+        if (!status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
+            description_add(&advice, "",
+                            " If %s still works, add the new one first, and run `enfilade remove %s` once that serves.",
+                            n->name, n->name);
+        change_words_add(w, WORDS_WARNINGS,
+                         "Node %s leaves at once, with any signer that it runs, even if the new server never starts.%s",
+                         n->name, advice.text);
+    }
 }
 
 static bool is_new_mirror(const struct document *before, const struct roster_node *n)
