@@ -533,20 +533,21 @@ bool change_signatures_are_complete(const struct change_signatures *s)
     return s->need_count > 0;
 }
 
-/* Does every set of signatures that meets `a` also meet `b`? */
-static bool implies(const struct change_need *a, const struct change_need *b)
+/* Does every set of further signatures that meets `a` also meet `b`? */
+static bool implies(const struct change_signatures *s, const struct change_need *a, const struct change_need *b)
 {
     size_t other_count = 0;
     for (size_t i = 0; i < a->count; i++)
-        other_count += !change_keys_include(b->keys, b->count, a->keys[i].public);
-    return a->threshold >= b->threshold + other_count;
+        if (!change_signatures_has(s, a->keys[i].public))
+            other_count += !change_keys_include(b->keys, b->count, a->keys[i].public);
+    return change_signatures_lacking(s, a) >= change_signatures_lacking(s, b) + other_count;
 }
 
 /* Of equal needs, the first one is not redundant. */
 static bool is_redundant(const struct change_signatures *s, const struct change_need *n)
 {
     for (const struct change_need *other = s->needs; other < s->needs + s->need_count; other++)
-        if (implies(other, n) && (other < n || !implies(n, other)))
+        if (implies(s, other, n) && (other < n || !implies(s, n, other)))
             return true;
     return false;
 }

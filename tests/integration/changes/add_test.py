@@ -137,6 +137,12 @@ class Add(unittest.TestCase):
         self.assertIn("--drop-revoked", self.refuses("add --workloads pay-1 --for pay/", "pay-1"))
         self.agree(TWO, "remove policy/ivan --force")
 
+    def step_4_then_an_owner_whose_signature_also_completes_the_root_is_named_once(self):
+        command = "add --team build/=carol,bob"
+        self.assertIn("Still to sign: carol.", adding.run(self.w, "bob", command).out)
+        self.w.on("bob", "change", "cancel", json.loads(adding.run(self.w, "bob", f"{command} --json").out)["id"])
+        self.w.settle()
+
     def step_5_a_lost_key_is_replaced_through_a_file(self):
         w = self.w
         self.assertIn("old line", self.refuses("add --replace carol=carol", "carol"))
