@@ -138,15 +138,15 @@ static void log_revoked_approvals(const struct approval_state *b, struct request
     write_denial(b, r, &answers, &why);
 }
 
-/* A grant outweighs every other ending. A refusal outweighs the rest, unless it comes after the request has ended. A
- * failure stays until one of those two follows. */
+/* A grant outweighs every other ending. A refusal outweighs the rest, also once it has expired, unless it comes after
+ * the request has ended. A failure stays until one of those two follows. */
 static enum request_ending weigh(const struct request *r, enum request_ending ending, bool has_refusal)
 {
     if (ending == REQUEST_GRANTED || r->ending == REQUEST_GRANTED || is_granted_elsewhere(r))
         return REQUEST_GRANTED;
     if (r->has_ended)
         return r->ending;
-    if (has_refusal)
+    if (has_refusal || r->ending == REQUEST_REFUSED)
         return REQUEST_REFUSED;
     return r->ending == REQUEST_FAILED ? REQUEST_FAILED : ending;
 }

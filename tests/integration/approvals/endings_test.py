@@ -266,6 +266,18 @@ class Endings(Network):
             self.assertEqual(([request["ending"] for request in board["ended"] if request["reason"] == "kept"],
                               sum(b"'kept'" in one["text"] for one in board["notes"])), expected)
 
+    def test_a_refusal_stays_the_ending_when_it_has_expired(self):
+        workload = self.ask(self.secrets(), "stays", "--wait-for-approval", "50s")
+        members = [member["node"] for member in self.listed()["stays"]["members"]]
+        expiry = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.w.ahead_s + 30))
+        text = re.sub(r"(?m)^expires: .*", f"expires: {expiry}", self.w.on("carol", "approve", "show", workload.id).out)
+        for node in members:
+            self.assertEqual(post(self.w, "carol", node, text.replace("approval/v1", "refusal/v1")), "ok")
+        self.assertEqual(workload.wait(LONG_S), 3)
+
+        self.let_requests_end()
+        self.assertIn("refused", self.w.on("alice", "approve", "yes", workload.id, code=2).err)
+
     def test_an_objection_just_after_the_grant(self):
         """Carol's command has read the request before, so the test sends what it would have signed."""
         name, = self.secrets()
