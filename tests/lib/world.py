@@ -470,9 +470,9 @@ class World:
         return int((self.net / "run" / f"{node}.{program}.pid").read_text())
 
     def token_pids(self, node):
-        """tokend's master and its workers."""
+        """tokend's master and its workers. The child that runs the program of the TPM list is no worker."""
         master = self.pid(node, "tokend")
-        return [master, *children(master)]
+        return [master, *(child for child in children(master) if not children(child))]
 
     def running(self, node, program="node"):
         try:

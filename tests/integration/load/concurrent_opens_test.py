@@ -80,8 +80,12 @@ class Bursts(unittest.TestCase):
         load.raise_limits(cls.w, connections_per_address=2, begins_per_minute=60)
         (cls.w.net / "client/documents/status.note").unlink()  # nobody gets far without a server's
         cls.w.localnet("start")
-        cls.gates_workers = [pid for node in GATES for pid in cls.w.token_pids(node)[1:]]
-        assert len(cls.gates_workers) == 4, "spare workers without a flood"
+
+        def usual_workers():
+            """After the start, tokend has a further child for a moment, which replaces its TPM list."""
+            pids = [pid for node in GATES for pid in cls.w.token_pids(node)[1:]]
+            return len(pids) == 4 and pids
+        cls.gates_workers = world.until(usual_workers, 5, "there are no spare workers without a flood")
 
     def all_open(self, operation, configs, within_s):
         """-> (what each counter of the nodes has grown by, the results)"""
