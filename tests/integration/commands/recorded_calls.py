@@ -88,4 +88,6 @@ def differences(old_calls, new_calls):
             yield old.command, f"exits with {new.code}, not {old.code}. It has printed:\n{new.output}\nThe old release has printed:\n{old.output}"
         else:
             excused = [wrong for wrong, pattern, _ in CORRECTED if re.search(pattern, old.output)]
-            yield from ((old.command, f"lacks {lost}") for lost in old.facts if lost not in (*new.facts, *excused))
+            lost = [one for one in old.facts if one not in (*new.facts, *excused)]
+            if lost:
+                yield old.command, f"lacks {', '.join(lost)}. It has printed:\n{new.output}\nThe old release has printed:\n{old.output}"
