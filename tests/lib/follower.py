@@ -29,6 +29,7 @@ COMMAND = rf"(?m)`(enfilade [^`]+)`|^ +(enfilade .+)$|({REPEATS_PROPOSAL})"
 SENTENCE_END = r"[.;] |\.?\n(?! +enfilade )"
 OTHER_WAY = r"(?i)\b(or|if|otherwise|instead)\b"
 PLACEHOLDER = r"\b[A-Z][A-Z_]+\b"
+PUBLIC_KEY = r"\+[0-9a-f]{8}\+[A-Za-z0-9+/]{44}"  # Its base64 can contain what looks like a placeholder.
 ONLY_READS = r" (status|show|list|history|explain|--dry-run|--help)\b"
 SHOW_HASH = "enfilade node consent --show"
 SIGNERS_HOST = r"on a signer's host|on a host with a status key"
@@ -303,7 +304,7 @@ class Follower:
             if value is None:
                 raise self.failure(Stuck, f"the test supplies no {found[0]} for `{command}`")
             return value(who) if callable(value) else value
-        return re.sub(PLACEHOLDER, value_of, command)
+        return re.sub(f"({PUBLIC_KEY})|{PLACEHOLDER}", lambda found: found[1] or value_of(found), command)
 
     def typed_for(self, command):
         self.lines |= self.net.messages
