@@ -5,6 +5,7 @@ import json
 import re
 import unittest
 
+import known_faults
 import machines
 from changing import HAS_LOST, WAITS, Changing
 from follower import cures
@@ -181,7 +182,11 @@ class Replacement(Changing):
         # Only a key that the replacement does not know is left to apply its last step.
         self.net.do("n1", f"node join {self.invitation()} --address 10.0.0.11 --region west --operator alice --status-key")
         self.agree("add --only-signers n1")
-        self.people.clear(WAITS)
+        if reported := re.search(r"its step (\d) needs another key", self.people.advice(WAITS)):  # if n2 was the active signer at first
+            known_faults.expect("can be about a step that is already done", reported[1], faulty="1")
+            self.people.finish("alice", "enfilade repair")
+        else:
+            self.people.clear(WAITS)
         self.assert_settled("c1 n1 n3 n4 n5")
         self.assertEqual(self.people.findings(HAS_LOST), "")
 
