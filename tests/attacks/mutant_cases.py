@@ -53,7 +53,7 @@ GROUPS = {
     "approvers": ("integration/approvals/by_name_test.py", [
         Row("ByName.step_1"),
         Row("ByName.step_2", "APPROVER_IS_PERSON", '"shop/=n2"', EXIT_0),
-        Row("ByName.step_3", "APPROVERS_SUFFICE", '"shop/=alice:web-2,bob:web-2"', EXIT_0)]),
+        Row("ByName.step_3_a", "APPROVERS_SUFFICE", '"shop/=alice:web-2,bob:web-2"', EXIT_0)]),
     "prefixes": ("attacks/attack_prefixes.py", [
         Row("Prefixes.step_1", "ENTER_EXCEPTION", "requires a TPM", EXIT_0),
         Row("Prefixes.step_2", "UNNAMED_PREFIX", "could also open", EXIT_0),
