@@ -10,6 +10,7 @@
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
+#include "orchestrator/admin/guard/guard_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
@@ -200,20 +201,24 @@ static const char *find_movable(struct holding *h, const struct chain_world *w)
     return NULL;
 }
 
-static int check_effective(struct holding *h, const struct chain_world *w, struct err *err)
+static int check_shares_moved(struct holding *h, const struct chain_world *w, struct err *err)
 {
-    const struct envelope *e = &w->envelope->envelope;
-    const char *name = e->secret_name[0] != '\0' ? e->secret_name : w->envelope->name;
     const char *node = find_movable(h, w);
     if (node != NULL)
         return err_set(err, ERR_BUSY, "waiting for `enfilade repair` to move the shares of %s", node);
+    return 0;
+}
 
+static int check_stays_open(struct holding *h, const struct chain_world *w, struct err *err)
+{
+    const struct envelope *e = &w->envelope->envelope;
+    const char *name = e->secret_name[0] != '\0' ? e->secret_name : w->envelope->name;
     if (holders_suffice(w->envelope, w->roster, w->status) && !holders_suffice(w->envelope, h->next_roster, w->status))
         return err_set(err, ERR_BUSY, "waiting, because secret %s would close; `enfilade repair --dry-run` says why",
                        name);
 
     const struct envelope_member *unverified = NULL;
-    node = holders_find_needed(w->envelope, is_removed, h, &unverified);
+    const char *node = holders_find_needed(w->envelope, is_removed, h, &unverified);
     if (node != NULL)
         return err_set(err, ERR_BUSY,
                        "waiting for a workload to open secret %s, which needs %s until the share that was "
@@ -231,22 +236,55 @@ static const struct document *find_policy(const struct shelf *s, struct bytes na
     return policy;
 }
 
-static int check_envelope(void *arg, const struct indexed_envelope *indexed, struct err *err)
+static int check_version(struct holding *h, const struct document *envelope, bool is_current, struct err *err)
 {
-    struct holding *h = arg;
-    struct chain_world w = {.policy = find_policy(h->shelf, bytes_str(indexed->document->envelope.policy_name)),
+    struct chain_world w = {.policy = find_policy(h->shelf, bytes_str(envelope->envelope.policy_name)),
                             .roster = shelf_roster(h->shelf),
                             .status = shelf_last_status(h->shelf)};
     if (w.policy == NULL || !w.policy->policy.repair.is_allowed)
         return 0;
 
     struct document *effective = NULL;
-    if (repair_apply(indexed->document, w.roster, w.status, &effective) != 0)
+    if (repair_apply(envelope, w.roster, w.status, &effective) != 0)
         return err_nomem(err);
     w.envelope = effective;
-    int rc = check_effective(h, &w, err);
+    int rc = check_shares_moved(h, &w, err);
+    if (rc == 0 && is_current) /* no workload may ever open another version, and so verify its rebuilt share */
+        rc = check_stays_open(h, &w, err);
     document_unref(effective);
     return rc;
+}
+
+static int check_current(void *h, const struct indexed_envelope *indexed, struct err *err)
+{
+    return check_version(h, indexed->document, true, err);
+}
+
+static int check_readable(void *h, const struct document *envelope, bool is_removed, struct err *err)
+{
+    return is_removed ? 0 : check_version(h, envelope, false, err);
+}
+
+/* The current versions come first, because they are cached. The others may have other members, and are fetched. */
+static int check_versions(struct holding *h, const struct loader *live, struct err *err)
+{
+    TRY(envelope_index_each_of(live, NULL, check_current, h, err));
+
+    struct err why = {.code = 0};
+    const struct guard_versions all = {.documents = live,
+                                       .status = shelf_last_status(live->shelf),
+                                       .is_quiet = true,
+                                       .visit = check_readable,
+                                       .arg = h};
+    const int rc = guard_versions_each(&all, &why);
+    if (rc == 0)
+        return 0;
+    if (rc == ERR_BUSY)
+        return err_set(err, rc, "%s", why.text);
+    return err_set(err, ERR_BUSY,
+                   "waiting, because the older versions could not be checked: %.400s. `enfilade change apply "
+                   "--skip-repair` applies the change anyway",
+                   why.text);
 }
 
 static bool serves(struct remote *r, struct guard_nodes *nodes, const struct document *roster,
@@ -321,7 +359,7 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
 
     struct change_repairs repairs = {.change = c, .remote = r};
     struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, phase + 1)};
-    int rc = envelope_index_each_of(&live, NULL, check_envelope, &h, err);
+    int rc = check_versions(&h, &live, err);
     if (rc == 0 && repairs.rosters.has_failed) /* without them, a possible repair can look forbidden */
         rc = err_set(err, ERR_BUSY, "waiting for a node to send the past rosters");
     change_repair_done(&repairs);

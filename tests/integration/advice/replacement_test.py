@@ -222,6 +222,20 @@ class Replacement(Changing):
         self.assertEqual(self.people.clear(FRAGILE)[-1], ("alice", "enfilade repair"))
         self.assert_settled("c1 n2 n3 n4 n5")
 
+    def test_older_version(self):
+        """The replacement waits although no current version has a share on the old node."""
+        first_values = dict(self.people.secrets)
+        self.begin("n3", "n5", "carol")
+        self.put("shop/db")
+        self.assertNotIn("n3", self.members())
+        self.assertIn("to move the shares of n3", self.net.do("c1", "change apply --wait 1s", code=4).err)
+
+        self.people.clear(WAITS)
+        self.net.do("carol", "secret rollback shop/db 1")
+        self.people.secrets = first_values
+        self.assertIn("n5", self.members())
+        self.assert_settled("c1 n1 n2 n4 n5")
+
     def test_halts(self):
         """The description's consents and the repair's own advice lead to the end."""
         self.join("n5", "bob")

@@ -18,7 +18,7 @@
 #define PORTION_MAX 2048u /* envelopes in memory */
 #define PROGRESS_MS 2000u
 
-/* The newest versions come last, because a change removes a node as soon as they can do without it. */
+/* The newest versions come last, because a change does not wait for removed ones, nor before 0.10 for older ones. */
 enum versions { VERSIONS_OLDER, VERSIONS_REMOVED, VERSIONS_NEWEST, VERSIONS_COUNT };
 
 struct pass {
