@@ -236,6 +236,41 @@ class Replacement(Changing):
         self.assertIn("n5", self.members())
         self.assert_settled("c1 n1 n2 n4 n5")
 
+    def test_older_version_in_emergencies(self):
+        """The signer keeps the old node while that or another member is down, and while a halt keeps the older version's share there."""
+        self.begin("n3", "n5", "carol")
+        self.put("shop/db")
+
+        for node in ("n1", "n3"):
+            self.net.do(node, "node stop")
+            self.assertIn("to move the shares of n3", self.net.do("c1", "change apply --wait 1s", code=4, seconds=90).err)
+            self.net.do(node, "node start", seconds=90)
+            self.await_serving(node)
+
+        self.net.do("c1", "halt policy/carol")
+        self.net.await_agreement("alice")
+        self.assertIn("the shares of n3 cannot move yet", self.net.do("c1", "change apply --wait 1s", code=4).err)
+        self.assertIn(("alice", "enfilade plan --lift-halt policy/carol --sign"), self.people.clear(WAITS))
+        self.assert_settled("c1 n1 n2 n4 n5")
+        self.net.do("carol", "repair --dry-run")  # It exits with 3 if a share is left.
+
+    def test_older_version_of_a_removed_policy(self):
+        """Withdrawing that version ends the wait without a lift of the halt."""
+        self.join("n6", "dave")
+        self.agree("add --nodes n6=dave")
+        self.agree("add --fit shop/")
+        self.put("shop/db")
+        self.agree("remove policy/carol --force")
+
+        self.begin("n3", "n5", "carol")
+        for row in json.loads(self.net.do("carol", "repair --json", code=3).out)["consents"]:
+            self.net[row["node"]].run(row["command"])
+        self.assertRegex(self.net.do("carol", "repair", code=3).out, r"shop/db \(version 1,.*policy carol is halted")
+        self.assertIn("the shares of n3 cannot move yet", self.net.do("c1", "change apply --wait 1s", code=4).err)
+
+        self.net.do("carol", "secret withdraw shop/db --before 2")
+        self.assert_settled("c1 n1 n2 n4 n5 n6")
+
     def test_halts(self):
         """The description's consents and the repair's own advice lead to the end."""
         self.join("n5", "bob")
