@@ -14,6 +14,7 @@ enf_test(lifecycle.upgrade_page PYTHON upgrade_page_test.py ARGS From08 TIMEOUT 
 foreach(level 6 9) # may have to build release 0.9
   enf_test(lifecycle.upgrade_page.level${level} PYTHON upgrade_page_test.py ARGS From09AtLevel${level} TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+enf_test(lifecycle.upgrade_page.replaced PYTHON upgrade_page_test.py ARGS ReplacedUnder09 TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(lifecycle.level4 PYTHON level4_test.py TIMEOUT 1800) # may have to build release 0.3
 enf_test(lifecycle.level5 PYTHON level5_test.py TIMEOUT 1800) # may have to build release 0.4
 enf_test(lifecycle.level6 PYTHON level6_test.py TIMEOUT 1800) # may have to build release 0.5

@@ -15,6 +15,7 @@ import setup_page
 import tpm_checks
 import world
 from finding_names import findings_named
+from follower import Follower
 from setup_page import NAME, VALUE, Opening, blocks_of
 from story import story
 
@@ -49,9 +50,9 @@ class Upgrade(unittest.TestCase):
             cls.net = cls.network(setup_page.page_of(cls.release))
         cls.addClassCleanup(cls.net.close)
 
-    def install(self, programs):
+    def install(self, programs, values=(VALUE,)):
         net = self.net
-        with Opening(net):
+        with Opening(net, values):
             setup_page.replace_programs(net.programs, programs)
             for host in [name for name in net.machines if re.fullmatch(r"[cn]\d", name)]:
                 net[host].run(RESTART, seconds=90)
@@ -125,6 +126,32 @@ class From09AtLevel6(From09):
 @story
 class From09AtLevel9(From09):
     network, level = Fido2Applications, 9
+
+
+@story
+class ReplacedUnder09(Upgrade):
+    def step_1_release_0_9_removes_a_working_node_that_has_a_share_of_an_older_version(self):
+        net = self.net
+        net.new_node("n5", "carol")
+        for who in ("alice", "carol"):
+            self.assertEqual(net.attempt("add --replace n3=n5 --nodes n5=carol", who).code, 0)
+        world.until(lambda: "enfilade repair" in net.do("c1", "change apply --wait 1s", code=None).err, 60, "the replacement waits for the repair")
+        net.put(NAME)
+        net.do("c1", "change apply", seconds=90)
+        net.machines.pop("n3").power_off()
+        net.await_agreement("alice")
+
+    def step_2_after_the_upgrade_a_repair_rebuilds_that_share(self):
+        net = self.net
+        self.install(world.BIN, values=(f"value of {NAME}",))
+        [check] = re.findall(r"`enfilade (repair .*?)`", PAGE)
+        self.assertIn("Shares left: 1", net.do("carol", check, code=3).out)
+        Follower(net).finish("carol", "enfilade repair")
+        net.do("carol", check)
+
+    def step_3_the_older_version_opens_while_another_member_is_down(self):
+        self.net["n1"].power_off()
+        self.assertEqual(self.net.opens(name=f"{NAME} --version 1").out, VALUE)
 
 
 @story
