@@ -9,6 +9,7 @@ import known_faults
 import machines
 from changing import HAS_LOST, WAITS, Changing
 from follower import cures
+from setup_page import VALUE
 from wording import weakened
 from world import until
 
@@ -270,6 +271,20 @@ class Replacement(Changing):
 
         self.net.do("carol", "secret withdraw shop/db --before 2")
         self.assert_settled("c1 n1 n2 n4 n5 n6")
+
+    def test_restored_version(self):
+        """The old node leaves while its only share is that of a withdrawn version. maintenance.md's repair gives that version its spare again."""
+        net = self.net
+        self.begin("n3", "n5", "carol")
+        self.put("shop/db")
+        net.do("carol", "secret withdraw shop/db --before 2")
+        self.assert_settled("c1 n1 n2 n4 n5")
+
+        net.do("carol", "secret restore shop/db")
+        known_faults.expect("can lack its spare node when it is restored", net.do("carol", "repair --dry-run", code=None).code, faulty=3)
+        self.people.finish("carol", "enfilade repair")
+        net["n1"].power_off()
+        self.assertEqual(net.opens(name="shop/db --version 1").out, VALUE)
 
     def test_halts(self):
         """The description's consents and the repair's own advice lead to the end."""
