@@ -14,6 +14,7 @@ DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical
 # The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
 CORRECTED = (('out.changes[].state = "outdated"', "", "An applied change could become `outdated`."),
              ('out.findings[].state = "ok"', "was not applied.*add dave, remove alice", "An applied change could become `outdated`."),
+             ('out.findings[].state = "ok"', "was not applied.*add bob, remove c1", "An applied change could become `outdated`."),
              ('out.findings[].state = "ok"', "(?s)is the successor of.*add --fit", "Status advised a fit during a replacement"))
 
 
