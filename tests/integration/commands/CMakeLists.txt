@@ -13,7 +13,7 @@ enf_test(commands.help PYTHON help_test.py LABELS manual TIMEOUT 900)
 enf_test(commands.guides PYTHON guides_test.py LABELS manual TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 set(stories changes nodes incidents replace_nodes status_key administrator signer)
 list(TRANSFORM stories APPEND .waiting OUTPUT_VARIABLE waiting_stories)
-foreach(part development ${stories} ${waiting_stories} remaining) # may have to build release 0.9
+foreach(part development ${stories} ${waiting_stories} remaining) # may have to build release 0.10
   enf_test(commands.old_manual.${part} PYTHON old_manual_test.py ARGS ${part} UNSANITIZED LABELS manual TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(commands.old_options PYTHON old_options_test.py UNSANITIZED LABELS manual TIMEOUT 300)

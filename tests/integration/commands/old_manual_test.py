@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# old_manual_test: the commands in the manual of release 0.9 give the same exit codes and JSON with that release's programs and with today's.
+# old_manual_test: the commands in the manual of release 0.10 give the same exit codes and JSON with that release's programs and with today's.
 """`old_manual_test.py PART` follows some pages once with each release, and compares the calls of `enfilade`. It ignores all text.
 
   development     The ```sh blocks, each page on a development network of its own.
@@ -27,7 +27,7 @@ import world
 from old_readers import Readers, ReadersAmongOthers
 from recorded_calls import RECORDER, Call
 
-OLD = "0.9"
+OLD = "0.10"
 STORIES = {
     "changes": ["changes"],
     "nodes": ["nodes"],

@@ -1,4 +1,4 @@
-# old_readers: people who type the ```sh host blocks of release 0.9's manual on that release's setup.md network, with each call recorded.
+# old_readers: people who type the ```sh host blocks of release 0.10's manual on that release's setup.md network, with each call recorded.
 """They go on after a command that fails, and read JSON where the pages show text."""
 import json
 import re

@@ -1,4 +1,4 @@
-# checks-0.9.sh: the checks for the data of release 0.9, which is the network of setup.md with hardware keys. `open` sources this file.
+# checks-0.9.sh: the checks for the data of releases 0.9 and 0.10, whose networks have the same history. `open` sources this file.
 # shellcheck shell=bash disable=SC2154,SC2034 # `open` sets and reads the variables
 
 export HOME=$d/home ENFILADE_SYSFS=/nonexistent
@@ -83,6 +83,14 @@ json_of alice '[all(word in json.dumps(row) for word in ("laptop", "alice", "car
     fail "the report does not name the old opening with both approvers"
 as feed audit report --follow --since "$(cat kept/since)" --until "$(cat kept/made)"
 check_secrets
+
+if [ "$release" = 0.10 ]; then
+    json_of alice 'any(all(word in json.dumps(row) for word in ("just curious", "bob", "no ticket")) for row in it)' audit report --secret glass/root ||
+        fail "the report does not have Bob's refusal with his comment"
+    json_of bob '"lost" in json.dumps(it)' change list --all || fail "no change is listed as lost"
+    as carol secret restore shop/removed </dev/null
+    prints shop-removed secret get shop/removed --wait=30s "${web[@]}"
+fi
 
 # The card still puts a long value, which gets the fitted policy.
 head -c 1700 /dev/urandom >value
