@@ -100,6 +100,8 @@ class Founded(world.World):
 
     def on(self, who, *arguments, code=0, stdin=b"", seconds=60):
         """Runs `enfilade …` in this person's or host's HOME. It must exit with this code, unless that is None."""
+        if arguments[0] == "connect" and not {"--key", "--no-passphrase", "--replace"} & set(arguments):
+            arguments += ("--no-passphrase",)  # There is no terminal on which a person could type one.
         done = execute([BIN / "enfilade", *arguments], self.env_of(who), seconds, stdin, self.home(who))
         assert code in (None, done.code), f"{who}: enfilade {' '.join(map(str, arguments))[:400]}: exit {done.code}: {done.out[-2000:]}{done.err}"
         return done
@@ -232,6 +234,8 @@ class Founded(world.World):
         (self.home(who) / "network.yaml").write_text(yaml.safe_dump(described, sort_keys=False, width=1000))
         if not self.keeps_record:
             (self.home(who) / "network.yaml.record").unlink(missing_ok=True)
+        if not {"administrators", "removed"} & set(self.described):  # A test of the separate roles removes a row by deleting it.
+            options += ("--allow-removals",) * ("--allow-removals" not in options)
         done = self.on(who, "plan", "network.yaml", *options, "--json", **how)
         self.planned = json.loads(done.out)["id"] if done.code == 0 else None
         return done

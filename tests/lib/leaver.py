@@ -69,7 +69,7 @@ WITH_KEY = {
     "add": ["--only-signers $(hostname) --force --file added.change"],
     "remove": ["web-1 --force --wait 0"],
     "repair": ["--replace n4"],
-    "connect": ["!unset ENFILADE_CONFIG; HOME=$PWD enfilade connect $INVITATION --name dave"],
+    "connect": ["!unset ENFILADE_CONFIG; HOME=$PWD enfilade connect $INVITATION --name dave --no-passphrase"],
 
     # What the status key can do comes last, because it would hide the effect of the rest.
     "signer": ["!timeout 1 enfilade signer --status 6s"],

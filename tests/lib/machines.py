@@ -5,6 +5,7 @@ import atexit
 import itertools
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -121,6 +122,8 @@ class Machine:
         until(lambda: not is_alive(self.init), 5, f"{self.name} is off")
 
     def start(self, line, stdin=b""):
+        """There is no terminal on which a person could type a passphrase, so a new key gets none."""
+        line = re.sub(r"(enfilade connect)(?= (?![^\n;|&]*--(key|no-passphrase|replace|help)\b))", r"\1 --no-passphrase", line)
         return Job(self, line, stdin)
 
     def run(self, line, code=0, stdin=b"", seconds=30):

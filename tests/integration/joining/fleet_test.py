@@ -73,14 +73,13 @@ class Fleet(unittest.TestCase):
         signers = {row["role"]: [holder["name"] for holder in row["holders"]] for row in json.loads(w.plan("alice", "--dry-run").out)["signers"]}
         self.assertEqual((signers["root role"], signers["new policy role"]), (list(founded.ADMINS), ["carol", "frank"]))
 
-    def step_6_connect_says_when_it_writes_an_unencrypted_key(self):
+    def step_6_connect_says_whether_it_has_written_a_key(self):
         command = ("zoe", "connect", self.w.invitation, "--device-ca", "--json")
         first, second = self.w.on(*command), self.w.on(*command)
-        self.assertRegex(first.err, r"warning: your new key in \S+key.pem is not encrypted")
         self.assertIn("device-ca.key, not encrypted", first.err)
         self.assertEqual([json.loads(first.out)[key] for key in ("key_encrypted", "changed")], [False, True])
         self.assertEqual((json.loads(second.out)["changed"], second.err), (False, ""))
-        (self.w.home("zoe") / ".config/enfilade/key.pem").unlink()  # as the warning advises
+        (self.w.home("zoe") / ".config/enfilade/key.pem").unlink()
         self.assertNotEqual(json.loads(self.w.on(*command).out)["key"], json.loads(first.out)["key"])
 
     def step_7_put_if_absent_keeps_the_value(self):

@@ -41,7 +41,7 @@ class Connect(unittest.TestCase):
         self.assertIn(wording.KEY_WITHOUT_ROLE, person.run("document", "status", code=3).err)
 
     def step_a_no_name_is_invented(self):
-        connect = ("connect", self.net.invitation, "--json")
+        connect = ("connect", self.net.invitation, "--json", "--no-passphrase")
         for login in ("J Doe", "EXAMPLE\\jdoe", "j" * 65):
             home, done = self.newcomer("jdoe", *connect, code=2, USER=login)
             self.assertIn("give --name", done.err)
@@ -51,7 +51,7 @@ class Connect(unittest.TestCase):
             self.assertEqual(json.loads(self.newcomer("jdoe", *connect, **environment)[1].out)["name"], name)
         self.assertIn("give --name", self.newcomer("jdoe", *connect, code=2, USER="J Doe")[1].err, "the network does not know that key")
 
-        known = self.newcomer("job", *connect, "--key", self.w.key_file("policy"), USER="J Doe")[1]
+        known = self.newcomer("job", *connect[:-1], "--key", self.w.key_file("policy"), USER="J Doe")[1]
         self.assertEqual(json.loads(known.out)["name"], "policy")
 
     def step_b_connecting_again_keeps_the_key_and_added_lines(self):

@@ -22,7 +22,7 @@
         {% if 'nodes' in group_names %} enfilade node join {{ inventory_hostname }} {{ invitation }} {{ place }} --wait 0 {{ options }}
         {{ '--status-key' if standby_signer | default(false) else '' }}
         {% elif 'workloads' in group_names %} {{ enroll }} --wait 0
-        {% else %} enfilade connect {{ invitation }} --name {{ inventory_hostname }} --json {% endif %}
+        {% else %} enfilade connect {{ invitation }} --name {{ inventory_hostname }} --no-passphrase --json {% endif %}
       register: request
       changed_when: request.rc == 0 and (request.stdout | from_json).changed
 

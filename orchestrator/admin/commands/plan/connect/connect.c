@@ -24,6 +24,8 @@
 
 #define KEY_FILE "key.pem"
 
+DEFINE_CLEANUP_POINTER(struct secret, secret_free)
+
 struct connecting {
     const char *key_option, *name_option, *config;
     bool no_passphrase, makes_ca, replaces, json;
@@ -33,8 +35,7 @@ struct connecting {
     struct client_config *existing; /* the configuration that is kept, or NULL */
     struct path directory, key_path, replaced_key;
     struct ed25519_key *new_key;
-    bool is_encrypted; /* the new key */
-    bool is_changed;   /* a key was created, or the configuration is new or names another key */
+    bool is_changed; /* a key was created, or the configuration is new or names another key */
     struct user_key key;
     enum hardware_kind hardware;
     name_text name;
@@ -192,32 +193,22 @@ static int take_name_of_key(struct connecting *c, struct err *err)
     return 0;
 }
 
-static void tell_of_new_key(const struct connecting *c)
-{
-    if (c->is_encrypted)
-        (void)fprintf(stderr, "enfilade: your new key is in %s; keep a backup of it\n", c->key_path.text);
-    else if (!c->no_passphrase)
-        (void)fprintf(stderr,
-                      "enfilade: warning: your new key in %s is not encrypted, because there is no terminal to ask for "
-                      "a passphrase. Whoever reads that file can sign as you. For a protected key, delete it and "
-                      "connect on a terminal, or give --key with a key in ssh-agent or a token\n",
-                      c->key_path.text);
-}
-
 static int make_key(struct connecting *c, struct err *err)
 {
-    c->is_encrypted = !c->no_passphrase && terminal_is_there();
+    CLEANUP_POINTER(secret_free) struct secret *passphrase = NULL;
+    const int rc = c->no_passphrase ? 0 : user_key_new_passphrase(c->key_path.text, &passphrase, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "a new key needs a passphrase, or --no-passphrase if a program uses it unattended");
     if (ed25519_key_new(&c->new_key) != 0)
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
 
-    TRY(path_make_directories(c->directory.text, 0700, err));
-    if (c->is_encrypted)
-        TRY(user_key_save_encrypted(c->new_key, c->key_path.text, err));
-    else
-        TRY(ed25519_key_save(c->new_key, c->key_path.text, err));
-
-    tell_of_new_key(c);
     c->key.signer = ed25519_key_signer(c->new_key);
+    TRY(path_make_directories(c->directory.text, 0700, err));
+    if (c->no_passphrase)
+        return ed25519_key_save(c->new_key, c->key_path.text, err);
+
+    TRY(ed25519_key_save_encrypted(c->new_key, passphrase, c->key_path.text, err));
+    (void)fprintf(stderr, "enfilade: your new key is in %s; keep a backup of it\n", c->key_path.text);
     return 0;
 }
 
@@ -411,7 +402,7 @@ static void put_json(const struct connecting *c, struct buf *out)
     if (c->makes_ca)
         json_text(&j, "device_ca", c->ca_fingerprint);
     if (c->new_key != NULL)
-        json_flag(&j, "key_encrypted", c->is_encrypted);
+        json_flag(&j, "key_encrypted", !c->no_passphrase);
     json_flag(&j, "changed", c->is_changed);
 
     json_open(&j, "rights", '[');
@@ -471,8 +462,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct connecting, key_option, "key", "KEY",
                 "Your key (default: the one that you already have, or else a new one)."),
     OPTION_FLAG(struct connecting, no_passphrase, "no-passphrase",
-                "Write the new key, key.pem beside the configuration, without encryption. Without a terminal that "
-                "happens anyway, with a warning."),
+                "Write the new key, key.pem beside the configuration, without encryption. Without a terminal, a new "
+                "key needs this option."),
     OPTION_TEXT(struct connecting, name_option, "name", "NAME",
                 "Your name in the printed line, and as --operator of your nodes (default: your login name)."),
     OPTION_FLAG(struct connecting, makes_ca, "device-ca",
