@@ -69,9 +69,8 @@ class Drift(Case):
         before = self.states()
 
         old |= {"policies": "old-policies", "nodes": [row for row in old["nodes"] if row["name"] != "n4"]}
-        as_before = self.plan("--dry-run", "--json", **old)  # a file of release 0.3
-        self.assertRegex(as_before.err, "warning: this plan removes workload/pay-1, .* Add `removed: \\[\\]`")
-        self.says(json.loads(as_before.out), "weaker", "pay-1")
+        self.says(json.loads(self.plan("--dry-run", "--json", **old).out), "weaker", "pay-1")
+        self.plan("--sign", "--yes", "--allow-outage", code=2, **old)
         refusal = self.plan("--sign", "--yes", "--allow-outage", code=2, **old, removed=[]).err
         self.assertIn("get the newest file", refusal)
         removed = yaml.safe_load(re.search(r"`(removed: .*?)`", refusal)[1])["removed"]

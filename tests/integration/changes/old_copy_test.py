@@ -40,8 +40,8 @@ class OldCopy(Case):
         self.set_lifetime(seconds, "frank")
         self.apply(json.loads(self.w.on("frank", "plan", "--json").out))
 
-    def assert_refused(self, documents, who="c1"):
-        self.assertRegex(self.w.on(who, "plan", code=2).err, f"work on: {documents}\\. .*--export.*--allow-undo")
+    def assert_refused(self, documents, who="c1", *options):
+        self.assertRegex(self.w.on(who, "plan", *options, code=2).err, f"work on: {documents}\\. .*--export.*--allow-undo")
 
     def assert_accepted(self, *options, who="c1"):
         return self.w.on(who, "plan", "--out", "unposted", *options)
@@ -102,7 +102,7 @@ class OldCopy(Case):
     def step_6_every_kind_of_document_counts_until_the_file_is_exported_again(self):
         w, file = self.w, self.w.home("bob") / "network.yaml"
         file.write_text(file.read_text().replace("removed: []", "retention_days: 500"))
-        self.assert_refused("root, roster, inventory, policy/frank", "bob")
+        self.assert_refused("root, roster, inventory, policy/frank", "bob", "--allow-removals")
 
         with open(file, "wb") as output:
             subprocess.run([world.BIN / "enfilade", "plan", "--export"], env=w.env_of("bob"), stdout=output, check=True)

@@ -492,7 +492,6 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
 
     int rc = normalize_text(text, &plain, NULL, err);
     f->has_workloads = f->workloads_count > 0 || yaml_has(buf_view(&plain), "workloads");
-    f->lists_removals = f->removed_count > 0 || f->administrators_count > 0 || yaml_has(buf_view(&plain), "removed");
     if (rc == 0 && check(f, err) != 0) {
         (void)yaml_place(buf_view(&plain), source, err);
         rc = ERR_CONFIG;

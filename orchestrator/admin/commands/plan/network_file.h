@@ -81,8 +81,7 @@ struct network_file { /* all names are valid and distinct, and every holder that
 
     const struct file_member **sorted_workloads; /* by name */
     uint64_t parsed_retention_days;
-    bool has_workloads;  /* without the key, the file does not manage the inventory */
-    bool lists_removals; /* it has `removed` or `administrators`, so it was not written for release 0.3 */
+    bool has_workloads; /* without the key, the file does not manage the inventory */
 };
 
 /* Errors: ERR_CONFIG ("SOURCE: line N: FIELD: …"), ERR_NOMEM. */

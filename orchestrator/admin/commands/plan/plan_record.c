@@ -192,12 +192,11 @@ static bool write_planned(struct record *r, const struct document *d, const stru
 /* A file does not replace the inventory or the set of policies. It takes something from those only by these edits. */
 static bool takes_away(const struct planning *p, const struct document *d)
 {
-    const bool may_be_unlisted = p->options->allows_removals || !p->file->lists_removals;
     if (d->type == DOCUMENT_INVENTORY)
-        return p->replaces_keys || (may_be_unlisted && p->revocation_count > 0);
+        return p->replaces_keys || (p->options->allows_removals && p->revocation_count > 0);
 
     const bool is_dropped = d->type == DOCUMENT_POLICY && p->policies != NULL && plan_find_policy(p, d->name) == NULL;
-    return is_dropped && may_be_unlisted && !plan_is_halted(p, "policy", d->name);
+    return is_dropped && p->options->allows_removals && !plan_is_halted(p, "policy", d->name);
 }
 
 /* A plan says nothing about a document that the file leaves out. */

@@ -205,14 +205,6 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
     return 0;
 }
 
-static void warn(const struct planning *p, struct bytes items)
-{
-    (void)fprintf(stderr,
-                  "enfilade: warning: this plan removes %.*s. If a colleague has added that, get the newest file. Add "
-                  "`removed: []` to %s, so that `plan` refuses to remove what you do not list there.\n",
-                  PRINTF_BYTES(items), p->options->path);
-}
-
 int plan_check_removals(const struct planning *p, struct err *err)
 {
     struct missing m = {.plan = p};
@@ -223,10 +215,8 @@ int plan_check_removals(const struct planning *p, struct err *err)
     buf_init(&m.items, NETWORK_FILE_MAX);
     add_all(&m);
     int rc = buf_ok(&m.items) ? 0 : err_nomem(err);
-    if (rc == 0 && m.items.len > 0 && p->file->lists_removals)
+    if (rc == 0 && m.items.len > 0)
         rc = refuse(p, buf_view(&m.items), err);
-    else if (rc == 0 && m.items.len > 0)
-        warn(p, buf_view(&m.items));
     buf_done(&m.items);
     return rc;
 }

@@ -5,8 +5,7 @@
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 
 /* Call it when all next documents are built. ERR_CONFIG if the plan removes something that the file's `removed` lacks,
- * or keeps something that it lists. A dry run only names the items that `removed` lacks, and a file that was written
- * for release 0.3 gets a warning. */
+ * or keeps something that it lists. A dry run only names the items that `removed` lacks. */
 MUST_CHECK int plan_check_removals(const struct planning *p, struct err *err);
 
 #endif
