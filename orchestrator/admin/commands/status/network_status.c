@@ -216,7 +216,6 @@ static const struct command_option options[] = {
 };
 
 const struct command command_network_status = {
-    .operands_max = OPERANDS_ANY, /* earlier releases ignored operands */
     COMMAND_OPTIONS(struct survey_options, options),
     .description = "With a connected client.yaml, the command reports on the whole network. With any other, it reports "
                    "on the nodes of this host, whose control sockets the file lists under `nodes`. If it lists none, "
