@@ -317,14 +317,6 @@ int hardware_key_try(const struct ed25519_signer *key, enum hardware_kind *ret, 
         return 0;
 
     const struct hardware *h = key->holder;
-    if (!h->backend.is_fido2 && h->backend.is_absent != NULL && h->backend.is_absent(h->backend.signer.holder)) {
-        (void)fputs("enfilade: warning: ssh-agent does not have your key, so it was not tried. Load it with `ssh-add` "
-                    "before you use it. If it is in a smart card, do not send this line: plug the card in, and run "
-                    "this command again\n",
-                    stderr);
-        return 0;
-    }
-
     struct signature signature;
     if (!h->backend.is_fido2)
         (void)fputs("enfilade: your key signs up to three trial texts; if it is in a card that waits, touch it\n",

@@ -24,8 +24,7 @@ enum hardware_kind hardware_key_kind(const struct ed25519_signer *key);
 /* Returns false if this kind rules out the plain form for a text of this length, which is above 0. */
 bool hardware_key_signs_plain(enum hardware_kind kind, size_t len);
 /* Finds the kind by up to three trial signatures. It fails unless the key makes a valid one in the SSHSIG form. A key
- * in a PEM file is not tried. Nor is one that its agent does not have, unless it is a FIDO2 key; that gets a warning.
- */
+ * in a PEM file is not tried. */
 MUST_CHECK int hardware_key_try(const struct ed25519_signer *key, enum hardware_kind *ret, struct err *err);
 /* Has any key sign a trial text of `len` bytes in the plain form, and discards the signature. */
 MUST_CHECK int hardware_key_try_plain(const struct ed25519_signer *key, size_t len, struct err *err);

@@ -18,8 +18,7 @@ struct user_key_source { /* the command-line options; each may be NULL */
 struct user_key {
     struct ed25519_signer signer;
     void (*close)(void *holder);
-    bool is_fido2;                   /* set by a backend */
-    bool (*is_absent)(void *holder); /* set by a backend whose key need not be there yet when it is opened */
+    bool is_fido2; /* set by a backend */
 };
 
 /* Opens a KEY. It may ask for a passphrase or PIN on the terminal. ERR_USAGE, ERR_CONFIG, ERR_NOT_FOUND, ERR_TOKEN,

@@ -223,25 +223,6 @@ static int reach_users_agent(struct agent *a, struct err *err)
     return a->socket < 0 ? agent_connect(a, path, err) : 0;
 }
 
-/* An agent that does not list its keys may still have this one. */
-static bool users_agent_lacks_key(void *holder)
-{
-    struct agent *a = holder;
-    if (reach_users_agent(a, &(struct err){0}) != 0)
-        return true;
-
-    struct cursor list;
-    if (list_keys(a, &list) != 0) {
-        disconnect(a);
-        return false;
-    }
-
-    for (struct bytes blob, comment; take_string(&list, &blob) == 0 && take_string(&list, &comment) == 0;)
-        if (bytes_equal(blob, BYTES(a->blob, a->blob_len)))
-            return false;
-    return true;
-}
-
 static int users_agent_sign(void *holder, struct bytes text, struct signature *ret, struct err *err)
 {
     struct agent *a = holder;
@@ -260,7 +241,6 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
     if (a == NULL)
         return err_nomem(err);
     ret->signer.sign = users_agent_sign;
-    ret->is_absent = users_agent_lacks_key;
 
     CLEANUP(buf_done) struct buf file;
     TRY(file_read(path, MESSAGE_MAX, &file, err));

@@ -58,17 +58,20 @@ class Keys(unittest.TestCase):
         alice.environment["SSH_AUTH_SOCK"] = alice.run("gpgconf --launch gpg-agent; gpgconf --list-dirs agent-ssh-socket").out.strip()
         alice.run("ssh-keygen -q -t ed25519 -N '' -f id; ssh-add -q id")
         done = self.connect(alice, "id.pub")
-        self.assertNotRegex(done.out + done.err, "hardware|does not have your key")
+        self.assertNotRegex(done.out + done.err, "hardware")
 
-    def test_an_ordinary_key_that_the_agent_lacks_gets_its_line_and_a_warning(self):
+    def test_an_ordinary_key_that_the_agent_lacks_gets_no_line(self):
+        """It could be in a card, whose line needs a mark."""
         alice = self.person()
         alice.run("ssh-keygen -q -t ed25519 -N '' -f id")
         line = self.connect(alice, "id").out
         for prepare in (lambda: None, lambda: hardware_keys.card_in_agent(alice)):  # no agent, and one with another key
             prepare()
-            done = self.connect(alice, "id.pub")
-            self.assertEqual(done.out, line)
-            self.assertIn("warning: ssh-agent does not have your key", done.err)
+            done = self.connect(alice, "id.pub", code=2)
+            self.assertEqual(done.out, "")
+            self.assertIn("ssh-add", done.err)
+        alice.run("ssh-add -q id")
+        self.assertEqual(self.connect(alice, "id.pub").out, line.replace("}", ", hardware: card-256}"))
 
     def test_a_wrong_pin_is_tried_once(self):
         bob = self.person()
