@@ -110,7 +110,7 @@ class Apart(Changing):
     def test_input(self):
         waiting = self.net["alice"].start("mkfifo lines; exec 3<>lines; enfilade add --workloads web-1 <lines")
         until(lambda: "give </dev/null" in waiting.output(), 10, "the command says what it waits for")
-        self.assertIn("In a loop", self.net["alice"].run("echo web-2 | enfilade add --workloads web-1").err)
+        self.assertIn("</dev/null", self.net["alice"].run("echo web-2 | enfilade add --workloads web-1", code=2).err)
         self.assertEqual(self.net["alice"].run("enfilade add --workloads web-1 </dev/null").err, "")
         self.assertIn("</dev/null", self.type("alice", "add --help"))
         self.net["alice"].power_off()

@@ -68,6 +68,7 @@ class Named(unittest.TestCase):
         self.assertIn("the policy's stages: no: stage vault", done.err)
 
     def test_a_chain_avoids_a_node(self):
+        self.assertEqual(self.enfilade("chain", "generate", "--operation", "shop/db", "--avoid", "n11", code=2).out, "")
         for avoided, other in (("n1", "n4"), ("n4", "n1")):
             chain = self.generate("shop/db", "--avoid", avoided)
             done = self.enfilade("secret", "get", "shop/db", "--chain", chain, "--table")

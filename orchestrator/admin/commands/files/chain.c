@@ -210,13 +210,14 @@ static void on_unknown_region(void *arg, const char *region, const char *text)
     warnings_add("%s", text);
 }
 
-static void warn_of_unknown_names(const struct needs *needs, const struct cli_list *avoid,
-                                  const struct document *roster)
+/* With a mistyped name, the chain could have the very node that was to be avoided. */
+static int check_avoided(const struct cli_list *avoid, const struct document *roster, struct err *err)
 {
-    needs_report_unknown_regions(needs, &roster->roster, on_unknown_region, NULL);
     for (size_t i = 0; i < avoid->count; i++)
         if (roster_find(roster, bytes_str(avoid->at[i])) == NULL)
-            warnings_add("--avoid: the roster has no node '%s'", avoid->at[i]);
+            return err_set(err, ERR_USAGE, "--avoid: the roster has no node '%.80s'; correct the name or leave it out",
+                           avoid->at[i]);
+    return 0;
 }
 
 /* Generates a chain for the envelope that the search has found. */
@@ -252,7 +253,8 @@ static int generate(const struct shelf *shelf, const struct client_config *confi
         return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or the version that the status names is missing",
                        policy);
 
-    warn_of_unknown_names(&needs, avoid, w.roster);
+    TRY(check_avoided(avoid, w.roster, err));
+    needs_report_unknown_regions(&needs, &w.roster->roster, on_unknown_region, NULL);
     TRY(chain_choose(&w, &wish, text, err));
     return finish_text(config, search->expected, &wish, text);
 }

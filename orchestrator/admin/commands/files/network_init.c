@@ -264,7 +264,8 @@ static int fill_values(struct init *in, struct values *v, struct err *err)
 
         for (size_t k = 0; k < own_count; k++)
             if (str_equal(v->list.at[k].name, v->set[i]))
-                warnings_add("--set %s has no effect, because the command sets that name itself", v->set[i]);
+                return err_set(err, ERR_USAGE, "--set %s: leave it out, because the command sets that name itself",
+                               v->set[i]);
         TRY(template_add(&v->list, v->set[i], equals + 1, err));
     }
     return 0;

@@ -51,9 +51,10 @@ int add_input_read(json_t *lines, bool takes_lines, struct err *err)
         return err_errno(err, ERR_IO, "the terminal");
     TRY(join_lines_parse(buf_view(&text), lines, err));
 
+    /* In a script's loop, that input was the rest of the loop's list. */
     if (!is_typed && text.len > 1 && json_object_size(lines) == 0)
-        (void)fputs("enfilade: warning: standard input was read to its end, and had no key or fingerprint. In a loop "
-                    "that reads it too, give this command </dev/null\n",
-                    stderr);
+        return err_set(err, ERR_USAGE,
+                       "nothing was signed, because standard input had no key or fingerprint. If this command needs "
+                       "no lines, give it </dev/null, so that it does not read the input of a loop or script");
     return 0;
 }
