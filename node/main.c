@@ -145,8 +145,6 @@ static int do_export_salts(const struct arguments *a, struct err *err)
     return rc;
 }
 
-#define ERASE_MONTHS_MAX 36u /* people write up to "36m" for months */
-
 static int read_erasure(const struct arguments *a, struct erase_limit *ret, struct err *err)
 {
     if ((a->before == NULL) == (a->below == NULL))
@@ -163,17 +161,8 @@ static int read_erasure(const struct arguments *a, struct erase_limit *ret, stru
         return 0;
     }
 
-    char *unit = NULL;
-    const unsigned long count = strtoul(a->before, &unit, 10);
-    if (str_equal(unit, "m") && count >= 1 && count <= ERASE_MONTHS_MAX)
-        return err_set(err, ERR_USAGE,
-                       "--before: %s means minutes, and would erase almost all names for good. For months, give days, "
-                       "such as %lud, or a date. For minutes, give seconds, such as %lus",
-                       a->before, count * 30, count * 60);
-
     const uint64_t now_ms = clock_system_now_ms() / 1000 * 1000;
-    if (moment_parse(a->before, now_ms, false, &ret->before_ms) != 0)
-        return err_set(err, ERR_USAGE, "--before: '%s' is not a time; " MOMENT_ADVICE, a->before);
+    TRY(moment_parse(a->before, "--before", now_ms, false, &ret->before_ms, err));
     if (ret->before_ms > now_ms)
         return err_set(err, ERR_USAGE, "--before: %s is in the future; times and dates are in UTC", a->before);
     return 0;

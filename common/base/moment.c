@@ -3,11 +3,23 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define DAY_LEN 10 /* 2026-12-24 */
+#define MONTHS_MAX 36u
 
-int moment_parse(const char *text, uint64_t now_ms, bool is_end, uint64_t *ret_ms)
+int moment_refuse_months(const char *text, const char *option, struct err *err)
+{
+    char *unit = NULL;
+    const unsigned long count = strtoul(text, &unit, 10);
+    if (strcmp(unit, "m") != 0 || count < 1 || count > MONTHS_MAX)
+        return 0;
+    return err_set(err, ERR_USAGE, "%s: %s could mean months or minutes. Write %lud for months, or %lus for minutes",
+                   option, text, count * 30, count * 60);
+}
+
+int moment_parse(const char *text, const char *option, uint64_t now_ms, bool is_end, uint64_t *ret_ms, struct err *err)
 {
     if (clock_parse(text, ret_ms) == 0)
         return 0;
@@ -19,9 +31,15 @@ int moment_parse(const char *text, uint64_t now_ms, bool is_end, uint64_t *ret_m
         return 0;
     }
 
+    if (!is_end)
+        TRY(moment_refuse_months(text, option, err));
+
     uint64_t age_ms = 0;
     if (duration_parse(text, &age_ms) != 0 || age_ms == 0)
-        return ERR_FORMAT;
+        return err_set(
+            err, ERR_USAGE,
+            "%s: '%s' is not a time; write it like 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago", option,
+            text);
     *ret_ms = age_ms < now_ms ? now_ms - age_ms : 0;
     return 0;
 }

@@ -107,7 +107,7 @@ class Erasure(Network):
         for options in (("--below", 0), ("--before", moment(time.time() + 60)), ("--before", "24.12.2026"), ("--before", "1d", "--below", 1), ()):
             self.assertEqual(self.erase("n5", *options).code, 2, options)
         for span in ("1m", "6m", "36m"):
-            self.assertIn("means minutes", self.erase("n5", "--before", span).err)
+            self.assertIn("could mean months", self.erase("n5", "--before", span).err)
         self.assertEqual(self.erase("n5", "--before", "37m").out, "erased the names of 0 entries\n")
         self.assertEqual(self.erase("n5", "--before", "90d").out, "erased the names of 0 entries\n")
         self.assertIn("from before 2020-02-29T00:00:00Z\n", self.erase("n5", "--before", "2020-02-29").err)

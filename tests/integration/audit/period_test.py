@@ -75,7 +75,7 @@ class Period(unittest.TestCase):
     def check_cost(self):
         def measure():
             self.open()
-            return [costs.run(self.w, "alice", "audit", "report", "--json", "--since", "10m")[0].bytes for _ in range(2)][1]
+            return [costs.run(self.w, "alice", "audit", "report", "--json", "--since", "600s")[0].bytes for _ in range(2)][1]
 
         before = measure()
         self.w.on("frank", "secret", "import", "shop/other/", stdin="".join(f"KEY_{i}=x\n" for i in range(100)).encode())
@@ -90,7 +90,7 @@ class Period(unittest.TestCase):
         self.assertLess(after, 2 * before)
 
         for who in ("alice", "frank"):
-            walks = json.loads(self.w.on(who, "audit", "report", "--json", "--since", "10m", "--secret", "shop/db", "--outcome", "granted").out)
+            walks = json.loads(self.w.on(who, "audit", "report", "--json", "--since", "600s", "--secret", "shop/db", "--outcome", "granted").out)
             self.assertEqual([(walk["device"], walk["use"]) for walk in walks], [("web-1", "open")])
 
     def check_walk_that_began_earlier(self):

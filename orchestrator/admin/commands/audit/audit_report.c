@@ -23,9 +23,7 @@
 
 int report_read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err)
 {
-    if (text != NULL && moment_parse(text, cli_now_s_ms(), is_end, ret_ms) != 0)
-        return err_set(err, ERR_USAGE, "%s: '%s' is not a time; " MOMENT_ADVICE, option, text);
-    return 0;
+    return text != NULL ? moment_parse(text, option, cli_now_s_ms(), is_end, ret_ms, err) : 0;
 }
 
 static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)

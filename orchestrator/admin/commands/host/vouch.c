@@ -5,6 +5,7 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/device_table.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/cli/cli.h"
 #include <limits.h>
 #include <string.h>
@@ -48,7 +49,7 @@ static int prepare(struct signing *s, struct err *err)
 {
     TRY(cli_value(text_name(s->network, "--network", err), err));
     if (s->expires != NULL) {
-        TRY(cli_span(s->expires, "expires", &s->expires_ms, err));
+        TRY(lifetimes_parse_span(s->expires, &s->expires_ms, err));
         s->expires_ms += cli_now_s_ms();
     }
 

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <inttypes.h>
@@ -34,7 +35,7 @@ static int describe(struct signing *s, struct operands operands, struct err *err
     TRY(cli_value(text_name(operands.at[0], "NAME", err), err));
     TRY(cli_value(text_u64(operands.at[1], "VERSION", 1, INT64_MAX, &b->version, err), err));
     if (s->expires != NULL)
-        TRY(cli_span(s->expires, "expires", &span_ms, err));
+        TRY(lifetimes_parse_span(s->expires, &span_ms, err));
 
     TRY(expectation_format(s->format, &b->format, err));
     TRY(build_values_collect(&s->values, &s->files, &s->boot, &b->format, &s->lines, err));
