@@ -43,16 +43,6 @@ int vault_call_check_status(uint64_t status, struct err *err)
     return 0;
 }
 
-bool vault_call_is_utf8(struct bytes text)
-{
-    struct cursor c = {text};
-    uint32_t character;
-    while (c.left.len > 0)
-        if (cursor_utf8(&c, &character) != 0)
-            return false;
-    return true;
-}
-
 /* ---- writing */
 
 /* Vault's clients repeat a request after 5xx, but not after 4xx. */

@@ -54,7 +54,6 @@ MUST_CHECK int vault_call_number(struct bytes digits, const char *what, uint64_t
 MUST_CHECK int vault_call_query(const struct vault_call *c, const char *name, uint64_t *value, struct err *err);
 /* Checks an HTTP status that the client has asked for. Returns ERR_USAGE unless it is from 200 to 599. */
 MUST_CHECK int vault_call_check_status(uint64_t status, struct err *err);
-bool vault_call_is_utf8(struct bytes text);
 
 /* ---- writing */
 

@@ -113,7 +113,7 @@ int vault_kv_read(struct vault_call *c, struct err *err)
     TRY(vault_call_query(c, "version", &wanted, err));
     TRY(find_secrets(c, &secrets, err));
     TRY(open_version(c, &secrets, wanted, &value, err));
-    if (!vault_call_is_utf8(value.data))
+    if (!fields_is_utf8(value.data))
         return err_set(err, ERR_CONFIG, "the secret '%.*s' is not UTF-8 text: store it in hex or base64",
                        VAULT_SHOWN(c->path));
 

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/split.h"
+#include "orchestrator/fields/fields.h"
 #include <inttypes.h>
 
 #define TRANSIT_MOUNT "transit"
@@ -89,7 +90,7 @@ int vault_system_leader(struct vault_call *c, struct err *err)
 /* `vault login` and `vault agent` go on with the token that the answer names. */
 static int put_token(struct vault_call *c, struct err *err)
 {
-    if (!vault_call_is_utf8(c->token))
+    if (!fields_is_utf8(c->token))
         return err_set(err, ERR_USAGE, "the token is not UTF-8");
     vault_call_string(c, c->token);
     return 0;
@@ -163,7 +164,7 @@ int vault_system_describe_mount(struct vault_call *c, struct err *err)
     const struct bytes mount = bytes_take_until(&c->path, '/');
     const bool is_transit = c->api->keys.count > 0 && bytes_is(mount, TRANSIT_MOUNT);
     const char *members = is_transit ? TRANSIT_MEMBERS : KV_MEMBERS;
-    if (mount.len > VAULT_SHOWN_MAX || !vault_call_is_utf8(mount))
+    if (mount.len > VAULT_SHOWN_MAX || !fields_is_utf8(mount))
         return err_set(err, ERR_USAGE, "the name of a mount must be UTF-8, and have up to %d bytes", VAULT_SHOWN_MAX);
 
     CLEANUP(buf_done) struct buf path;

@@ -81,6 +81,15 @@ static int check_json(struct bytes text, struct err *err)
                    column);
 }
 
+bool fields_is_utf8(struct bytes text)
+{
+    uint32_t c = 0;
+    for (struct cursor rest = {text}; rest.left.len > 0;)
+        if (cursor_utf8(&rest, &c) != 0)
+            return false;
+    return true;
+}
+
 bool fields_is_json(struct bytes text)
 {
     scan_word(&text, BYTE_ORDER_MARK);

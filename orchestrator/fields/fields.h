@@ -49,6 +49,7 @@ struct fields {           /* A position in a text. Copy it to read the entries t
 
 typedef void (*field_sink)(void *arg, struct bytes piece);
 
+bool fields_is_utf8(struct bytes text); /* as every string of JSON must be */
 bool fields_is_json(struct bytes text); /* by its first character alone */
 /* Checks the syntax of the whole text, which is borrowed. Repeated keys are the caller's concern. Errors: ERR_CONFIG.
  */

@@ -1,5 +1,4 @@
 /* import_fuzz: a file gives valid and distinct names or an error, and what libyaml accepts becomes valid JSON. */
-#include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/entries.h"
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
 #include <stdlib.h>
@@ -35,14 +34,9 @@ static void check_entry(const struct entry *e)
     secret_free(value);
 }
 
-static void on_difference(size_t line, const char *difference)
-{
-    require(line > 0 && difference[0] != '\0');
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const struct entries_rules rules = {.prefix = PREFIX, .value_max = VALUE_MAX, .allows_empty = true};
+    const struct entries_rules rules = {.prefix = PREFIX, .value_max = VALUE_MAX};
     struct entries all;
     struct err err = {0};
     if (size == 0)
@@ -54,8 +48,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_entry(&all.at[i]);
         require(i == 0 || strcmp(all.at[i - 1].name, all.at[i].name) < 0);
     }
-    if (rc == 0 && strcmp(all.format, "dotenv") == 0)
-        dialects_compare(BYTES(data, size), on_difference);
     entries_done(&all);
     return 0;
 }

@@ -156,6 +156,12 @@ static bool may_be_base64(const struct field *line)
     return line->raw.len == 0 || line->raw.p[0] == '=';
 }
 
+/* Without the quotes, the name may have been forgotten. */
+static bool is_empty_variable(const struct field *line)
+{
+    return bytes_is(line->raw, "\"\"") || bytes_is(line->raw, "''");
+}
+
 static int read_line(const struct context *c, const struct field *line, const char *path)
 {
     struct binding *b = NULL;
@@ -163,6 +169,10 @@ static int read_line(const struct context *c, const struct field *line, const ch
     variable_name variable;
     if (!parse_name(c, bytes_str(line->key), variable))
         return err_set(c->err, ERR_USAGE, "%s", c->only_writes ? VARIABLE_NAME_FILE_RULE : VARIABLE_NAME_RULE);
+
+    const enum binding_kind kind = c->only_writes ? BINDING_FILE : BINDING_ENV;
+    if (is_empty_variable(line))
+        return add(c, kind, "--env-file", variable, &b);
 
     struct secret_template_piece reference;
     buf_init(&text, (size_t)SECRET_MAX);
@@ -175,7 +185,7 @@ static int read_line(const struct context *c, const struct field *line, const ch
                        "(`enfilade secret import` stores a file of values); " SECRET_NAME_RULE,
                        may_be_base64(line) ? "VARIABLE" : variable);
 
-    TRY(add(c, c->only_writes ? BINDING_FILE : BINDING_ENV, "--env-file", variable, &b));
+    TRY(add(c, kind, "--env-file", variable, &b));
     b->path = path;
     b->reference = reference;
     b->reference.line = line->line;
@@ -188,9 +198,11 @@ static int read_lines(const struct context *c, struct bytes text, const char *pa
     struct field line;
     size_t count = 0;
     TRY(fields_init(&lines, text, c->err));
-    for (; fields_next(&lines, &line); count++)
+    while (fields_next(&lines, &line)) {
         if (read_line(c, &line, path) != 0)
             return err_wrap(c->err, ERR_USAGE, "line %zu", line.line);
+        count += !is_empty_variable(&line);
+    }
     if (count == 0)
         return err_set(c->err, ERR_USAGE, "it names no secret: write lines such as PASSWORD=shop/db");
     return 0;

@@ -40,6 +40,21 @@ static void put_escaped(void *arg, struct bytes piece)
     secret_template_escape(((struct writer *)arg)->filter, piece, put, arg);
 }
 
+static int check_filter(const struct writer *w, struct bytes value, struct err *err)
+{
+    if (w->filter != SECRET_TEMPLATE_JSON || fields_is_utf8(value))
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "|json needs text in UTF-8, and this value is not: pass it with --file and no filter, or store it "
+                   "in hex or base64");
+}
+
+static int put_field(struct writer *w, const struct field *f, struct err *err)
+{
+    TRY(check_filter(w, f->raw, err));
+    return field_write(f, put_escaped, w, err);
+}
+
 /* What follows a '#' in a file may be the rest of a value that was written there by mistake, so it is not repeated. */
 static int find_field(struct bytes secret, const struct secret_template_piece *piece, struct field *ret,
                       struct err *err)
@@ -54,24 +69,28 @@ static int find_field(struct bytes secret, const struct secret_template_piece *p
                    piece->line);
 }
 
+static int put_secret(struct writer *w, const struct secret_template_piece *piece, struct bytes secret, struct err *err)
+{
+    w->filter = piece->filter;
+    if (piece->field[0] == '\0') {
+        TRY(check_filter(w, secret, err));
+        put_escaped(w, secret);
+        return 0;
+    }
+
+    struct field f;
+    TRY(find_field(secret, piece, &f, err));
+    return put_field(w, &f, err);
+}
+
 static int put_piece(struct writer *w, const struct secret_template_piece *piece, const struct sources *sources,
                      struct err *err)
 {
     if (sources_lack(sources, piece->name))
         return err_plain(err, ERR_UNAVAILABLE);
 
-    struct bytes secret = sources_value(sources, piece->name);
     put(w, piece->text);
-    w->filter = piece->filter;
-    if (piece->field[0] == '\0') {
-        put_escaped(w, secret);
-        return 0;
-    }
-
-    struct field f;
-    int rc = find_field(secret, piece, &f, err);
-    if (rc == 0)
-        rc = field_write(&f, put_escaped, w, err);
+    const int rc = put_secret(w, piece, sources_value(sources, piece->name), err);
     if (rc != 0)
         return err_wrap(err, rc, "secret '%s'", piece->name);
     return 0;
@@ -113,7 +132,7 @@ static int put_fields(struct writer *w, const struct binding *b, struct bytes se
                            f.line);
 
         begin_variable(w, variable);
-        TRY(field_write(&f, put_escaped, w, err));
+        TRY(put_field(w, &f, err));
         if (end_variable(w, err) != 0)
             return err_wrap(err, ERR_CONFIG, "line %zu", f.line);
     }

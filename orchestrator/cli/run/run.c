@@ -79,7 +79,7 @@ static const struct command_option options[] = {
                 "Put the secret itself into the variable. The command's children inherit it, and other processes of "
                 "its user can read it in /proc. Can be repeated."),
     OPTION_LIST(struct arguments, supervisor.bindings.env_file, "env-file", "FILE",
-                "The same for each line VAR=SECRET of this file. Can be repeated."),
+                "The same for each line VAR=SECRET of this file. VAR=\"\" sets an empty variable. Can be repeated."),
     OPTION_LIST(struct arguments, supervisor.bindings.env_from, "env-from", "FIELDS",
                 "Make variables of the fields of a secret. PREFIX_=NAME takes all fields and puts the prefix before "
                 "their names. NAME#A,B takes the listed fields, and may have a prefix too. Can be repeated."),
@@ -119,7 +119,8 @@ const struct command command_run = {
     COMMAND_OPTIONS(struct arguments, options),
     .description =
         "All names are looked up, and then all secrets are opened. If one fails, the command is not started. SECRET is "
-        "a name, or NAME#FIELD for one field of a JSON or dotenv secret. A following |json or |url escapes the value. "
+        "a name, or NAME#FIELD for one field of a JSON or dotenv secret. A following |json or |url escapes the value, "
+        "which for |json must be UTF-8. "
         "A secret may have up to 256 KiB, and a variable up to 128 KiB and no zero byte.\n"
         "\n"
         "With NAME in place of --file, --template and --env, the command reads that one secret from a pipe on its "

@@ -19,12 +19,41 @@
 
 _Static_assert(VALUE_INLINE_MAX < SECRET_MAX, "the head shows whether a value is large");
 
+static bool is_space(uint32_t c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+/* Returns false unless it is UTF-8 without control characters, apart from white space. */
+static bool is_text(struct bytes value, bool *ret_is_blank)
+{
+    *ret_is_blank = true;
+    for (struct cursor rest = {value}; rest.left.len > 0;) {
+        uint32_t c = 0;
+        if (cursor_utf8(&rest, &c) != 0 || (c < ' ' && !is_space(c)))
+            return false;
+        *ret_is_blank = *ret_is_blank && (is_space(c) || c == 0xfeff);
+    }
+    return true;
+}
+
 static int read_more(const struct value *v, uint8_t *to, size_t len, size_t *ret_len, struct err *err)
 {
     if (io_read_full(v->fd, to, len, ret_len) == 0)
         return 0;
     return err_set(err, errno == EISDIR || errno == EBADF ? ERR_USAGE : ERR_IO, "the value cannot be read: %s%s",
                    strerror(errno), errno == EISDIR ? "; name it with --from" : "");
+}
+
+/* `echo "$NEW"` prints a newline if the variable is empty. A file is how to store such a value on purpose. */
+static int refuse_blank(const struct value *v, struct err *err)
+{
+    bool is_blank = false;
+    if (v->len == SECRET_MAX || !is_text(BYTES(secret_borrow(v->head).p, v->len), &is_blank) || !is_blank)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "the value is only white space, so nothing was stored. Check where it comes from. If that is "
+                   "intended, save it in a file, and name that with --from");
 }
 
 static int prompt(const char *name, struct value *v, struct err *err)
@@ -38,7 +67,7 @@ static int prompt(const char *name, struct value *v, struct err *err)
     v->len = secret_len(v->head);
     if (v->len > TYPED_MAX)
         return err_set(err, ERR_USAGE, "a typed value may have up to %u bytes: pass a longer one on stdin", TYPED_MAX);
-    return 0;
+    return refuse_blank(v, err);
 }
 
 static int open_path(const char *path, struct value *v, struct err *err)
@@ -68,6 +97,10 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
     if (ret->len == 0) /* usually the command before the pipe has failed */
         return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
 
+    struct stat st;
+    const bool is_named_file = path != NULL && fstat(ret->fd, &st) == 0 && S_ISREG(st.st_mode);
+    if (!is_named_file)
+        TRY(refuse_blank(ret, err));
     if (ret->len > VALUE_INLINE_MAX)
         TRY(payload_temporary_file(NULL, &ret->payload, err));
     return 0;
@@ -156,34 +189,10 @@ bool value_rewind(struct value *v)
     return true;
 }
 
-static bool is_space(uint32_t c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-/* Returns false unless it is UTF-8 without control characters, apart from white space. */
-static bool is_text(struct bytes value, bool *ret_is_blank)
-{
-    *ret_is_blank = true;
-    for (struct cursor rest = {value}; rest.left.len > 0;) {
-        uint32_t c = 0;
-        if (cursor_utf8(&rest, &c) != 0 || (c < ' ' && !is_space(c)))
-            return false;
-        *ret_is_blank = *ret_is_blank && (is_space(c) || c == 0xfeff);
-    }
-    return true;
-}
-
 static void warn(const char *what, const char *advice)
 {
     (void)fprintf(stderr, "enfilade: warning: the value %s, and was stored that way. If that is not intended, %s\n",
                   what, advice);
-}
-
-static void warn_of_line(size_t line, const char *difference)
-{
-    (void)fprintf(stderr, "enfilade: warning: if you use the fields of this dotenv file: line %zu %s\n", line,
-                  difference);
 }
 
 static bool is_dotenv(struct bytes text)
@@ -196,9 +205,9 @@ static bool is_dotenv(struct bytes text)
 void value_warn(const struct value *v)
 {
     const uint8_t *p = secret_borrow(v->head).p;
-    if (is_dotenv(BYTES(p, v->len)) && dialects_compare(BYTES(p, v->len), warn_of_line) > 0)
-        (void)fputs("enfilade: note: if a field needs another value, write out that value, and put the file again\n",
-                    stderr);
+    struct err why = {0};
+    if (is_dotenv(BYTES(p, v->len)) && dialects_check(BYTES(p, v->len), &why) != 0)
+        (void)fprintf(stderr, "enfilade: warning: if you use the fields of this dotenv file: %s\n", why.text);
 
     if (v->len > SHORT_MAX || v->archive != NULL)
         return;
@@ -207,12 +216,8 @@ void value_warn(const struct value *v)
         warn("begins with a byte order mark of UTF-16", "save it as UTF-8 without one, and put it again");
 
     bool is_blank = false;
-    if (!is_text(BYTES(p, v->len), &is_blank))
+    if (!is_text(BYTES(p, v->len), &is_blank) || is_blank)
         return;
-    if (is_blank) {
-        warn("is only white space", "check the command that printed it, and put it again");
-        return;
-    }
 
     if (v->len >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0)
         warn("begins with a byte order mark", "save it as UTF-8 without one, and put it again");

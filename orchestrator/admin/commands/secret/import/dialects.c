@@ -1,12 +1,13 @@
-/* dialects: has one table of rules for values, and one for the characters of any line. */
+/* dialects: checks the line ends, and then each value against a table of rules. */
 #include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "orchestrator/fields/fields.h"
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define LINES_NAMED_MAX 20u
 #define LINE_SEPARATOR "\xe2\x80\xa8"
 #define PARAGRAPH_SEPARATOR "\xe2\x80\xa9"
 
@@ -31,7 +32,7 @@ static bool has_bare_reference(const struct written_value *v)
     for (size_t i = 0; i + 1 < v->text.len; i++) {
         const uint8_t c = v->text.p[i], next = v->text.p[i + 1];
         const bool may_begin_name = isalpha(next) || next == '_' || !isascii(next);
-        if (c == '$' && (may_begin_name || next == '$'))
+        if (c == '$' && (may_begin_name || next == '$' || next == '('))
             return true;
         if (c == '\\' && v->quote == '"')
             i++;
@@ -58,9 +59,9 @@ static bool has_escape_in_single_quotes(const struct written_value *v)
     return bytes_contain(v->text, "\\\\") || v->text.p[v->text.len - 1] == '\\';
 }
 
-static bool has_windows_line_end(const struct written_value *v)
+static bool is_not_utf8(const struct written_value *v)
 {
-    return bytes_contain(v->text, "\r\n");
+    return !fields_is_utf8(v->text);
 }
 
 static bool has_unquoted_hash(const struct written_value *v)
@@ -68,15 +69,16 @@ static bool has_unquoted_hash(const struct written_value *v)
     return v->quote == 0 && bytes_contain(v->text, "#");
 }
 
-static bool has_disputed_comment(const struct written_value *v)
+/* After an empty value, Compose takes any comment for the value too, but nobody means that. */
+static bool has_comment_after_tab(const struct written_value *v)
 {
     const uint8_t *hash = v->after.len > 0 ? memchr(v->after.p, '#', v->after.len) : NULL;
-    return hash != NULL && (v->text.len == 0 || hash[-1] == '\t');
+    return hash != NULL && v->text.len > 0 && hash[-1] == '\t';
 }
 
 static bool begins_with_backtick(const struct written_value *v)
 {
-    return v->quote == 0 && bytes_start_with(v->text, "`");
+    return v->quote != '\'' && bytes_start_with(v->text, "`");
 }
 
 /* What Go, Python or JavaScript calls white space, apart from blanks and line ends. */
@@ -109,21 +111,27 @@ static bool has_unusual_space_at_an_end(const struct written_value *v)
 
 static const struct value_rule {
     bool (*applies)(const struct written_value *v);
-    const char *difference;
+    const char *fault; /* continues the sentence "line N ..." */
 } value_rules[] = {
-    {has_reference_in_braces, "has ${...}, which Compose or python-dotenv replaces by a variable. Enfilade does not"},
-    {has_bare_reference, "has $NAME or $$, which Compose replaces outside single quotes. Enfilade does not"},
+    {has_reference_in_braces, "has ${...}, which other programs replace by a variable, some even in single quotes: "
+                              "write the variable's value in its place"},
+    {has_bare_reference, "has $NAME, $$ or $(, which Compose or a shell replaces: write the result in its place, or "
+                         "keep the $ with single quotes, as in KEY='a$b'"},
     {has_disputed_escape, "has an escape other than \\n and \\r, on which Compose, python-dotenv and npm's dotenv "
-                          "disagree. Enfilade decodes \\t, \\\", \\\\ and \\$, and keeps the others"},
+                          "disagree: write the characters themselves in single quotes, as in KEY='a\"b\\c'"},
     {has_escape_in_single_quotes,
-     "has \\\\ or \\' in single quotes, which python-dotenv or Compose reads as an escape. Enfilade does not"},
-    {has_windows_line_end, "begins a value with Windows line ends, whose CR Compose keeps. Enfilade drops it"},
-    {has_unquoted_hash, "has # outside quotes, where npm's dotenv ends the value. Enfilade keeps all of it"},
-    {has_disputed_comment,
-     "has a comment after a tab or an empty value, which Compose takes into the value. Enfilade does not"},
-    {begins_with_backtick, "has a value that begins with `, which is a quote for npm's dotenv. Enfilade keeps it"},
+     "has \\\\ or \\' in single quotes, which python-dotenv or Compose reads as an escape: "
+     "write the value without quotes or escapes, as in KEY=a\\b"},
+    {has_unquoted_hash,
+     "has # outside quotes, where npm's dotenv ends the value: put the value in single quotes, as in "
+     "KEY='a#b', or a space before a comment"},
+    {has_comment_after_tab, "has a comment after a tab, which Compose takes into the value: put the value in single "
+                            "quotes, as in KEY='a' # comment"},
+    {begins_with_backtick, "has a value that begins with `, which is a quote for npm's dotenv and a command for a "
+                           "shell: put the value itself in single quotes, as in KEY='`a'"},
     {has_unusual_space_at_an_end, "has a value that begins or ends with an invisible character, such as a no-break "
-                                  "space, which Compose, python-dotenv or npm's dotenv drops. Enfilade keeps it"},
+                                  "space, which other programs drop: delete it, or put the value in single quotes"},
+    {is_not_utf8, "is not UTF-8, which python-dotenv refuses and npm's dotenv changes: save the file as UTF-8"},
 };
 
 /* `rest` is the text that follows the entry. */
@@ -136,103 +144,63 @@ static struct written_value written_value_of(struct bytes raw, struct bytes rest
     return (struct written_value){.text = raw, .after = BYTES(end, (size_t)(rest.p - end))};
 }
 
-static size_t compare_values(struct bytes text, dialects_report report)
+static const char *fault_of(const struct written_value *v)
+{
+    for (size_t i = 0; i < COUNT_OF(value_rules); i++)
+        if (value_rules[i].applies(v))
+            return value_rules[i].fault;
+    return NULL;
+}
+
+static int check_values(struct bytes text, struct err *err)
 {
     struct fields all;
-    if (fields_init(&all, text, NULL) != 0)
-        return 0;
+    TRY(fields_init(&all, text, err));
 
-    size_t count = 0;
-    for (struct field f; fields_next(&all, &f);) {
+    const char *first = NULL;
+    char others[LINES_NAMED_MAX * 12] = "";
+    size_t line = 0, count = 0;
+    for (struct field f; count <= LINES_NAMED_MAX && fields_next(&all, &f);) {
         const struct written_value value = written_value_of(f.raw, all.rest);
-        for (size_t i = 0; i < COUNT_OF(value_rules); i++) {
-            if (!value_rules[i].applies(&value))
-                continue;
-            report(f.line, value_rules[i].difference);
-            count++;
+        const char *fault = fault_of(&value);
+        if (fault == NULL)
+            continue;
+
+        const size_t len = strlen(others);
+        if (count++ > 0) {
+            (void)snprintf(others + len, sizeof(others) - len, "%s %zu", len > 0 ? "," : "", f.line);
+        } else {
+            first = fault;
+            line = f.line;
         }
     }
-    return count;
+
+    if (count == 0)
+        return 0;
+    return err_set(err, ERR_CONFIG, "line %zu %s. If no quoting fits the value, use JSON for the file%s%s", line, first,
+                   count > 1 ? ". The next lines that need a change:" : "", others);
 }
 
-/* ---- lines, also those of comments */
+/* ---- line ends, also those of comments */
 
-struct line {
-    size_t number;
-    struct bytes text; /* with its line end */
-    bool is_last;
-};
-
-static bool has_mark_before_key(const struct line *line)
+static int check_line_ends(struct bytes text, struct err *err)
 {
-    if (line->number > 1 || !bytes_start_with(line->text, BYTE_ORDER_MARK))
-        return false;
-
-    struct fields entries;
-    const bool is_whole = fields_init(&entries, line->text, NULL) == 0; /* otherwise a value continues below */
-    return !is_whole || fields_next(&entries, &(struct field){.line = 0});
-}
-
-static bool is_not_utf8(const struct line *line)
-{
-    uint32_t c = 0;
-    for (struct cursor rest = {line->text}; rest.left.len > 0;)
-        if (cursor_utf8(&rest, &c) != 0)
-            return true;
-    return false;
-}
-
-static bool ends_with_lone_cr(const struct line *line)
-{
-    return !line->is_last && line->text.p[line->text.len - 1] == '\r';
-}
-
-static bool has_unicode_separator(const struct line *line)
-{
-    return bytes_contain(line->text, LINE_SEPARATOR) || bytes_contain(line->text, PARAGRAPH_SEPARATOR);
-}
-
-static const struct line_rule {
-    bool (*applies)(const struct line *line);
-    const char *difference;
-} line_rules[] = {
-    {has_mark_before_key, "begins with a byte order mark, which python-dotenv takes into the key. Enfilade drops it"},
-    {is_not_utf8,
-     "is not UTF-8, so python-dotenv refuses the file and npm's dotenv changes it. Enfilade keeps its bytes"},
-    {ends_with_lone_cr, "ends with CR alone, which is no line end for Compose, and LF for python-dotenv and npm's "
-                        "dotenv. Enfilade keeps it in quotes, and otherwise ends the line"},
-    {has_unicode_separator, "has U+2028 or U+2029, which can end a line for npm's dotenv. It does not for Enfilade"},
-};
-
-/* The text is not empty. As in orchestrator/fields, a line ends with LF, CR or both. */
-static size_t first_line_len(struct bytes text)
-{
-    for (size_t i = 0; i + 1 < text.len; i++)
-        if (text.p[i] == '\n' || (text.p[i] == '\r' && text.p[i + 1] != '\n'))
-            return i + 1;
-    return text.len;
-}
-
-static size_t compare_lines(struct bytes text, dialects_report report)
-{
-    size_t count = 0;
-    for (size_t number = 1; text.len > 0; number++) {
-        const size_t len = first_line_len(text);
-        const struct line line = {.number = number, .text = BYTES(text.p, len), .is_last = len == text.len};
-        text = BYTES(text.p + len, text.len - len);
-
-        for (size_t i = 0; i < COUNT_OF(line_rules); i++) {
-            if (!line_rules[i].applies(&line))
-                continue;
-            report(number, line_rules[i].difference);
-            count++;
-        }
+    size_t line = 1;
+    for (size_t i = 0; i + 1 < text.len; i++) {
+        const struct bytes rest = BYTES(text.p + i, text.len - i);
+        const bool is_lone_cr = rest.p[0] == '\r' && rest.p[1] != '\n';
+        if (is_lone_cr || bytes_start_with(rest, LINE_SEPARATOR) || bytes_start_with(rest, PARAGRAPH_SEPARATOR))
+            return err_set(err, ERR_CONFIG,
+                           "line %zu has CR alone, U+2028 or U+2029, which end a line only for some programs: use Unix "
+                           "or Windows line ends. If a value needs that character, use JSON for the file",
+                           line);
+        line += rest.p[0] == '\n';
     }
-    return count;
+    return 0;
 }
 
-size_t dialects_compare(struct bytes text, dialects_report report)
+int dialects_check(struct bytes text, struct err *err)
 {
-    const size_t in_lines = compare_lines(text, report);
-    return in_lines + compare_values(text, report);
+    TRY(check_line_ends(text, err));
+    return check_values(text, err);
 }

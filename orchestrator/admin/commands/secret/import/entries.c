@@ -2,20 +2,21 @@
 #include "orchestrator/admin/commands/secret/import/entries.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SOPS_CIPHERTEXT "ENC[AES256_GCM,"
-#define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
-#define UPPER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define WRAPPED_LEN_MIN 60u /* of the first line of base64 that a program has wrapped */
+#define BASE64_LEN_MIN 27u  /* of 20 bytes, without the padding */
 
 struct collector {
     struct entries_rules rules;
     struct buf found;      /* an array of struct entry */
     bool has_certain_keys; /* only in JSON */
-    size_t commented_line;
 };
 
 struct place { /* of an entry */
@@ -81,9 +82,6 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
     if (rc == ERR_TOO_LONG || len > c->rules.value_max)
         rc = err_set(err, ERR_TOO_LONG, "%s has a value of about 256 KiB or more: store that with `secret put`",
                      place_of(c, e).text);
-    else if (rc == 0 && len == 0 && !c->rules.allows_empty)
-        rc = err_set(err, ERR_CONFIG, "%s has no value: give it one, or leave such entries out with --skip-empty",
-                     place_of(c, e).text);
     else if (rc == 0 && len >= marker_len && memcmp(secret_borrow(value).p, SOPS_CIPHERTEXT, marker_len) == 0)
         rc = err_set(err, ERR_CONFIG, "%s is still encrypted: pipe the file through `sops -d`", place_of(c, e).text);
     else if (rc == 0 && has_unquoted_newline_escape(e))
@@ -135,16 +133,33 @@ static int make_name(const struct collector *c, const char *parent, const struct
 
 /* ---- base64 that was wrapped without quotes */
 
-/* The last line of such a value can look like KEY==, which would put a part of the value into a public name. A last
- * line that looks like KEY= is an empty entry, which is never stored. */
-static bool is_end_of_base64(const struct field *f)
+/* Does it have only the characters of base64 without its padding, with letters of both cases? */
+static bool looks_like_base64(struct bytes text)
 {
-    if (f->kind != FIELD_DOTENV || !bytes_is(f->raw, "="))
+    bool has_lower = false, has_upper = false;
+    for (size_t i = 0; i < text.len; i++) {
+        if (!isalnum(text.p[i]) && text.p[i] != '+' && text.p[i] != '/')
+            return false;
+        has_lower = has_lower || islower(text.p[i]);
+        has_upper = has_upper || isupper(text.p[i]);
+    }
+    return has_lower && has_upper;
+}
+
+/* The last line of such a value can look like KEY== or KEY=. The value would be stored without its end, and that end
+ * would become a public name. `above` is the entry before it. */
+static bool is_end_of_base64(const struct field *f, const struct field *above)
+{
+    const struct bytes key = bytes_str(f->key);
+    const bool is_padded_twice = bytes_is(f->raw, "=");
+    if (f->kind != FIELD_DOTENV || (f->raw.len > 0 && !is_padded_twice) || strpbrk(f->key, "_.-") != NULL)
         return false;
 
-    const size_t len = strlen(f->key);
-    const bool has_both_cases = strpbrk(f->key, LOWER_CASE) != NULL && strpbrk(f->key, UPPER_CASE) != NULL;
-    return has_both_cases && len % 4 == 2 && strspn(f->key, LOWER_CASE UPPER_CASE "0123456789") == len;
+    const size_t len = key.len + 1 + f->raw.len;
+    if (above->line + 1 == f->line && above->raw.len >= WRAPPED_LEN_MIN && looks_like_base64(above->raw) &&
+        (above->raw.len + len) % 4 == 0)
+        return true;
+    return len % 4 == 0 && looks_like_base64(key) && (is_padded_twice || key.len >= BASE64_LEN_MIN);
 }
 
 /* ---- collecting */
@@ -156,30 +171,22 @@ static bool has_entries(const struct field *f)
     return field_is_container(f) && fields_next_open(&inside, &(struct field){.line = 0});
 }
 
-/* `rest` begins where the entry's line ends. */
-static bool has_comment_after_unquoted_value(const struct field *f, struct bytes rest)
-{
-    if (f->kind != FIELD_DOTENV || f->raw.len == 0 || f->raw.p[0] == '"' || f->raw.p[0] == '\'')
-        return false;
-
-    const uint8_t *end = f->raw.p + f->raw.len;
-    return memchr(end, '#', (size_t)(rest.p - end)) != NULL;
-}
-
 /* Reads *all to its end. */
 /* NOLINTNEXTLINE(misc-no-recursion): each level makes the name longer, and its length is limited */
 static int collect_to_end(struct collector *c, struct fields *all, const char *parent, bool is_base64, struct err *err)
 {
-    struct field f;
+    struct field f, above = {.line = 0};
     for (size_t index = 0; fields_next_open(all, &f); index++) {
         struct entry e = {.line = f.line, .kind = f.kind, .raw = f.raw, .is_base64 = is_base64};
         if (all->kind == FIELD_ARRAY)
             (void)snprintf(f.key, sizeof(f.key), "%zu", index);
-        if (is_end_of_base64(&f))
+        if (is_end_of_base64(&f, &above))
             return err_set(err, ERR_CONFIG,
                            "line %zu looks like the end of a value in base64 that begins above it: join the lines of "
-                           "that value, or put it in quotes",
+                           "that value, or put it in quotes. If it is an entry of its own, write its value in quotes, "
+                           "as in KEY=\"\"",
                            f.line);
+        above = f;
         TRY(make_name(c, parent, &f, e.name, err));
 
         if (field_is_container(&f)) {
@@ -196,8 +203,6 @@ static int collect_to_end(struct collector *c, struct fields *all, const char *p
         e.is_nested = !str_equal(parent, c->rules.prefix);
         memcpy(e.key, f.key, sizeof(e.key));
         TRY(check_value(c, &e, err));
-        if (c->commented_line == 0 && has_comment_after_unquoted_value(&f, all->rest))
-            c->commented_line = f.line;
 
         buf_put(&c->found, BYTES_OF_VALUE(e));
         if (!buf_ok(&c->found))
@@ -356,10 +361,11 @@ int entries_read(struct bytes text, struct entries_rules rules, struct entries *
     buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
     int rc = collect_any(&c, all, &ret->source, err);
     ret->at = (struct entry *)(void *)c.found.p;
-    ret->commented_line = c.commented_line;
     ret->count = c.found.len / sizeof(*ret->at);
     TRY(rc);
 
+    if (all.kind == FIELD_DOTENV)
+        TRY(dialects_check(text, err));
     return sort_and_check(&c, ret, err);
 }
 

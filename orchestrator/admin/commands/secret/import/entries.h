@@ -29,14 +29,12 @@ struct entries {
     const char *format; /* "dotenv", "json" or "yaml" */
     const char *source; /* "file", "vault" or "kubernetes" */
 
-    size_t commented_line; /* the first on which a comment follows a value without quotes, or 0 */
-    struct secret *json;   /* private */
+    struct secret *json; /* private */
 };
 
 struct entries_rules {
     const char *prefix; /* empty, or with its final slash */
     size_t value_max;   /* bytes */
-    bool allows_empty;
 };
 
 /* Checks every name and value. The text is borrowed until entries_done, which must be called after an error too.

@@ -51,11 +51,11 @@ static int check_value(const struct entry *e, struct err *err)
     return 0;
 }
 
-static int check_variables(const struct entries *entries, struct err *err)
+static int check_variables(const struct entries *entries, bool skips_empty, struct err *err)
 {
-    size_t count = 0;
+    size_t count = 0, value_count = 0;
     for (const struct entry *e = entries->at; e < entries->at + entries->count; e++) {
-        if (e->is_empty)
+        if (e->is_empty && skips_empty)
             continue;
         if (e->is_nested)
             return err_set(err, ERR_CONFIG,
@@ -66,13 +66,17 @@ static int check_variables(const struct entries *entries, struct err *err)
                            "the key on line %zu cannot be a variable, which has up to %u letters, "
                            "digits and _, and does not begin with a digit: rename it, or import it without this option",
                            e->line, VARIABLE_LEN_MAX);
-        TRY(check_value(e, err));
+        if (!e->is_empty)
+            TRY(check_value(e, err));
+        value_count += !e->is_empty;
         count++;
     }
 
-    if (count == 0 || count > VARIABLES_MAX)
-        return err_set(err, ERR_CONFIG, "%zu entries have a value, and `enfilade run` takes 1 to %u variables", count,
-                       VARIABLES_MAX);
+    if (value_count == 0 || count > VARIABLES_MAX)
+        return err_set(
+            err, ERR_CONFIG,
+            "%zu of %zu entries have a value, and `enfilade run` takes one secret or more, in up to %u variables",
+            value_count, count, VARIABLES_MAX);
     return 0;
 }
 
@@ -153,32 +157,35 @@ static int keep_other_variables(const char *path, const struct entries *entries,
 }
 
 /* Call buf_done also after an error. */
-static int compose(const char *path, const struct entries *entries, struct buf *ret, struct err *err)
+static int compose(const char *path, const struct entries *entries, bool skips_empty, struct buf *ret, struct err *err)
 {
     buf_init(ret, TEXT_MAX);
     buf_str(ret, HEADER "\n");
     TRY(keep_other_variables(path, entries, ret, err));
-    for (const struct entry *e = entries->at; e < entries->at + entries->count; e++)
+    for (const struct entry *e = entries->at; e < entries->at + entries->count; e++) {
         if (!e->is_empty)
             buf_printf(ret, "%s=%s\n", e->key, e->name);
+        else if (!skips_empty)
+            buf_printf(ret, "%s=\"\"\n", e->key);
+    }
 
     if (!buf_ok(ret))
         return err_set(err, ERR_CONFIG, "the file would have more than 256 KiB: use a shorter prefix");
     return 0;
 }
 
-int env_file_check(const char *path, const struct entries *entries, struct err *err)
+int env_file_check(const char *path, const struct entries *entries, bool skips_empty, struct err *err)
 {
-    TRY(check_variables(entries, err));
+    TRY(check_variables(entries, skips_empty, err));
     TRY(check_replaceable(path, err));
 
     CLEANUP(buf_done) struct buf text = {0};
-    return compose(path, entries, &text, err);
+    return compose(path, entries, skips_empty, &text, err);
 }
 
-int env_file_write(const char *path, const struct entries *entries, struct err *err)
+int env_file_write(const char *path, const struct entries *entries, bool skips_empty, struct err *err)
 {
     CLEANUP(buf_done) struct buf text = {0};
-    TRY(compose(path, entries, &text, err));
+    TRY(compose(path, entries, skips_empty, &text, err));
     return file_write(path, buf_view(&text), 0644, err);
 }

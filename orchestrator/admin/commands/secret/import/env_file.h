@@ -6,8 +6,9 @@
 
 /* Returns ERR_CONFIG if `run` would refuse the file, or if the path holds a file that env_file_write did not write.
  * Also ERR_IO, ERR_NOMEM. */
-MUST_CHECK int env_file_check(const char *path, const struct entries *entries, struct err *err);
-/* Leaves out the empty entries, and keeps the file's other variables. Errors: those of file_write. */
-MUST_CHECK int env_file_write(const char *path, const struct entries *entries, struct err *err);
+MUST_CHECK int env_file_check(const char *path, const struct entries *entries, bool skips_empty, struct err *err);
+/* An empty entry becomes an empty variable, or with skips_empty none. It keeps the file's other variables. Errors:
+ * those of file_write. */
+MUST_CHECK int env_file_write(const char *path, const struct entries *entries, bool skips_empty, struct err *err);
 
 #endif

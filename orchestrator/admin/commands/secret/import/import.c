@@ -2,7 +2,6 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/secret.h"
-#include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/env_file.h"
 #include "orchestrator/admin/commands/secret/import/import_store.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -21,7 +20,7 @@ enum { EXIT_INCOMPLETE = 6 };
 struct import_command {
     struct named_options options;
     const char *expires, *env_file;
-    bool is_dry_run, skips_empty;
+    bool is_dry_run;
     char prefix[SECRET_NAME_MAX + 1];
     struct secret *text;
     size_t text_len;
@@ -64,8 +63,7 @@ static int read_entries(struct import_command *c, const char *path, struct err *
     if (fd < 0)
         return file_fault(path, errno, "read", err);
 
-    const struct entries_rules rules = {
-        .prefix = c->prefix, .value_max = VALUE_INLINE_MAX, .allows_empty = c->skips_empty};
+    const struct entries_rules rules = {.prefix = c->prefix, .value_max = VALUE_INLINE_MAX};
     int rc = read_text(c, fd, err);
     if (!is_stdin)
         (void)close(fd);
@@ -141,8 +139,10 @@ static void write_item(const struct import_command *c, const struct import_item 
     const struct action_words *words = &action_words[item->action];
     buf_printf(out, "%-8s  ", c->is_dry_run ? words->planned : words->done);
 
-    /* Outside JSON, a key without a value may itself be a value, or the last line of one. */
-    if (item->action == IMPORT_SKIP && !str_equal(c->entries.format, "json"))
+    /* Outside JSON, a key without a value may itself be a value, unless it is in capitals like a variable. */
+    const bool may_be_value =
+        !str_equal(c->entries.format, "json") && strpbrk(item->entry->key, "abcdefghijklmnopqrstuvwxyz") != NULL;
+    if (item->action == IMPORT_SKIP && may_be_value)
         buf_printf(out, "line %zu", item->entry->line);
     else
         buf_str(out, item->entry->name);
@@ -155,7 +155,7 @@ static void write_item(const struct import_command *c, const struct import_item 
 static void write_text(const struct import_command *c, struct buf *out)
 {
     const struct import *im = &c->import;
-    const size_t kept = count_of(im, IMPORT_KEEP), count = c->entries.count;
+    const size_t count = c->entries.count;
     for (const struct import_item *item = im->items; item < im->items + count; item++)
         write_item(c, item, out);
 
@@ -172,35 +172,7 @@ static void write_text(const struct import_command *c, struct buf *out)
 
     sole_readers_write(&im->readers, "read some or all of them", out);
     if (c->env_file != NULL && !c->is_dry_run)
-        buf_printf(out, "Wrote %s for `enfilade run --env-file`.%s\n", c->env_file,
-                   count_of(im, IMPORT_SKIP) > 0 ? " It does not set the variables that are empty." : "");
-    if (kept > 0)
-        buf_str(out,
-                "A secret that exists is kept, even if the file has another value. --replace stores the file's.\n");
-}
-
-static void warn_of_line(size_t line, const char *difference)
-{
-    (void)fprintf(stderr, "enfilade: warning: line %zu %s\n", line, difference);
-}
-
-/* Says where a program may not get what it had. A command that fails does not, because its stderr may be JSON. */
-static void warn_of_differences(const struct import_command *c)
-{
-    if (str_equal(c->entries.source, "vault"))
-        (void)fputs(
-            "enfilade: note: each field becomes a secret of its own. Vault's clients expect one secret with all "
-            "fields, so for enfilade-bridge run `vault kv get -format=json -field=data PATH | enfilade secret "
-            "put NAME` instead\n",
-            stderr);
-    if (!str_equal(c->entries.format, "dotenv"))
-        return;
-
-    const size_t count = dialects_compare(BYTES(secret_borrow(c->text).p, c->text_len), warn_of_line);
-    if (count > 0)
-        (void)fputs("enfilade: note: if your program needs another value from such a line, write out that value, and "
-                    "import with --replace\n",
-                    stderr);
+        buf_printf(out, "Wrote %s for `enfilade run --env-file`.\n", c->env_file);
 }
 
 static int print_result(const struct import_command *c)
@@ -226,7 +198,12 @@ static int print_result(const struct import_command *c)
 
     const int exit_code = cli_print(&out);
     buf_done(&out);
-    warn_of_differences(c);
+    if (str_equal(c->entries.source, "vault"))
+        (void)fputs(
+            "enfilade: note: each field becomes a secret of its own. Vault's clients expect one secret with all "
+            "fields, so for enfilade-bridge run `vault kv get -format=json -field=data PATH | enfilade secret "
+            "put NAME` instead\n",
+            stderr);
     return exit_code != EXIT_DONE && im->may_have_stored ? EXIT_INCOMPLETE : exit_code;
 }
 
@@ -238,8 +215,9 @@ static int fail(const struct import_command *c, struct err *err)
         return named_fail(err, c->options.json, (int)err_exit(err->code), "stored", "no");
     }
 
-    (void)err_wrap(err, err->code, "the import stopped after %zu of %zu entries, and running it again stores the rest",
-                   im->stored_count, c->entries.count);
+    (void)err_wrap(err, err->code,
+                   "the import stopped after %zu of %zu entries, and running it again with %s stores the rest",
+                   im->stored_count, c->entries.count, im->replaces ? "--replace" : "--if-absent");
     return named_fail(err, c->options.json, EXIT_INCOMPLETE, "stored", "some");
 }
 
@@ -252,18 +230,13 @@ static int import_file(struct import_command *c, struct operands operands, struc
     im->entries = &c->entries;
     im->settings.is_quiet = c->options.json;
 
+    if (im->replaces && im->keeps)
+        return err_set(err, ERR_USAGE, "secret import: give either --replace or --if-absent");
     TRY(read_prefix(c, operands.at[0], err));
     TRY(lifetimes_parse(c->expires != NULL ? c->expires : "never", &im->settings.lifetime_ms, err));
     TRY(read_entries(c, operands.count > 1 ? operands.at[1] : "-", err));
 
-    if (c->entries.commented_line > 0) /* SOPS writes values without quotes, and has no such comments */
-        (void)fprintf(
-            stderr,
-            "enfilade: warning: on line %zu and any like it, the text from ' #' on is a comment, and is not stored. If "
-            "it belongs to the value, put the value in quotes, or use `sops -d --output-type json`, and import with "
-            "--replace\n",
-            c->entries.commented_line);
-    if (c->env_file != NULL && env_file_check(c->env_file, &c->entries, err) != 0)
+    if (c->env_file != NULL && env_file_check(c->env_file, &c->entries, im->skips_empty, err) != 0)
         return err_wrap(err, err->code, "--write-env-file");
 
     TRY(named_open(&c->options, &im->settings.remote, err));
@@ -272,7 +245,7 @@ static int import_file(struct import_command *c, struct operands operands, struc
         return 0;
 
     TRY(import_store_all(im, err));
-    if (c->env_file != NULL && env_file_write(c->env_file, &c->entries, err) != 0)
+    if (c->env_file != NULL && env_file_write(c->env_file, &c->entries, im->skips_empty, err) != 0)
         return err_wrap(err, err->code, "--write-env-file");
     return 0;
 }
@@ -294,7 +267,12 @@ static const struct command_option options[] = {
                 "Check everything and show the names, but store nothing."),
     OPTION_FLAG(struct import_command, import.replaces, "replace",
                 "Store a new version of each secret that exists or was removed."),
-    OPTION_FLAG(struct import_command, skips_empty, "skip-empty", "Leave out entries that are empty or null."),
+    OPTION_FLAG(
+        struct import_command, import.keeps, "if-absent",
+        "Keep each secret that exists, even if the file has another value. This finishes an interrupted import."),
+    OPTION_FLAG(
+        struct import_command, import.skips_empty, "skip-empty",
+        "Ignore the entries that are empty or null: keep any secrets of those names, and write no variables for them."),
     OPTION_TEXT(struct import_command, env_file, "write-env-file", "FILE",
                 "Write the file with which `enfilade run --env-file` gives a program the entries as variables, under "
                 "their original names. If this option has written the file before, its other variables stay. Any other "
@@ -316,24 +294,28 @@ static const char description[] =
     "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case and "
     "without a leading dot, underscore or hyphen. Without FILE, or with -, it reads stdin. Nested keys and the indexes "
     "of lists are joined with slashes. Numbers keep their digits, and variables are not expanded. It shows names, and "
-    "never values. It warns of each line of a dotenv file from which Docker Compose, python-dotenv or npm's dotenv "
-    "would give a program something else.\n"
+    "never values. It refuses a dotenv file from which Docker Compose, python-dotenv or npm's dotenv "
+    "would give a program other values, and says how to write them.\n"
     "\n"
     "Of the output of `vault kv get -format=json` and `kubectl get secret -o json`, it stores only the data, and "
     "decodes that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file "
     "of SOPS with `sops -d --output-type json` first.\n"
     "\n"
-    "A bad entry or two equal names stop the command before it stores anything. A secret that exists is kept, so the "
-    "same command finishes an interrupted import. An owner cannot read values, so it is kept even if the file has "
-    "another value. If it has another --policy, --operation or --weakest than you give, the command fails. With "
-    "--replace, every run stores every entry.\n"
+    "A bad entry or two equal names stop the command before it stores anything. So does a secret that exists, unless "
+    "you "
+    "give --replace or --if-absent. With --if-absent, it must have the --policy, --operation and --weakest that you "
+    "give. "
+    "An entry that is empty or null is skipped, and is an empty variable for --write-env-file. It is refused if a "
+    "secret "
+    "of that name exists.\n"
     "\n"
     "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, line, action (create, "
     "replace, keep or skip) and, if there is one, version. Unless it is skipped, it also has key, which is its "
     "innermost key as the file spells it. In an error, stored is `no` or `some`.";
 static const char exit_codes[] =
     "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
-    "policy is not yours, your key is being removed, or a secret was removed, is set aside or has other rules, 4 too "
+    "policy is not yours, your key is being removed, or a secret exists, was removed, is set aside or has other rules, "
+    "4 too "
     "few nodes answer, 5 integrity. 6 it stopped after it may have stored some entries.";
 
 const struct command command_secret_import = {
@@ -343,7 +325,7 @@ const struct command command_secret_import = {
     COMMAND_OPTIONS(struct import_command, options),
     .description = description,
     .notes = USER_KEY_HELP,
-    .example = "sops -d secrets.yaml | enfilade secret import shop/",
+    .example = "sops -d --output-type json secrets.yaml | enfilade secret import shop/",
     .exit_codes = exit_codes,
     .locks_memory = true,
     .run = run,

@@ -184,6 +184,42 @@ static int check_item(struct import *im, struct import_item *item, struct put *s
     return put_version_check_value(shared, err);
 }
 
+/* Workloads would go on getting the secret's value, although the file has none. */
+static int check_empty(const struct import *im, const struct import_item *item, struct err *err)
+{
+    if (!item->is_alone || im->skips_empty)
+        return 0;
+
+    struct remote_secret held;
+    const int rc = remote_secret_get_latest(im->settings.remote, im->owner, item->id, &held, NULL, err);
+    const bool exists = rc == 0 && held.current != NULL;
+    remote_secret_done(&held);
+    if (!exists)
+        return rc;
+    return err_set(err, ERR_STALE,
+                   "line %zu is empty, but the secret %s has a value. Give the line a value, remove the secret with "
+                   "`enfilade secret rm %s`, or keep it with --skip-empty",
+                   item->entry->line, item->entry->name, item->entry->name);
+}
+
+/* An owner cannot read values, so nothing shows whether the file has the same ones. */
+static int refuse_existing(const struct import *im, struct err *err)
+{
+    const char *first = NULL;
+    size_t count = 0;
+    for (const struct import_item *item = im->items; item < im->items + im->entries->count; item++)
+        if (item->action == IMPORT_KEEP && count++ == 0)
+            first = item->entry->name;
+
+    if (count == 0 || im->keeps)
+        return 0;
+    return err_set(
+        err, ERR_STALE,
+        "secrets exist for %zu of the entries, such as %s. Add --replace to store the file's values, or "
+        "--if-absent to keep those secrets, as after an interrupted import. With --dry-run, either lists them",
+        count, first);
+}
+
 static int make_items(struct import *im, struct err *err)
 {
     im->items = alloc_zeroed(im->entries->count, sizeof(*im->items));
@@ -216,13 +252,17 @@ int import_store_check(struct import *im, struct err *err)
 
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < im->entries->count; i++) {
-        if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
+        if (im->items[i].action == IMPORT_SKIP)
+            rc = check_empty(im, &im->items[i], err);
+        else if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
             rc = check_item(im, &im->items[i], &shared, err);
         im->total += is_to_store(&im->items[i]);
         show_progress(im, "checked", i + 1, im->entries->count);
     }
     put_version_done(&shared);
-    return rc;
+    TRY(rc);
+
+    return refuse_existing(im, err);
 }
 
 /* ---- storing */
@@ -278,7 +318,7 @@ static int put_alone(struct import *im, struct import_item *item, struct put *p,
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s: %s\n", p->name, put_plan_warning(&p->plan, p->version).text);
 
-    /* Another command may have stored the secret in the meantime. It is then kept. */
+    /* Another command may have stored the secret in the meantime. */
     if (rc != ERR_STALE || p->found == 0 || p->stored == PUT_STORED_YES)
         return rc;
     if (p->difference.code != 0)
@@ -293,6 +333,10 @@ static int store_alone(struct import *im, struct import_item *item, struct err *
 {
     struct put p = im->settings;
     int rc = put_alone(im, item, &p, err);
+    if (rc == 0 && item->action == IMPORT_KEEP && !im->keeps)
+        rc = err_set(
+            err, ERR_STALE,
+            "another command has created it meanwhile. --if-absent keeps that value, and --replace stores the file's");
     show_progress(im, "stored", im->stored_count, im->total);
     put_version_done(&p);
     if (rc != 0)

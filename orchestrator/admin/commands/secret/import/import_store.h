@@ -26,7 +26,8 @@ struct import {
     struct put settings; /* remote, choices, lifetime and is_quiet */
     const char *prefix;
     const struct entries *entries;
-    bool replaces;
+    bool replaces, keeps; /* what happens to a secret that exists; at most one is set */
+    bool skips_empty;     /* an empty entry is skipped even if its secret exists */
 
     /* The results. */
     struct import_item *items; /* one for each entry, in the same order */
@@ -44,11 +45,11 @@ struct import {
 };
 
 /* Syncs the remote, sets each item's action, and checks that it can be carried out. It stores nothing. Errors:
- * ERR_STALE unless `replaces` is set, if a secret is removed or has other rules than the choices name; and those of
- * put_version_plan and put_version_check_value. */
+ * ERR_STALE unless `replaces` is set, if a secret is removed or has other rules than the choices name; ERR_STALE if a
+ * secret exists and no flag allows that; and those of put_version_plan and put_version_check_value. */
 MUST_CHECK int import_store_check(struct import *im, struct err *err);
 /* Calls inherited_confirm, and carries out the actions. An item that another command has created meanwhile becomes
- * IMPORT_KEEP. */
+ * IMPORT_KEEP, which is ERR_STALE unless `keeps` is set. */
 MUST_CHECK int import_store_all(struct import *im, struct err *err);
 void import_store_done(struct import *im);
 

@@ -9,7 +9,7 @@
 #define DEPTH_MAX 32u
 
 struct level {
-    bool is_mapping;
+    bool is_mapping, has_braces;
     size_t count; /* of its keys and values so far */
 };
 
@@ -89,6 +89,8 @@ static const char *fault_of(const struct writer *w, const yaml_event_t *e, bool 
                "uses aliases, write out what they stand for";
     if (is_key && e->type != YAML_SCALAR_EVENT)
         return "has a key that is not text: put a value that begins with { or [ in quotes";
+    if (w->levels[w->depth].has_braces && e->type == YAML_SCALAR_EVENT && is_null(e) && e->data.scalar.length == 0)
+        return "has a key without a value in braces: put a value that begins with { in quotes, or write `key: null`";
     return w->depth == DEPTH_MAX ? "is nested too deeply" : NULL;
 }
 
@@ -111,7 +113,8 @@ static int begin_node(struct writer *w, const yaml_event_t *e, struct err *err)
 
     if (!is_scalar) {
         put(w, bytes_str(is_mapping ? "{" : "["));
-        w->levels[++w->depth] = (struct level){.is_mapping = is_mapping};
+        const bool has_braces = is_mapping && e->data.mapping_start.style == YAML_FLOW_MAPPING_STYLE;
+        w->levels[++w->depth] = (struct level){.is_mapping = is_mapping, .has_braces = has_braces};
     } else if (!is_key && is_null(e)) {
         put(w, bytes_str("null"));
     } else {
