@@ -3,6 +3,7 @@
 #include "common/base/abort_unless.h"
 #include "common/base/file.h"
 #include "common/base/locked_heap.h"
+#include "common/base/macros.h"
 #include "common/base/openssl_exit.h"
 #include "common/base/option_repeats.h"
 #include "orchestrator/cli/cli.h"
@@ -22,6 +23,7 @@ struct parsed {
     size_t option_count;
     bool wants_help, wants_json, allows_swap;
     bool has_split_list; /* an argument begins or ends with a comma */
+    struct err repeat;   /* about the last option that has lost a value; or code 0 */
 };
 
 static void parsed_done(struct parsed *p)
@@ -55,18 +57,44 @@ static int count_before_dashes(int argc, char **argv)
     return count;
 }
 
-static void on_repeat(const void *arg, const char *text)
+/* These run with the value that counts, and fail afterwards. */
+static bool is_for_emergencies(const struct command_row *row)
 {
-    (void)arg;
-    warnings_add("%s", text);
+    static const char *const paths[] = {"revoke", "halt", "secret restore", "node backup", "document status", "renew"};
+    for (size_t i = 0; i < COUNT_OF(paths); i++)
+        if (str_equal(row->path, paths[i]))
+            return true;
+    return row->topic == TOPIC_RECOVERY;
 }
 
-static void warn_of_dropped_values(const struct command *command, const struct options *parser, const struct parsed *p)
+/* A service must still start if a unit or a wrapper overrides one of its options. */
+static bool may_override_options(const struct command_row *row)
+{
+    return row->kind == COMMAND_WORKLOAD ? !str_equal(row->path, "enroll") : str_equal(row->path, "signer");
+}
+
+struct repeats {
+    bool only_warns;
+    struct err *err;
+};
+
+/* Whoever writes `--workloads a --workloads b` means both. */
+static void on_repeat(const void *arg, const char *text)
+{
+    const struct repeats *r = arg;
+    if (r->only_warns)
+        warnings_add("%s", text);
+    else
+        (void)err_set(r->err, ERR_USAGE, "%s", text);
+}
+
+static void find_dropped_values(const struct command_row *row, const struct command *command,
+                                const struct options *parser, struct parsed *p)
 {
     if (p->wants_json)
         warnings_hold();
 
-    option_repeats_report(parser, on_repeat, NULL);
+    option_repeats_report(parser, on_repeat, &(struct repeats){p->wants_help || may_override_options(row), &p->repeat});
     for (size_t i = 0; i < command->option_count; i++) {
         const struct command_option *option = &command->options[i];
         if ((p->given >> i & 1) != 0 && option->help == NULL && option->value != NULL)
@@ -79,8 +107,9 @@ static bool has_comma_at_edge(const char *text)
     return text != NULL && text[0] != '\0' && (text[0] == ',' || text[strlen(text) - 1] == ',');
 }
 
-/* Stops at --help. The caller calls parsed_done, also after an error. */
-static int parse(const struct command *command, int argc, char **argv, bool warns, struct parsed *p, struct err *err)
+/* Stops at --help. Without a row, it reports no dropped values. The caller calls parsed_done, also after an error. */
+static int parse(const struct command_row *row, const struct command *command, int argc, char **argv, struct parsed *p,
+                 struct err *err)
 {
     *p = (struct parsed){.arguments = calloc(1, command->arguments_size + 1),
                          .operands = calloc((size_t)argc + 1, sizeof(const char *)),
@@ -117,8 +146,8 @@ static int parse(const struct command *command, int argc, char **argv, bool warn
     for (int i = own; i < argc; i++)
         p->operands[p->operand_count++] = argv[i];
 
-    if (warns)
-        warn_of_dropped_values(command, &parser, p);
+    if (row != NULL)
+        find_dropped_values(row, command, &parser, p);
     return 0;
 }
 
@@ -144,13 +173,21 @@ static int check_and_run(const struct command_row *row, const struct command *co
         return err_set(err, ERR_USAGE, "%s: %s; the usage is `enfilade %s%s%s` (see --help)", row->path,
                        has_too_many ? "too many arguments" : "an argument is missing", row->path,
                        command->operands != NULL ? " " : "", command->operands != NULL ? command->operands : "");
+    if (p->repeat.code != 0 && !is_for_emergencies(row))
+        return err_set(err, ERR_USAGE, "%s: %.*s, so nothing was done. Give it once, with commas if it takes a list",
+                       row->path, (int)strcspn(p->repeat.text, ";"), p->repeat.text);
     if (p->allows_swap)
         secret_allow_swap();
     if (command->locks_memory && secret_setup(err) != 0)
         return err_wrap(err, err->code, "unless --allow-swap lets secrets be swapped out, this needs locked memory");
 
     running.options = p->options;
-    return command->run(p->arguments, (struct operands){p->operands, p->operand_count}, err);
+    const int result = command->run(p->arguments, (struct operands){p->operands, p->operand_count}, err);
+    if (result == EXIT_DONE && p->repeat.code != 0)
+        return err_set(err, ERR_USAGE, "%s has run without one of your values: %s", row->path, p->repeat.text);
+    if (p->repeat.code != 0)
+        warnings_add("%s", p->repeat.text);
+    return result;
 }
 
 int dispatch_finish(int result, const struct err *err)
@@ -169,7 +206,7 @@ static int run_command(const struct command_row *row, const struct command *comm
     struct parsed p;
     struct err err = {0};
 
-    int result = parse(command, argc, argv, true, &p, &err);
+    int result = parse(row, command, argc, argv, &p, &err);
     running.wants_json = p.wants_json;
     running.is_evaluated = command->is_evaluated;
 
@@ -192,7 +229,7 @@ static bool take_words(const struct command *command, const char *words, int *ar
     struct parsed p;
     struct err ignored = {0};
     size_t count = 0;
-    (void)parse(command, *argc, argv, false, &p, &ignored); /* the command itself reports wrong options */
+    (void)parse(NULL, command, *argc, argv, &p, &ignored); /* the command itself reports wrong options */
 
     for (; count < p.operand_count && words[0] != '\0'; count++) {
         const size_t len = strcspn(words, " ");

@@ -10,6 +10,11 @@ import testnet
 from world import until
 
 
+def overridden(defaults, words):
+    """Returns the options of `defaults`, with their values, that are not among the words, and then the words."""
+    return [word for pair in zip(defaults[::2], defaults[1::2]) if pair[0] not in words for word in pair] + list(words)
+
+
 class Hosts:
     def __init__(self, **options):
         # The stage's audit is `local`, so that no walk has a deadline for mirrors. `settle` waits for their confirmation.
@@ -38,14 +43,14 @@ class Hosts:
 
     def on(self, host, verb, *more):
         documents = [] if verb in ("backup", "move") else ["--documents", self.documents]
-        return ["node", verb, "--dir", self.host(host), *documents, *more]
+        return ["node", verb, *overridden(["--dir", self.host(host), *documents], more)]
 
     def join(self, name, number, *more):
-        return self.on(name, "join", name, *self.at(number), "--region", "east",
-                       "--operator", f"op{number}", "--root-hash", self.w.root_hash, *more)
+        defaults = [*self.at(number), "--region", "east", "--operator", f"op{number}", "--root-hash", self.w.root_hash]
+        return self.on(name, "join", name, *overridden(defaults, more))
 
     def signer(self, verb, *more):
-        return ["node", verb, "--config", self.desk, "--keys", self.w.net / "keys", *more]
+        return ["node", verb, *overridden(["--config", self.desk, "--keys", self.w.net / "keys"], more)]
 
     def do(self, words, state):
         result = json.loads(self.w.run(*words, "--json").out)

@@ -79,22 +79,27 @@ class Commands(Programs):
         self.assertEqual(done.code, 0, done.err)
         return done
 
-    def test_the_last_value_counts_under_either_name(self):
-        done = self.new_policy("--workloads", "web-*", "--devices", "db-*")
-        self.assertEqual(set(re.findall(r"patterns: (\[.*\])", done.out)), {'["db-*"]'})
-        self.assertEqual(done.err, f"enfilade: warning: {warning('--workloads or --devices')}\n")
+    def test_two_values_are_refused_under_either_name(self):
+        self.new_policy("--workloads", "web-*")
+        done = self.enfilade(*self.NEW, "--owners", self.owner, "--workloads", "web-*", "--devices", "db-*")
+        self.assertEqual((done.code, done.out), (2, ""))
+        self.assertIn(f"--workloads or --devices {wording.GIVEN_TWICE}, so nothing was done", done.err)
+
+    def test_a_command_for_emergencies_runs_and_then_fails(self):
+        done = self.enfilade("recover", "key", "alice", "--new", "--no-passphrase", "--key", "other.key", "--key", "recovery.key")
+        self.assertEqual((done.code, (self.dir / "recovery.key").exists()), (2, True), done.err)
 
     def test_equal_values_and_different_keys_are_no_reason_to_warn(self):
         self.assertEqual(self.new_policy("--workloads", "web-*", "--devices", "web-*", "--defaults").err, "")
         self.assertEqual(self.enfilade("open", "--need", "class=a", "--need", "near=b", "--need", "class=a", "--help").err, "")
         self.assertEqual(self.enfilade("device", "evidence", "--set", "command=a", "--set", "command=b", "--help").err, "")
 
-    def test_the_first_value_of_a_drafts_name_counts(self):
+    def test_two_values_of_a_drafts_name_are_refused(self):
         text = self.new_policy("--workloads", "web-1").out
         (self.dir / "draft.yaml").write_text(text.replace("test.example", "@network@").replace("web-1", "@who@"))
         done = self.enfilade("policy", "lint", "draft.yaml", "--set", f"who={FIRST}", "--set", f"who={SECOND}")
-        self.assertEqual((FIRST in done.out, SECOND in done.out), (True, False), done.out)
-        self.assertIn(warning("--set who", "first"), done.err)
+        self.assertEqual((done.code, done.out), (2, ""))
+        self.assertIn(f"--set who {wording.GIVEN_TWICE}", done.err)
 
     def test_options_before_the_last_word_warn_once(self):
         for words in (("approve", "--key", "a", "--key", "b", "yes"), ("secret", "--config", "a", "--config", "b", "list"),
@@ -102,16 +107,15 @@ class Commands(Programs):
             self.assertEqual(self.enfilade(*words, "--help").err.count("warning"), 1, words)
 
     def test_stderr_stays_one_object_with_json(self):
-        for words in (("secret", "get", "shop/db"), ("secret", "list"), ("run", "--env", "A=shop/db")):
+        for words in (("secret", "get", "shop/db"), ("run", "--env", "A=shop/db")):
             with self.subTest(words):
                 done = self.enfilade(*words, "--config", "a", "--config", "b", "--json", *(("--", "true") if "run" in words else ()))
                 said = json.loads(done.err)
                 self.assertEqual((said["exit_code"], said["warnings"]), (done.code, [warning("--config")]))
 
-        (self.dir / "policy.yaml").write_text(self.new_policy().out)
-        done = self.enfilade("policy", "lint", "policy.yaml", "--json", "--set", "a=1", "--set", "a=2")
-        self.assertTrue(json.loads(done.out)["signable"])
-        self.assertEqual(json.loads(done.err), {"warnings": [warning("--set a", "first")]})
+        said = json.loads(self.enfilade("secret", "list", "--config", "a", "--config", "b", "--json").err)
+        self.assertEqual(said["exit_code"], 2)
+        self.assertIn(f"--config {wording.GIVEN_TWICE}", said["text"])
 
     def test_an_option_that_is_only_accepted_says_so(self):
         self.assertIn("--id has no effect", self.enfilade("device", "enroll", "answer", "--id", "web-1", "--help").err)
