@@ -167,7 +167,7 @@ by_itself() {
 ledgers() {
     local s wrong=()
     for s in "${hsm_nodes[@]}"; do
-        inside "$s" enfilade audit verify --config "/srv/enfilade/published/$s/operator.yaml" >/dev/null 2>&1 || wrong+=("$s")
+        inside "$s" enfilade audit verify --state /tmp --config "/srv/enfilade/published/$s/operator.yaml" >/dev/null 2>&1 || wrong+=("$s")
     done
     same "the ledgers of all nodes verify" '' "${wrong[*]}"
     same "the manual's audit command shows a grant" 0 \

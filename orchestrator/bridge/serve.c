@@ -194,11 +194,13 @@ int serve(bool is_kms, int argc, char **argv, struct err *err)
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
 
-    if (!wiped_heap_lock(b.options.allows_swap) && !b.options.allows_swap) /* such a bridge ran in earlier releases */
-        log_warn("plaintexts may be swapped out: " WIPED_HEAP_ADVICE " to 8 MiB");
     enf_observe_notices(b.e, on_notice, NULL);
+    if (wiped_heap_lock(b.options.allows_swap) || b.options.allows_swap)
+        rc = run_loop(&b, err);
+    else
+        rc = err_set(err, ERR_NOMEM,
+                     "plaintexts could be swapped out: " WIPED_HEAP_ADVICE " to 8 MiB, or add --allow-swap");
 
-    rc = run_loop(&b, err);
     enf_close(b.e);
     return rc;
 }

@@ -184,6 +184,9 @@ int serve_options_read(int argc, char **argv, struct serve_options *o, struct er
 {
     struct raw raw = {.socket = NULL};
     TRY(parse(argc, argv, &raw, o, err));
+    const char *swap = getenv("ENFILADE_ALLOW_SWAP");
+    o->allows_swap = o->allows_swap || (swap != NULL && str_equal(swap, "1"));
+
     TRY(check_command(&raw, o->is_kms, err));
     TRY(read_keys_and_secrets(&raw, o, err));
 

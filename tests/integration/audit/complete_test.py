@@ -130,7 +130,7 @@ class Complete(unittest.TestCase):
     def step_04_a_filter_that_matches_nothing(self):
         self.assertIn("no roster has had a node 'n9'", self.report("--json", "--node", "n9", code=2).err)
         self.w.on("alice", "audit", "lookup", "--digest", "11" * 32, "--node", "n9", code=2)
-        self.assertIn("no secret named 'shop/bakup'", self.report("--secret", "shop/bakup").err)
+        self.assertIn("no secret named 'shop/bakup'", self.report("--secret", "shop/bakup", code=2).err)
         self.assertNotIn("no secret named", self.report("--secret", GUARDED[0], "--until", "2026-01-01").err)
         for option, value in (("--node", "c1"), ("--outcome", "refused"), ("--use", "sign"), ("--workload", "web-9"), ("--subject", "nobody")):
             self.assertRegex(self.report("--json", option, value).err, f"warning: no walk .* {option} {value}")

@@ -133,7 +133,8 @@ class Secret(unittest.TestCase):
     def step_4_wrong_questions(self):
         self.assertIn("--secret shop/db", self.auditor.run("audit", "report", "--json", "--operation", "shop/db", code=2).err)
         self.assertIn("use --secret", self.auditor.run("audit", "report", "--json", "--operation", "db").err)
-        self.assertIn("no entry was found", self.auditor.run("audit", "report", "--secret", "shop/bd").err)
+        self.assertIn("no secret named", self.auditor.run("audit", "report", "--secret", "shop/bd", code=2).err)
+        self.assertIn("no entry was found", self.auditor.run("audit", "report", "--secret", "pay/key", "--until", "2026-01-01").err)
         self.auditor.run("audit", "report", "--secret", "shop/*", code=2)
 
     def step_5_an_owner_explains_only_their_own_denials(self):

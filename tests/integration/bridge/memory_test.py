@@ -137,9 +137,10 @@ class Memory(unittest.TestCase):
                 line.sendall(request[:-1])
             self.assertEqual(bridge.decrypt(KEY, bridge.encrypt(KEY, plain)), plain)
 
-    def test_a_low_limit_gets_a_warning(self):
-        bridge = self.start("vault", limit=MIB)
-        self.assertIn("plaintexts may be swapped out", bridge.log())
+    def test_a_low_limit_needs_allow_swap(self):
+        with self.assertRaisesRegex(AssertionError, "plaintexts could be swapped out.*--allow-swap"):
+            self.start("vault", limit=MIB)
+        bridge = self.start("vault", "--allow-swap", limit=MIB)
         marker = os.urandom(30)
         self.assertEqual(bridge.decrypt(KEY, bridge.encrypt(KEY, marker * 2048)), marker * 2048)
         self.assert_wiped(marker)

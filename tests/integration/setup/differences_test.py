@@ -170,7 +170,8 @@ class RewrittenLogs(unittest.TestCase):
 
     def test_a_run_that_cannot_be_remembered(self):
         NET["alice"].run("touch ~/.config/enfilade/verified")
-        self.assertIn("this run cannot be remembered", NET.do("alice", "audit verify").err)
+        self.assertIn("this run cannot be remembered", NET.do("alice", "audit verify", code=2).err)
+        NET.do("alice", "audit verify --state elsewhere")
 
 
 if __name__ == "__main__":

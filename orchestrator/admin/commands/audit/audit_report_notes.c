@@ -230,17 +230,16 @@ int report_explain_empty_list(const struct audit_given *g, const struct walk_his
     if ((f->signer != NULL && c->changes.count > 0) || (f->matches_input != NULL && f->secret != NULL))
         return 0;
 
+    if (c->changes.is_unknown && c->changes.count == 0) /* an empty list would say that nobody has opened it */
+        return err_set(err, ERR_USAGE,
+                       "--secret: the nodes show no secret named '%s'; check the name with `enfilade secret list`",
+                       f->secret);
+
     const bool has_other_filter = walk_history_selects_walks(f) || f->node != NULL || f->signer != NULL;
     if (has_other_filter)
         warn_of_filters(g);
     else if (f->secret != NULL && c->changes.count == 0)
         (void)fprintf(stderr, "enfilade: warning: no entry was found for a secret named '%s' in that period\n",
                       f->secret);
-
-    if (c->changes.is_unknown && c->changes.count == 0)
-        (void)fprintf(
-            stderr,
-            "enfilade: warning: the nodes show no secret named '%s'; check the name with `enfilade secret list`\n",
-            f->secret);
     return 0;
 }

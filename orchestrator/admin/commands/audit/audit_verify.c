@@ -361,7 +361,7 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
 
     audit_trust_done(&v.trust);
     history_done(&history);
-    *ret_exit = v.exit_code;
+    *ret_exit = v.exit_code == EXIT_DONE && v.verified.is_unsaved ? EXIT_USAGE : v.exit_code;
     return rc;
 }
 
@@ -418,7 +418,8 @@ const struct command command_audit_verify = {
     .notes = audit_notes,
     .example = "enfilade audit verify\n"
                "enfilade audit verify export/n1 --policy n1.policy",
-    .exit_codes = "0 verified, 2 usage, 4 a log is missing, a node does not answer, or the network was restored since "
+    .exit_codes = "0 verified, 2 usage, or the run cannot be remembered, 4 a log is missing, a node does not answer, "
+                  "or the network was restored since "
                   "the last run, or a proof has a gap or other hashes, policy or period than you gave, 5 a log or a "
                   "proof was altered or rolled back.",
     .run = run,

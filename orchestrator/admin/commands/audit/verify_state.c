@@ -1,4 +1,4 @@
-/* verify_state: reads and writes the files. A missing file does not fail the run, and an unwritable one is a warning.
+/* verify_state: reads and writes the files. A missing file does not fail the run, but an unwritable one does.
  */
 #include "orchestrator/admin/commands/audit/verify_state.h"
 #include "common/base/duration.h"
@@ -26,21 +26,21 @@ bool verify_state_is_enabled(const struct verify_state *v)
     return v->directory[0] != '\0';
 }
 
-static void warn_unsaved(struct verify_state *v, const char *why)
+static void fail_unsaved(struct verify_state *v, const char *why)
 {
-    if (!v->has_warned)
+    if (!v->is_unsaved)
         (void)fprintf(stderr,
-                      "enfilade: warning: this run cannot be remembered, so the next one cannot resume or notice a "
+                      "enfilade: this run cannot be remembered, so the next one cannot resume or notice a "
                       "rewritten log: %s. Name a directory that you can write with --state.\n",
                       why);
-    v->has_warned = true;
+    v->is_unsaved = true;
 }
 
 static void save(struct verify_state *v, const char *path, struct bytes data)
 {
     struct err err = {0};
     if (verify_state_is_enabled(v) && file_write(path, data, 0600, &err) != 0)
-        warn_unsaved(v, err.text);
+        fail_unsaved(v, err.text);
 }
 
 static void delete_places(const struct verify_state *v)
@@ -62,13 +62,13 @@ void verify_state_open(struct verify_state *v, const char *state, bool rereads_a
     struct err err = {0};
     *v = (struct verify_state){.rereads_all = rereads_all, .oldest_ms = UINT64_MAX};
     if (state == NULL || strlen(state) + sizeof("/verified") > sizeof(v->directory)) {
-        warn_unsaved(v, state == NULL ? "there is no home directory" : "the path is too long");
+        fail_unsaved(v, state == NULL ? "there is no home directory" : "the path is too long");
         return;
     }
 
     (void)snprintf(v->directory, sizeof(v->directory), "%s/verified", state);
     if (path_make_directories(v->directory, 0700, &err) != 0)
-        warn_unsaved(v, err.text);
+        fail_unsaved(v, err.text);
     if (rereads_all)
         delete_places(v);
 }
@@ -113,7 +113,7 @@ void verify_state_set_aside(struct verify_state *v, const struct note_key *log, 
     path_of(v, BYTES_OF(log->public), "checkpoint", path);
     (void)snprintf(aside, sizeof(aside), "%s.before-%" PRIu64, path, root_version);
     if (rename(path, aside) != 0)
-        warn_unsaved(v, strerror(errno));
+        fail_unsaved(v, strerror(errno));
 }
 
 /* ---- the last run */

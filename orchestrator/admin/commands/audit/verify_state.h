@@ -23,7 +23,7 @@
 struct verify_state { /* one for each run; a zeroed one saves nothing */
     char directory[PATH_MAX - 64];
     uint64_t skipped, oldest_ms; /* how many entries were skipped; when the oldest of them were read */
-    bool rereads_all, has_warned;
+    bool rereads_all, is_unsaved;
     bool forbids_holes; /* the last run is so recent that no later entry can have been pruned */
 };
 
