@@ -21,7 +21,7 @@ PYTHON_SCRIPT = """
 import dotenv, json, sys
 def read(path):
     try:
-        return dotenv.dotenv_values(path)
+        return {key: value for key, value in dotenv.dotenv_values(path).items() if value is not None}
     except UnicodeDecodeError:
         return None
 print(json.dumps([read(path) for path in sys.argv[1:]]))

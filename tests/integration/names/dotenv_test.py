@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# dotenv_test: `secret import` warns of each line from which Docker Compose, python-dotenv or npm's dotenv gives a program something else.
+# dotenv_test: `secret import` refuses each line from which Docker Compose, python-dotenv or npm's dotenv gives a program something else.
 """DOTENV_SEED and DOTENV_COUNT choose other random entries, up to 1,000."""
 import os
 import random
@@ -17,9 +17,9 @@ SEED, COUNT = int(os.environ.get("DOTENV_SEED", "1")), int(os.environ.get("DOTEN
 SHARED = world.TOP.parent / "shared/inputs"
 PLAIN = ["zq", "Zq7", "1", "=", "/", ":", "@", "%", "-", "!", "(", "é", "{", "}", " "]
 SPECIAL = ["$", "$zq", "${zq}", "${zq:-1}", "$$", "#", " #", "'", '"', "`", "\t", "\\", *("\\" + c for c in "\\\"'$nrtabfv0xuc"),
-           "\n", "\r\n", "\r", "\x0c", "\x1c", "\x85", "\xa0", "\u2028", "\u3000", "\ufeff", "\udce9"]
+           "\n", "\r", "\x0c", "\x1c", "\x85", "\xa0", "\u2028", "\u3000", "\ufeff", "\udce9"]
 # One entry for each rule, so that none depends on the seed.
-KNOWN = ["${zq}", "'${zq}'", "a$zq", "a$$", r'"a\tb"', r'"a\\"', r"'a\\b'", r"'a\'", '"a\r\nb"', '"a\rb"', "a#b", "a\t# b", " # b", "`a`",
+KNOWN = ["${zq}", "'${zq}'", "a$zq", "a$$", r'"a\tb"', r'"a\\"', r"'a\\b'", r"'a\'", '"a\rb"', "a#b", "a\t# b", "`a`",
          "a\xa0", "\udce9", "a # b\u2028C=1"]
 ORDINARY = r"""# The shop's settings, with "quotes", $HOME and a \ in a comment.
 
@@ -46,12 +46,12 @@ def encoded(text):
 
 
 def random_value(rng):
-    """Returns what follows the = of an entry that import accepts."""
+    """Returns what follows the = of an entry whose syntax is valid."""
     accepted = {"": r"(?![ \t]*['\"#])(?!.*\\n)(?![ \t]*\Z)[^\r\n]*", "'": r"[^']*", '"': r'(?:[^"\\]|\\.)*'}
     quote = rng.choice(list(accepted))
     while True:
         text = "".join(rng.choice(SPECIAL if rng.random() < 0.3 else PLAIN) for _ in range(rng.randint(1, 5)))
-        if re.fullmatch(accepted[quote], text, re.S):
+        if re.fullmatch(accepted[quote], text, re.S) and "\r\n" not in text:
             return rng.choice(["", "", " ", "\t"]) + quote + text + quote + rng.choice(["", "", "", " ", " # c", "\t# c", "#c", " # 'c\" `"])
 
 
@@ -68,63 +68,81 @@ class Dotenv(unittest.TestCase):
         path.write_bytes(data)
         return path
 
-    def imported(self, prefix, data):
-        """Returns the variables that `run` then gives a program, and the lines with a warning."""
-        names = self.owner.home / f"{prefix}.names"
-        done = self.owner.run("secret", "import", prefix, "--skip-empty", "--write-env-file", names, stdin=data)
-        self.assertNotIn("zq", done.err.lower())
-
-        printed = subprocess.check_output([world.BIN / "enfilade", "run", "--config", self.config, "--env-file", names, "--", "env", "-0"],
-                                          env=self.w.env)
+    def variables(self, *options):
+        printed = subprocess.check_output([world.BIN / "enfilade", "run", "--config", self.config, *options, "--", "env", "-0"], env=self.w.env)
         variables = dict(one.split("=", 1) for one in printed.decode(errors="surrogateescape").split("\0")[:-1])
-        return ({key: value for key, value in variables.items() if key not in self.w.env},
-                {int(number) for number in re.findall(r"warning: line (\d+) ", done.err)})
+        return {key: value for key, value in variables.items() if key not in self.w.env}
+
+    def imported(self, prefix, data):
+        """Returns the variables that `run` then gives a program."""
+        names = self.owner.home / f"{prefix}.names"
+        self.assertNotIn("warning", self.owner.run("secret", "import", prefix, "--write-env-file", names, stdin=data).err)
+        return self.variables("--env-file", names)
+
+    def fields(self, name, data):
+        """Returns the variables as `run` reads them from the whole file, which import would store if it did not refuse."""
+        self.owner.run("secret", "put", name, stdin=data)
+        return {key.removeprefix("FIELD_"): value for key, value in self.variables("--env-from", f"FIELD_={name}").items()}
+
+    def is_refused(self, data):
+        done = self.owner.run("secret", "import", "dry", "--dry-run", stdin=data, code=None)
+        self.assertNotIn("zq", done.err.lower())
+        self.assertIn(done.code, (0, 2), done.err)
+        return done.code == 2
 
     def disagreeing(self, paths, expected):
-        """Returns for each file the readers that give other variables. An empty variable counts as none, as with --skip-empty."""
+        """Returns for each file the readers that give other variables."""
         results = {name: read(paths) for name, read in dotenv_readers.READERS.items()}
-        return [[name for name, got in results.items() if got[i] is None or {k: v for k, v in got[i].items() if v} != expected[i]]
-                for i in range(len(paths))]
+        return [[name for name, got in results.items() if got[i] != expected[i]] for i in range(len(paths))]
 
-    def test_every_difference_has_a_warning(self):
-        """Import reads all entries as one file. The others read each in a file of its own, so that one fault hides no other."""
+    def test_every_difference_is_refused(self):
+        """Each entry is in a file of its own, so that one fault hides no other."""
         rng = random.Random(SEED)
         values = KNOWN + [random_value(rng) for _ in range(COUNT)]
         entries = [encoded(f"K{i}={value}" + rng.choice(["\n", "\n", "\r\n"])) for i, value in enumerate(values)]
-        stored, warned = self.imported("random", b"".join(entries))
+        ours = self.fields("all", b"".join(entries))
 
         paths = [self.file(i, entry + b"NEXT='1'\nLAST=\"2\"\n") for i, entry in enumerate(entries)]
-        expected = [{key: stored[key] for key in [f"K{i}"] if key in stored} | {"NEXT": "1", "LAST": "2"} for i in range(len(entries))]
-        first, missed, needless, agreed = 1, [], [], 0
+        expected = [{f"K{i}": ours[f"K{i}"], "NEXT": "1", "LAST": "2"} for i in range(len(entries))]
+        accepted, missed, needless = {}, [], []
         for i, (entry, readers) in enumerate(zip(entries, self.disagreeing(paths, expected))):
-            lines = range(first, first + len(entry.splitlines()))
-            first = lines.stop
             self.assertTrue(readers or i >= len(KNOWN), f"all readers agree on {entry}")
-            agreed += not readers
-            if readers and warned.isdisjoint(lines):
-                missed.append((entry, readers))
-            if not readers and not warned.isdisjoint(lines):
+            if not self.is_refused(paths[i].read_bytes()):
+                accepted[f"K{i}"] = entry
+                missed += [(entry, readers)] if readers else []
+            elif not readers:
                 needless.append(entry)
 
-        print(f"seed {SEED}: of {len(entries)} entries, the readers agree with import on {agreed}, and {len(needless)} of those have a warning")
+        print(f"seed {SEED}: of {len(entries)} entries, import accepts {len(accepted)}, and refuses {len(needless)} on which the readers agree")
         self.assertEqual(missed, [])
-        self.assertLess(len(needless), agreed / 10, needless)
+        self.assertLess(len(needless), (len(accepted) + len(needless)) / 10, needless)
+        self.assertEqual(self.imported("random", b"".join(accepted.values())), {key: ours[key] for key in accepted})
 
-    def test_an_ordinary_file_gives_the_same_variables_and_no_warning(self):
+    def test_an_ordinary_file_gives_the_same_variables(self):
         windows = re.sub(r'PEM="[^"]*"\n', "", ORDINARY).replace("\n", "\r\n")
         for name, text in (("unix", ORDINARY), ("windows", windows), ("notepad", "\ufeff" + windows)):
             with self.subTest(name):
-                stored, warned = self.imported(name, text.encode())
-                self.assertEqual((self.disagreeing([self.file(name, text.encode())], [stored]), warned), ([[]], set()))
+                self.assertEqual(self.disagreeing([self.file(name, text.encode())], [self.imported(name, text.encode())]), [[]])
+
+    def test_the_advised_quoting_is_read_alike(self):
+        """Each line is the example of one refusal. A shell reads the quoted ones alike too."""
+        quoted = "A='a$b'\nB='a\"b\\c'\nC='a#b'\nD='a'\t# comment\nE='`a'\nF='a\xa0'\nG='$(a)'\n"
+        path = self.file("advised", (quoted + "H=a\\\\b\\\n").encode())
+        stored = self.imported("advised", path.read_bytes())
+        self.assertEqual(self.disagreeing([path], [stored]), [[]])
+        printed = subprocess.check_output(["bash", "-c", quoted + 'printf "%s\\n" "$A" "$B" "$C" "$D" "$E" "$F" "$G"'], text=True)
+        self.assertEqual(printed.split("\n")[:-1], [stored[key] for key in "ABCDEFG"])
+
+    def test_what_editors_add_is_no_difference(self):
+        """Each of these misleads one of the readers, in a way that the file's author cannot have meant."""
+        data = b'\xef\xbb\xbfA=1\r\n# caf\xe9\r\nPEM="a\r\nb"\r\nEMPTY= # a comment\r\n'
+        self.assertEqual(self.imported("editor", data), {"A": "1", "PEM": "a\nb", "EMPTY": ""})
 
     def test_whole_files(self):
-        files = {"references": (b"USER1=shop\nURL=pg://${USER1}@db\nOTHER=1\n", {2}), "mark": (b"\xef\xbb\xbfA=1\nB=2\n", {1}),
-                 "comment": (b"A=1\n# caf\xe9\n", {2}), "cr": (b"# c\rA=1\rB=2\r", {1, 2})}
-        for name, (data, lines) in files.items():
+        for name, data in (("references", b"USER1=shop\nURL=pg://${USER1}@db\nOTHER=1\n"), ("cr", b"# c\rA=1\rB=2\r")):
             with self.subTest(name):
-                stored, warned = self.imported(name, data)
-                self.assertNotEqual(self.disagreeing([self.file(name, data)], [stored]), [[]])
-                self.assertEqual(warned, lines)
+                self.assertNotEqual(self.disagreeing([self.file(name, data)], [self.fields(name, data)]), [[]])
+                self.assertTrue(self.is_refused(data))
 
     @unittest.skipUnless(SHARED.is_dir(), "no shared examples")
     def test_shared_examples(self):
@@ -132,8 +150,9 @@ class Dotenv(unittest.TestCase):
         self.assertTrue(paths)
         for i, path in enumerate(paths):
             with self.subTest(path.name):
-                stored, warned = self.imported(f"sample{i}", path.read_bytes())
-                self.assertEqual(bool(warned), self.disagreeing([path], [stored]) != [[]])
+                data = path.read_bytes()
+                plain = self.file(f"sample{i}", data.removeprefix(b"\xef\xbb\xbf").replace(b"\r\n", b"\n"))
+                self.assertEqual(self.is_refused(data), self.disagreeing([plain], [self.fields(f"sample{i}", data)]) != [[]])
 
 
 if __name__ == "__main__":

@@ -28,23 +28,22 @@ BAD = {
     f"A=1\nB={VALUE}\nb=2\n": "lines 2 and 3 both give the same name",
     f'{{"a": {{"b": "{VALUE}"}}, "a/b": 2}}': "both give the name bad/a/b",
     f"a: {VALUE}\nb: 1\na: 2\n": "lines 1 and 3 both give",
-    f"A={VALUE}\nB=\n": "line 2 has no value.*--skip-empty",
-    f"A=1\n{VALUE}=\n": "line 2 has no value",
-    f"a: {VALUE}\nb:\n": "line 2 has no value",
+    f"A=1\nURL={VALUE}${{A}}\nB=2\nC=a#b\n": r"line 2 has \$\{.*need a change: 4$",
+    f"A=\n{VALUE * 6}Q=\n": "line 2 looks like the end of a value in base64",
     f"A=1\nP = #{VALUE}\n": "line 2.*begins with '#'",
     f"A=1\n{VALUE}\n": f"line 2 {wording.NOT_KEY_VALUE}",
     f"A=1\n__={VALUE}\n": "line 2 .*character 5 is '_'",
     f"A=1\n{VALUE * 20}=1\n": "line 2 .*it has 144 characters",
     f"A=1\n_A={VALUE}\n": "lines 1 and 2 both give the same name",
     f"{VALUE}=1\n{VALUE}=2\n": "lines 1 and 2 both give",
-    f"password: {{{VALUE}}}\n": "line 1 has no value",
-    f"password: {{{VALUE} x}}\n": "line 1 gives no valid name",
+    f"password: {{{VALUE}}}\n": "line 1 has a key without a value in braces",
+    f"password: {{{VALUE} x: 1}}\n": "line 1 gives no valid name",
     f"A=YWJj\n{VALUE}AAQ==\n": "line 2 looks like the end of a value in base64",
-    f"A={'YWJj' * 19}\n{VALUE}AAAQ=\n": "line 2 has no value",
+    f"A={'YWJj' * 19}\n{VALUE}AAAQ=\n": "line 2 looks like the end of a value in base64",
     f'A="one\n{VALUE}=two\n': "line 1 lacks a closing quote",
     f"\n[database]\npassword = {VALUE}\n": "line 2 begins a section of an INI",
     f"# settings\nA=1\n[{VALUE}]\nB=2\n": "line 3 begins a section of an INI",
-    '{"a": [\n[1\n], {\n}\n]\n, "b": 1}': r"line 3 \(bad/a/1\) has no value",
+    '{"a": [\n[1\n], "ENC[AES256_GCM,"\n]\n, "b": 1}': r"line 3 \(bad/a/1\) is still encrypted",
     f'{{"a": 1, "db password": "{VALUE}"}}': r"\(bad/db password\).*character 7 is a space",
     f'{{"a": "{VALUE}",}}': "not valid JSON.*line 1",
     f'["{VALUE}"]': "keys with values",
@@ -95,13 +94,8 @@ class Import(unittest.TestCase):
         self.assertEqual({key: self.get(f"{prefix}/{key}") for key in values}, values)
 
     def test_dotenv(self):
-        self.assert_values("env", '\ufeff# see: here\r\nexport DB_URL=pg://a:b@c # note\r\nKey="a\\nb $HOME"\r\nUNSET=\r\n',
-                           {"db_url": b"pg://a:b@c", "key": b"a\nb $HOME"}, "--skip-empty")
-
-    def test_a_reference_is_stored_as_written_with_a_warning(self):
-        done = self.owner.run("secret", "import", "reference", stdin=f"A=1\nURL={VALUE}${{A}}\n".encode())
-        self.assertEqual((re.findall(r"warning: line (\d+) ", done.err), self.get("reference/url")), (["2"], f"{VALUE}${{A}}".encode()))
-        self.assertNotIn(VALUE, done.err)
+        self.assert_values("env", '\ufeff# see: here\r\nexport DB_URL=pg://a:b@c # note\r\nKey="a\\nb 5$"\r\nUNSET=\r\n',
+                           {"db_url": b"pg://a:b@c", "key": b"a\nb 5$"})
 
     def test_json_numbers_keep_their_digits(self):
         self.assert_values("json", '{"ID": 104567890123456789012, "db": {"ratio": 0.10, "hosts": ["\\ud83d\\ude00"]}}',
@@ -138,8 +132,6 @@ class Import(unittest.TestCase):
         self.assertRegex(refused.err, "line 1 has .n outside quotes.*--output-type json")
         self.assert_values("lines", sops("-d", "--output-type", "json", "lines.env"), {"key": b"a\nb #c"})
         self.assert_values("quoted", "KEY='a\\nb'\n", {"key": b"a\\nb"})
-        commented = self.owner.run("secret", "import", "cut/", "--dry-run", stdin=b"A='a #b' # c\nB=a#b\n# d\nC=a #b\n")
-        self.assertIn("warning: on line 4 ", commented.err)
 
     def test_a_bad_entry_stops_it_before_anything_is_stored(self):
         for text, message in BAD.items():
@@ -161,9 +153,9 @@ class Import(unittest.TestCase):
         self.assertRegex(stored.out, "^created +dry/a, version 1\nStored 1 of 1")
         self.assertNotIn(VALUE, done.out + done.err + stored.out + stored.err)
 
-    def test_existing_secrets_are_kept_unless_replaced(self):
+    def test_existing_secrets_are_kept_or_replaced(self):
         self.imported("again", "A=old\nB=old\n")
-        self.assertEqual(self.imported("again", "A=new\nC=new\n"), {"a": ("keep", 1), "c": ("create", 1)})
+        self.assertEqual(self.imported("again", "A=new\nC=new\n", "--if-absent"), {"a": ("keep", 1), "c": ("create", 1)})
         self.assertEqual(self.get("again/a"), b"old")
         self.owner.run("secret", "rm", "again/b", "--yes")
         self.assertRegex(self.owner.run("secret", "import", "again", stdin=b"AA=1\nB=new\n", code=3).err, "again/b: .*removed.*--replace")
@@ -172,8 +164,8 @@ class Import(unittest.TestCase):
         self.assertEqual((self.get("again/a"), self.get("again/b")), (b"new", b"new"))
 
     def test_other_text_that_may_be_a_value_is_not_shown(self):
-        for text in (f"A=1\n{VALUE}=\n", f"a: 1\nb: {{{VALUE}}}\n"):
-            done = self.owner.run("secret", "import", "hidden/", "--skip-empty", "--dry-run", stdin=text.encode())
+        for text in (f"A=1\n{VALUE}=\n", f"a: 1\n{VALUE}:\n"):
+            done = self.owner.run("secret", "import", "hidden/", "--dry-run", stdin=text.encode())
             self.assertIn("line 2, which is empty", done.out)
             self.assertNotIn(VALUE, done.out + done.err)
         self.assertNotIn(VALUE, self.owner.run("secret", "import", "hidden/", f"PASSWORD={VALUE}", code=2).err)
@@ -193,7 +185,7 @@ class Import(unittest.TestCase):
         self.assertFalse(names.exists())
 
         self.imported("vars", "TF_VAR_region_key=a\n", "--write-env-file", names)
-        self.imported("vars", f"TF_VAR_region_key: a\nhttp_proxy: b\n_X: {VALUE}\nNONE:\n", "--write-env-file", names, "--skip-empty")
+        self.imported("vars", f"TF_VAR_region_key: a\nhttp_proxy: b\n_X: {VALUE}\nNONE:\n", "--write-env-file", names, "--skip-empty", "--if-absent")
         self.assertEqual(self.run_program("--env-file", names, "--", "printenv", "TF_VAR_region_key", "http_proxy", "_X"), f"a\nb\n{VALUE}\n")
         self.assertNotIn(VALUE, names.read_text())
 
@@ -220,8 +212,8 @@ class Import(unittest.TestCase):
             return [row["policy"] for row in json.loads(shop.run("secret", "list", "shop/rules/", "--json").out)["secrets"]]
 
         def assert_refused(*options):
-            for words in (["import", "shop/rules"], ["import", "shop/rules", "--dry-run"]):
-                said = json.loads(shop.run("secret", *words, *options, "--json", stdin=b"A=$x\nB=2\n", code=3).err)
+            for words in (["import", "shop/rules", "--if-absent"], ["import", "shop/rules", "--if-absent", "--dry-run"]):
+                said = json.loads(shop.run("secret", *words, *options, "--json", stdin=b"A=1\nB=2\n", code=3).err)
                 self.assertEqual((said["error"], said["stored"]), ("stale", "no"), said)
                 self.assertIn(options[-2], said["text"])
             self.assertRegex(shop.run("secret", "put", "shop/rules/b", "--if-absent", *options, stdin=b"2").err, f"warning: .*{options[-2]}")
@@ -235,7 +227,7 @@ class Import(unittest.TestCase):
         self.assertEqual(policies(), ["tiers", "tiers"])
         assert_refused(*tiers, "--weakest", "guarded")
         assert_refused(*tiers, "--operation", "restore")
-        for words in (["import", "shop/rules"], ["put", "shop/rules/b", "--if-absent"]):
+        for words in (["import", "shop/rules", "--if-absent"], ["put", "shop/rules/b", "--if-absent"]):
             shop.run("secret", *words, *tiers, "--weakest", "routine", "--operation", "unlock", stdin=b"B=2\n")
 
     def test_an_answer_of_vault_gets_a_note_on_keeping_it_whole(self):
@@ -249,9 +241,9 @@ class Import(unittest.TestCase):
             return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
 
         def costs(depth):
-            text = b'{"a":' * depth + b'{"pad": "' + b"x" * 240000 + b'", "b": null, "c": 1}' + b"}" * depth
+            text = b'{"a":' * depth + b'{"pad": "' + b"x" * 240000 + b'", "b": "ENC[AES256_GCM,", "c": 1}' + b"}" * depth
             self.owner.run("secret", "put", f"deep{depth}", stdin=text)
-            return (cpu_s(lambda: self.assertIn("has no value", self.owner.run("secret", "import", "d", stdin=text, code=2).err)),
+            return (cpu_s(lambda: self.assertIn("still encrypted", self.owner.run("secret", "import", "d", stdin=text, code=2).err)),
                     cpu_s(lambda: self.assertEqual(self.get(f"deep{depth}#{'/a' * depth}/c"), b"1")))
 
         for shallow, deep in zip(costs(1), costs(60)):
@@ -268,7 +260,7 @@ class Import(unittest.TestCase):
             unprivileged = ["setpriv", "--bounding-set=-ipc_lock"] if os.geteuid() == 0 else []
             return world.execute(["prlimit", f"--memlock={size}", *unprivileged, world.BIN / "enfilade", *words], self.owner.env, stdin=b"A=1")
 
-        for words in (["secret", "put", "small/put"], ["secret", "import", "small"], ["secret", "list"], ["change", "list"]):
+        for words in (["secret", "put", "small/put"], ["secret", "import", "small", "--replace"], ["secret", "list"], ["change", "list"]):
             with self.subTest(words):
                 refused = limited(65536, *words)
                 self.assertEqual(refused.code, 1)
@@ -329,16 +321,28 @@ class Import(unittest.TestCase):
         self.imported("rest", "A=1\n")
         for node in self.net.nodes:
             self.assertEqual(self.reserve(node, 1, "rest/b", "rest/c"), "ok")
-        self.assertEqual(self.imported("rest", "A=1\nB=2\nC=3\nD=4\n"),
+        self.assertEqual(self.imported("rest", "A=1\nB=2\nC=3\nD=4\n", "--if-absent"),
                          {"a": ("keep", 1), "b": ("create", 2), "c": ("create", 2), "d": ("create", 1)})
         self.assertEqual(self.get("rest/c"), b"3")
 
     def test_of_two_imports_at_once_only_one_creates_each_secret(self):
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            results = list(pool.map(lambda who: self.imported("race", "".join(f"K{i}={who}\n" for i in range(4))), range(2)))
+            results = list(pool.map(lambda who: self.imported("race", "".join(f"K{i}={who}\n" for i in range(4)), "--if-absent"), range(2)))
         for key in results[0]:
             creators = [who for who in range(2) if results[who][key][0] == "create"]
             self.assertEqual(creators, [int(self.get(f"race/{key}"))], results)
+
+    def test_of_two_imports_at_once_only_one_that_has_stored_all_succeeds(self):
+        def run(who):
+            return self.owner.run("secret", "import", "rival", stdin="".join(f"K{i}={who}\n" for i in range(4)).encode(), code=None)
+
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            results = list(pool.map(run, range(2)))
+        for who, done in enumerate(results):
+            if done.code == 0:
+                self.assertEqual({int(self.get(f"rival/k{i}")) for i in range(4)}, {who})
+            else:
+                self.assertIn("--if-absent", done.err)
 
     def test_the_passphrase_is_asked_once_while_the_file_comes_from_stdin(self):
         locked = self.owner.home / "locked.pem"
@@ -354,7 +358,6 @@ class Import(unittest.TestCase):
     def test_put_warns_of_what_an_editor_adds(self):
         for value, warning in ((b"correct horse\r\n", "ends with a Windows newline"), (b"x\n", "ends with a newline"),
                                (b"\xef\xbb\xbfx", "begins with a byte order mark"), ("x".encode("utf-16"), "byte order mark of UTF-16"),
-                               (b"\n", "only white space"), (b" \t", "only white space"),
                                (b"x y", None), (b"two\nlines\n", None), (b"\x01\xf0\n", None), (b"x" * 5000 + b"\n", None)):
             with self.subTest(value=value[:20]):
                 warnings = re.findall("warning: the value .*", self.owner.run("secret", "put", "warned", stdin=value).err)
