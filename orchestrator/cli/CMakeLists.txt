@@ -1,6 +1,6 @@
 # enf_cli: what the commands of both programs share.
 add_library(enf_cli STATIC archive.c cli.c command_rows.c description.c diagnostics.c dispatch.c help.c json.c own_program.c
-            transfer_progress.c warnings.c)
+            shell_word.c transfer_progress.c warnings.c)
 target_link_libraries(enf_cli PUBLIC enf_fields enf_orchestrator PkgConfig::JANSSON)
 
 # The commands that a workload uses.

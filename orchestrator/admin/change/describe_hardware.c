@@ -4,6 +4,7 @@
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
+#include "orchestrator/cli/shell_word.h"
 
 static void describe_raise(struct change_words *w)
 {
@@ -39,7 +40,7 @@ static void describe_handover(const struct change *c, const struct root *next, c
         "To keep the secrets of %s*, %s runs this command once more, with --key and the old key. If that "
         "key is lost, cancel this change, and add --team %s=%s to the command. The values must then be put "
         "again.",
-        o->prefix, name, o->prefix, name);
+        o->prefix, name, o->prefix, shell_word(name).text);
 }
 
 void describe_hardware_marks(const struct document *before, const struct document *next, struct change_words *w)

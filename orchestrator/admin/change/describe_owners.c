@@ -8,6 +8,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -47,7 +48,7 @@ static void describe_takeover(const struct comparison *k, const struct root_owne
     change_words_add(k->words, WORDS_STOPS,
                      "While %s can still sign, avoid that: the administrators first add another owner with `enfilade "
                      "add --team %s=%s`, and then repeat this change.",
-                     former.count == 1 ? former.at[0] : "one of the owners", o->prefix, successor);
+                     former.count == 1 ? former.at[0] : "one of the owners", o->prefix, shell_word(successor).text);
     change_words_add(k->words, WORDS_AFTERWARDS,
                      "First, %s runs `enfilade secret put NAME` for each secret of %s*. A workload can still open a "
                      "value that nobody else knows.",

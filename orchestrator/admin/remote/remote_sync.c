@@ -14,6 +14,7 @@
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -168,7 +169,7 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     struct path earlier;
     if (rc == ERR_REFUSED && r->private->may_borrow_login && remote_config_earlier_key(r->config_path, &earlier))
         return err_set(err, rc, "%.490s. If you are moving to this key, give --key %.200s until that change is applied",
-                       why.text, earlier.text);
+                       why.text, shell_word(earlier.text).text);
     if (confirming > 0 || rc == ERR_REFUSED)
         return rc;
 

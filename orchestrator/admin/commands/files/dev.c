@@ -11,6 +11,7 @@
 #include "orchestrator/admin/host/user.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include <errno.h>
 #include <glob.h>
 #include <signal.h>
@@ -217,15 +218,6 @@ static int start_network(const char *directory, int *ret_lock, struct path *ret_
     return 0;
 }
 
-/* Inside single quotes, a POSIX shell gives no character a meaning except the closing quote. */
-static void put_quoted(const char *text, struct buf *out)
-{
-    buf_str(out, "'");
-    for (const char *c = text; *c != '\0'; c++)
-        buf_put(out, *c == '\'' ? bytes_str("'\\''") : BYTES(c, 1));
-    buf_str(out, "'");
-}
-
 static int print_settings(const char *directory, bool json)
 {
     const struct path config = path_in(directory, DEV_FILES_CLIENT);
@@ -240,8 +232,7 @@ static int print_settings(const char *directory, bool json)
         json_text(&j, "config", config.text);
         json_close(&j, '}');
     } else {
-        buf_str(&out, "export ENFILADE_CONFIG=");
-        put_quoted(config.text, &out);
+        buf_printf(&out, "export ENFILADE_CONFIG=%s", shell_word(config.text).text);
     }
     buf_str(&out, "\n");
 

@@ -25,6 +25,7 @@
 #include "orchestrator/admin/publish/lift_report.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -403,7 +404,7 @@ static void say_changes(const struct document *d, const struct shelf *s, const c
     } else if (d->parts != NULL) {
         fprintf(stderr,
                 "enfilade: %s names parts; `enfilade document show %s --since OLD` shows what changed in them\n", in,
-                in);
+                shell_word(in).text);
     }
     document_unref(old);
 }

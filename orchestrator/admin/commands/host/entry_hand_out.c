@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/host/entry_hand_out.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/commands/host/host_network.h"
+#include "orchestrator/cli/shell_word.h"
 
 int entry_hand_out(struct host *h, struct node_command_result result, const char *next, struct err *err)
 {
@@ -24,9 +25,9 @@ int entry_hand_out(struct host *h, struct node_command_result result, const char
 
     if (!roster_attestation_exists(&h->me.node))
         return node_command_finish(o, result, err, "where the roster is signed, run `enfilade node admit %s`",
-                                   result.file);
+                                   shell_word(result.file).text);
     return node_command_finish(o, result, err,
                                "take %s and %s" ROSTER_ENTRY_ATTESTATION " to where the roster is signed, and run "
                                "`enfilade node admit %s`",
-                               result.file, result.file, result.file);
+                               result.file, result.file, shell_word(result.file).text);
 }

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/cli/shell_word.h"
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -96,9 +97,10 @@ static int start(struct host *h, struct err *err)
     result.state = serves ? "serving" : "catching-up";
     if (h->command->status_key && !was_pending)
         return host_network_print_lines(h, result, HOST_NETWORK_SEND_LINES " with --signers", err);
-    return node_command_finish(
-        h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
-        serves ? "" : "it continues by itself, and needs a majority of the nodes to be running; ", etc);
+    return node_command_finish(h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
+                               serves ? ""
+                                      : "it continues by itself, and needs a majority of the nodes to be running; ",
+                               shell_word(etc).text);
 }
 
 /* ---- a connected host */
@@ -181,7 +183,8 @@ static void say_how_to_keep_entry(const struct host *h)
                           "warning: this host is node %s of the network already, and asks to change its entry. If "
                           "that is a mistake, take it back with `enfilade node join %s INVITATION --address %s "
                           "--region %s --operator %s`, and add any other options that %s has joined with",
-                          h->name, h->name, listed->addresses[0], listed->region, listed->operator_, h->name);
+                          h->name, h->name, shell_word(listed->addresses[0]).text, listed->region, listed->operator_,
+                          h->name);
 }
 
 static int start_or_post_entry(struct host *h, struct err *err)
@@ -237,7 +240,7 @@ int start_or_write_entry(struct host *h, struct err *err)
 
     TRY(node_command_finish(
         o, (struct node_command_result){.node = h->name, .state = "pending", .file = file, .fingerprint = fingerprint},
-        err, "where the roster is signed, run `enfilade node admit %s`; then %s", file,
+        err, "where the roster is signed, run `enfilade node admit %s`; then %s", shell_word(file).text,
         o->wait_ms > 0 ? "copy the documents here: this command waits for them"
                        : "run `enfilade node start --documents DIR` here"));
 

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/publish/capacity.h"
+#include "orchestrator/cli/shell_word.h"
 #include "proto/level.h"
 
 #define NEW_POLICY_LEN 1024u /* an estimate for its signatures, and for its entries in the statuses */
@@ -101,7 +102,8 @@ static int explain_lists(const struct planning *p, struct err *err)
                    "a change may have at most %u KiB, and this one needs %zu KiB to list what its leavers have signed. "
                    "First take them out of some of their prefixes; the longest list is that of `enfilade remove "
                    "member/%s%s`",
-                   CHANGE_MAX / 1024, lists_len(p) / 1024, line->prefix, change_key_name(p->root->network, &line->key));
+                   CHANGE_MAX / 1024, lists_len(p) / 1024, line->prefix,
+                   shell_word(change_key_name(p->root->network, &line->key)).text);
 }
 
 int plan_size_finish(const struct planning *p, const struct change_draft *d, struct change **ret, struct err *err)

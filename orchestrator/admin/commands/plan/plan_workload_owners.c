@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/description.h"
+#include "orchestrator/cli/shell_word.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -122,7 +123,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
         description_add(&text, " ",
                         "no policy lists it, and that prefix has none of its own. `enfilade add --team %s=%s "
                         "--workloads %s --for %s` writes one",
-                        prefix, c->owner->members[0], w->name, prefix);
+                        prefix, shell_word(c->owner->members[0]).text, w->name, prefix);
     else
         description_add(&text, " ",
                         "no policy of that owner lists it. Add its name to " KEY " in %s. If it runs other "

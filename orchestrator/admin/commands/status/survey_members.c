@@ -3,6 +3,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/publish/members.h"
+#include "orchestrator/cli/shell_word.h"
 
 void survey_members_find(struct survey *s)
 {
@@ -15,7 +16,7 @@ void survey_members_find(struct survey *s)
             "other signatures still count. The administrators take all of its roles away with `enfilade remove "
             "person/%s`, or give them to a newly connected key with `enfilade add --replace %s=SUCCESSOR`. If the "
             "revocation was wrong, the administrators run `enfilade plan --lift-revocation member/%s --sign`",
-            key->name, name, name, name);
+            key->name, shell_word(name).text, shell_word(name).text, shell_word(name).text);
 
         /* Nodes copy whatever another node has stored. */
         for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)

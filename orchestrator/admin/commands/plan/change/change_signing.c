@@ -19,6 +19,7 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
+#include "orchestrator/cli/shell_word.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -103,7 +104,7 @@ int change_signing_check_kept(const struct change_session *s, struct err *err)
         "secrets could close or return to older values. Stop further versions with `enfilade revoke --member "
         "%s`, run `enfilade change cancel %s`, and propose the change again. If you want to set aside what "
         "the description names, give --force",
-        s->words.leaver_set_aside, s->chosen->change->id);
+        shell_word(s->words.leaver_set_aside).text, s->chosen->change->id);
 }
 
 /* Nodes would refuse such a document in the middle of the change, or it would stop the network at once. */
@@ -407,9 +408,10 @@ void change_signing_say_missing(const struct change_session *s)
 void change_signing_say_last_step(const struct change_session *s, const char *file)
 {
     if (!change_apply_replaces_status_keys(s->chosen->change))
-        change_session_say(s, "Then run `enfilade change send %s` on a connected machine.", file);
+        change_session_say(s, "Then run `enfilade change send %s` on a connected machine.", shell_word(file).text);
     else /* a thief of the old status key could delete a change that is only sent */
-        change_session_say(s, "Then run `enfilade change apply %s --key KEY` with a new status key.", file);
+        change_session_say(s, "Then run `enfilade change apply %s --key KEY` with a new status key.",
+                           shell_word(file).text);
 }
 
 /* A signer extends its lease only between two polls, so the lease expires while it works on a large change. It stays

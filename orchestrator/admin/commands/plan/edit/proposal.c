@@ -13,6 +13,7 @@
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe.h"
+#include "orchestrator/cli/shell_word.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -163,7 +164,7 @@ struct description proposal_compare_order(const struct change *proposal, const s
                         "identifies a new team. To agree with it, give --team %s",
                         a->owners[i].prefix);
         for (size_t k = 0; k < count; k++)
-            description_add(&text, k == 0 ? "=" : ",", "%s", change_key_name(own->network, theirs[k]));
+            description_add(&text, k == 0 ? "=" : ",", "%s", shell_word(change_key_name(own->network, theirs[k])).text);
     }
     return text;
 }

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,9 +70,9 @@ static int sort(struct summary *s, struct err *err)
     qsort((void *)s->order, s->count, sizeof(struct row *), compare_names);
     for (size_t i = 1; i < s->count; i++)
         if (str_equal(s->order[i - 1]->name, s->order[i]->name))
-            return err_set(err, ERR_USAGE,
-                           "two envelopes have the name %s: make the request with --owner %s or --owner %s",
-                           s->order[i]->name, s->order[i - 1]->owner, s->order[i]->owner);
+            return err_set(
+                err, ERR_USAGE, "two envelopes have the name %s: make the request with --owner %s or --owner %s",
+                s->order[i]->name, shell_word(s->order[i - 1]->owner).text, shell_word(s->order[i]->owner).text);
 
     qsort((void *)s->order, s->count, sizeof(struct row *), compare_rows);
     return 0;
