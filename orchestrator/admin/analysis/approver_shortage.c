@@ -17,7 +17,7 @@ struct search {
 static bool is_revoked(const struct approver_question *q, const struct note_key *key)
 {
     return status_revokes(q->status, REVOKED_APPROVER, BYTES_OF(key->public)) ||
-           (q->revoking != NULL && note_keys_find(q->revoking, 1, key->public) != NULL);
+           note_keys_find(q->revoking, q->revoking_count, key->public) != NULL;
 }
 
 static bool lacks_approvers(void *search, const struct approvals_terms *t)

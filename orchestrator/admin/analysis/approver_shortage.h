@@ -10,7 +10,8 @@
 struct approver_question {
     const struct document *inventory, *status, *policy;
     const struct envelope *envelope; /* restricts the templates, unless it is NULL */
-    const struct note_key *revoking; /* counts as revoked too, unless it is NULL */
+    const struct note_key *revoking; /* these count as revoked too */
+    size_t revoking_count;
 };
 
 struct approver_shortage {

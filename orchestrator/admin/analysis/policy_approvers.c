@@ -9,6 +9,9 @@
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/cli/shell_word.h"
+#include <stdlib.h>
 #include <string.h>
 
 #define KEY_TEXT_LEN 44u /* the base64 at the end of a key's text */
@@ -41,6 +44,39 @@ bool policy_approvers_is_person(const struct root *root, const uint8_t key[ED255
             return true;
     return note_keys_find(root->auditors, root->auditor_count, key) != NULL ||
            team_has_member(root, NULL, key, TEAM_HOLDER) || team_has_member(root, NULL, key, TEAM_WRITER);
+}
+
+bool policy_approvers_has_role(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const struct role_keys *signers = &root->role[ROLE_STATUS];
+    return policy_approvers_is_person(root, key) || note_keys_find(signers->keys, signers->count, key) != NULL;
+}
+
+struct leavers {
+    const struct root *before, *next;
+    struct note_key *keys;
+    size_t count;
+};
+
+static void add_if_leaving(void *leavers, const struct note_key *key)
+{
+    struct leavers *k = leavers;
+    if (policy_approvers_has_role(k->next, key->public) || !policy_approvers_has_role(k->before, key->public) ||
+        note_keys_find(k->keys, k->count, key->public) != NULL)
+        return;
+
+    k->keys = alloc_resize(k->keys, k->count + 1, sizeof(*k->keys));
+    k->keys[k->count++] = *key;
+}
+
+void policy_approvers_each_leaver(const struct root *before, const struct root *next,
+                                  void (*visit)(void *arg, const struct note_key *key), void *arg)
+{
+    struct leavers k = {.before = before, .next = next};
+    policy_approvers_each_key(before, add_if_leaving, &k);
+    for (size_t i = 0; i < k.count; i++)
+        visit(arg, &k.keys[i]);
+    free(k.keys);
 }
 
 struct search {
@@ -156,10 +192,12 @@ struct description policy_approvers_advice(const struct document *root, const st
         description_add(&text, "", "Check that the new key named %s belongs to the same person. If so, the", name);
     else
         description_add(&text, "", "The");
+
+    const struct shell_word word = shell_word(name);
     description_add(&text, " ",
-                    "administrators and an owner run `enfilade add --replace approver/%s=%s --for policy/%s`", name,
-                    has_new_key ? name : "SUCCESSOR", policy->name);
+                    "administrators and an owner run `enfilade add --replace approver/%s=%s --for policy/%s`",
+                    word.text, has_new_key ? word.text : "SUCCESSOR", policy->name);
     description_add(&text, has_new_key ? ". If not, they run " : ", or ",
-                    "`enfilade remove approver/%s --for policy/%s`", name, policy->name);
+                    "`enfilade remove approver/%s --for policy/%s`", word.text, policy->name);
     return text;
 }

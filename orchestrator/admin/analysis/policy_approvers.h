@@ -12,6 +12,10 @@ void policy_approvers_each_key(const struct root *root, void (*visit)(void *arg,
                                void *arg);
 /* Does the key have a place in this root other than the status role, whose keys belong to hosts? */
 bool policy_approvers_is_person(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
+bool policy_approvers_has_role(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]); /* also that one */
+/* Visits each key once that has a role in `before`, and none in `next`. */
+void policy_approvers_each_leaver(const struct root *before, const struct root *next,
+                                  void (*visit)(void *arg, const struct note_key *key), void *arg);
 /* Finds the key of the only such person with this name. *ret is borrowed from the root. ERR_CONFIG. */
 MUST_CHECK int policy_approvers_resolve(const struct document *root, const char *name, const struct note_key **ret,
                                         struct err *err);

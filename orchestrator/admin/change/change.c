@@ -13,6 +13,7 @@
 #include "common/documents/shelf_sibling.h"
 #include "common/documents/succession.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_hardware.h"
@@ -33,7 +34,7 @@ static const char *const edit_keys[CHANGE_EDIT_KINDS] = {
     [CHANGE_HALT_POLICY] = "halt-policy",         [CHANGE_LIFT_HALT] = "lift-halt",
     [CHANGE_LIFT_REVOCATION] = "lift-revocation", [CHANGE_LIFT_WITHDRAWAL] = "lift-withdrawal",
     [CHANGE_LIFT_DEVICE] = "lift-device",         [CHANGE_RESET_CLOCK] = "reset-clock",
-    [CHANGE_DROP_DEVICES] = "drop-devices",
+    [CHANGE_DROP_DEVICES] = "drop-devices",       [CHANGE_REVOKE_KEY] = "revoke-key",
 };
 
 const char *change_edit_key(enum change_edit_kind kind)
@@ -318,6 +319,16 @@ static bool next_edit(struct cursor *in, struct change_edit *ret)
     return false;
 }
 
+/* Returns the key with this hex form if it loses its last role, and otherwise NULL. */
+static const struct note_key *find_leaver(const struct change *c, const struct change_phase *phase, const char *hex)
+{
+    uint8_t key[ED25519_PUBLIC_LEN];
+    if (hex_decode(bytes_str(hex), key, sizeof(key)) != 0 || !policy_approvers_has_role(&c->base_root->root, key) ||
+        policy_approvers_has_role(&phase->root->root, key))
+        return NULL;
+    return change_hardware_find_key(&c->base_root->root, key);
+}
+
 static int read_edits(struct change *c, struct change_phase *phase, struct cursor *in, struct err *err)
 {
     /* All policies can leave the status together, in the first phase. */
@@ -336,6 +347,10 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
             edit.kind == CHANGE_LIFT_HALT ? change_halt_parse(edit.name, &halt) : name_ok(bytes_str(edit.name));
         if (!is_well_named)
             return err_set(err, ERR_FORMAT, "%s has a malformed name", edit_keys[edit.kind]);
+
+        edit.key = edit.kind == CHANGE_REVOKE_KEY ? find_leaver(c, phase, edit.name) : NULL;
+        if (edit.kind == CHANGE_REVOKE_KEY && edit.key == NULL)
+            return err_set(err, ERR_FORMAT, "it revokes a key whose last role it does not take");
         if (edit.removes)
             TRY(level_require(shelf_level(c->base), LEVEL_MANY_POLICIES, err, ERR_FORMAT, CHANGE_REMOVE_POLICY_KEY));
         phase->edits[phase->edit_count++] = edit;

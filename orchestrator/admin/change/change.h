@@ -14,7 +14,7 @@
  *   inventory-parts: COUNT   from level 5 on, with rows instead of the inventory's parts (change_rows.h)
  *   part: LENGTH             an index or part that this phase's inventory or status adds
  *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device,
- *                            remove-policy, reset-clock, drop-devices
+ *                            revoke-key, remove-policy, reset-clock, drop-devices
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one

@@ -103,6 +103,13 @@ static int check_state(const struct change_progress *progress, struct err *err)
 
 /* ---- publishing */
 
+static struct revocation revocation_of(const struct note_key *key)
+{
+    struct revocation r = {.kind = REVOKED_APPROVER};
+    memcpy(r.hash, key->public, sizeof(r.hash));
+    return r;
+}
+
 static int collect_edits(const struct change_phase *phase, struct renew_changes *c, struct halt *lifted,
                          struct err *err)
 {
@@ -115,6 +122,8 @@ static int collect_edits(const struct change_phase *phase, struct renew_changes 
             c->revoke_nodes[c->revoke_node_count++] = e->name;
         else if (e->kind == CHANGE_REVOKE_DEVICE)
             c->revoke_devices[c->revoke_device_count++] = e->name;
+        else if (e->kind == CHANGE_REVOKE_KEY)
+            c->revoke_hashes[c->revoke_hash_count++] = revocation_of(e->key);
         else if (e->removes)
             c->removed_policies[c->removed_policy_count++] = e->name;
         else if (e->kind == CHANGE_HALT_POLICY)

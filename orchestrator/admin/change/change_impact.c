@@ -368,6 +368,7 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
 {
     if (change_lifts_halts(c))
         check_lift(c, live, w);
+    describe_revoked_keys(c, live, w);
     if (!concerns_secrets(c))
         return 0;
 

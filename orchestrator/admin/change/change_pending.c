@@ -506,6 +506,7 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
     static const char *const verbs[CHANGE_EDIT_KINDS] = {
         [CHANGE_REVOKE_NODE] = "revoke node",
         [CHANGE_REVOKE_DEVICE] = "revoke workload",
+        [CHANGE_REVOKE_KEY] = "revoke the key of",
         [CHANGE_HALT_POLICY] = "halt policy",
         [CHANGE_LIFT_HALT] = "lift the halt of",
         [CHANGE_LIFT_REVOCATION] = "lift the revocation of node",
@@ -528,6 +529,8 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
         for (const struct change_edit *e = phase->edits; e < phase->edits + phase->edit_count; e++)
             if (e->kind == CHANGE_LIFT_DEVICE && revoked_is_member_id(e->name))
                 mention(&s, "lift the revocation of member", members_name_of(c->base_root, e->name));
+            else if (e->kind == CHANGE_REVOKE_KEY)
+                mention(&s, verbs[e->kind], change_key_name(c->network, e->key));
             else if (e->kind != CHANGE_REVOKE_NODE || phase->document_count == 0 ||
                      roster_find(roster, bytes_str(e->name)))
                 mention(&s, verbs[e->kind], e->name);

@@ -97,6 +97,8 @@ static bool has_edit(const struct document *status, const struct change_edit *e)
         return status->status.clock_resets >= strtoull(e->name, NULL, 10);
     if (e->kind == CHANGE_REVOKE_NODE)
         return status_revokes(status, REVOKED_NODE, bytes_str(e->name));
+    if (e->kind == CHANGE_REVOKE_KEY)
+        return status_revokes(status, REVOKED_APPROVER, BYTES_OF(e->key->public));
     if (e->kind == CHANGE_LIFT_REVOCATION)
         return !status_revokes(status, REVOKED_NODE, bytes_str(e->name));
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
@@ -249,9 +251,13 @@ static size_t count_done(const struct change *c, const struct shelf *live)
 static bool was_status_overridden(const struct change *c, const struct shelf *live)
 {
     const struct document *baseline = shelf_baseline(live, DOCUMENT_STATUS);
+
+    /* A key is revoked together with a new root, so nobody can have undone that before a status names the root. */
+    const bool has_root = is_named(shelf_last_status(live), c->phases[0].root);
     bool has_edits = false;
-    for (size_t i = 0; i < c->phase_count; i++)
-        has_edits = has_edits || c->phases[i].edit_count > 0;
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
+        for (size_t i = 0; i < phase->edit_count; i++)
+            has_edits = has_edits || phase->edits[i].kind != CHANGE_REVOKE_KEY || has_root;
 
     if (shelf_last_status(live)->version > c->base_status->version + CHANGE_LIFT_GAP / 2)
         return has_edits;

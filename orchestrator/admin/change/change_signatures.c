@@ -321,7 +321,7 @@ int change_signatures_init(struct change_signatures *s, const struct change *c, 
         [CHANGE_HALT_POLICY] = ROLE_POLICY,   [CHANGE_LIFT_HALT] = ROLE_ROOT,
         [CHANGE_LIFT_REVOCATION] = ROLE_ROOT, [CHANGE_LIFT_WITHDRAWAL] = ROLE_ROOT,
         [CHANGE_LIFT_DEVICE] = ROLE_ROOT,     [CHANGE_RESET_CLOCK] = ROLE_ROOT,
-        [CHANGE_DROP_DEVICES] = ROLE_ROOT,
+        [CHANGE_DROP_DEVICES] = ROLE_ROOT,    [CHANGE_REVOKE_KEY] = ROLE_ROOT,
     };
     *s = (struct change_signatures){.change = c};
     s->needs = alloc_zeroed(NEEDS_MAX, sizeof(*s->needs));

@@ -21,6 +21,7 @@
 enum change_edit_kind {
     CHANGE_REVOKE_NODE,
     CHANGE_REVOKE_DEVICE,
+    CHANGE_REVOKE_KEY, /* in all policies; the name is a public key, in hex, whose last role the change takes */
     CHANGE_HALT_POLICY,
     CHANGE_LIFT_HALT,       /* the name is "network", "node/NAME" or "policy/NAME"; all later kinds lift too */
     CHANGE_LIFT_REVOCATION, /* of a node; it is signed and published like a lifted halt */
@@ -34,6 +35,7 @@ struct change_edit {
     enum change_edit_kind kind;
     char name[NAME_MAX_LEN + 8];
     const struct change_drop *drop; /* of CHANGE_DROP_DEVICES */
+    const struct note_key *key;     /* of CHANGE_REVOKE_KEY, as the base's root has it */
     bool removes; /* with CHANGE_HALT_POLICY: the policy also leaves the status, and the line has the following key */
 };
 #define CHANGE_REMOVE_POLICY_KEY "remove-policy"

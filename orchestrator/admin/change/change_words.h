@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_WORDS_H
 
 #include "common/documents/types.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 
 enum words_section {
@@ -22,20 +23,21 @@ enum words_section {
 };
 
 struct change_words {
-    struct buf lines[WORDS_SECTIONS]; /* printable ASCII */
-    size_t outage_count;              /* secrets that would close, and logs that would lose their quorum */
-    bool is_unchecked;                /* one of those findings is that the secrets could not be checked */
-    bool takes_names;                 /* a secret's name is taken from its owner, or that could not be checked */
-    bool keeps_other_versions;        /* a removal's list has more than the nodes have, or could not be checked */
-    name_text leaver_set_aside;       /* a leaver whose documents on the nodes the removal does not all keep, or "" */
-    bool edits_unaccepted_policy;     /* the version before it is not in force, or lacks an owner's signature */
-    bool has_unlisted_versions;       /* workloads may gain or lose more prefixes than the lines say */
-    bool repairs_nothing;             /* none of a replaced node's shares can move */
-    bool skips_repair;                /* for change_impact: describe the secrets as if nobody repaired them */
-    struct json_t *grants;            /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
-    bool gives_access;                /* to a person, a node or a workload */
-    bool omits_secrets;               /* the text has no such section, unless that has a line */
-    bool has_many_removals;           /* or only moves to hardware keys. A brief description counts what they keep */
+    struct buf lines[WORDS_SECTIONS];  /* printable ASCII */
+    size_t outage_count;               /* secrets that would close, and logs that would lose their quorum */
+    bool is_unchecked;                 /* one of those findings is that the secrets could not be checked */
+    struct description closed_by_keys; /* the secrets that the revocation of keys closes; no part of outage_count */
+    bool takes_names;                  /* a secret's name is taken from its owner, or that could not be checked */
+    bool keeps_other_versions;         /* a removal's list has more than the nodes have, or could not be checked */
+    name_text leaver_set_aside;        /* a leaver whose documents on the nodes the removal does not all keep, or "" */
+    bool edits_unaccepted_policy;      /* the version before it is not in force, or lacks an owner's signature */
+    bool has_unlisted_versions;        /* workloads may gain or lose more prefixes than the lines say */
+    bool repairs_nothing;              /* none of a replaced node's shares can move */
+    bool skips_repair;                 /* for change_impact: describe the secrets as if nobody repaired them */
+    struct json_t *grants;             /* NULL, or [[WORKLOADS, PREFIX, POLICY]]: what they gain by existing policies */
+    bool gives_access;                 /* to a person, a node or a workload */
+    bool omits_secrets;                /* the text has no such section, unless that has a line */
+    bool has_many_removals;            /* or only moves to hardware keys. A brief description counts what they keep */
     bool is_short; /* for describe_short.h; describe_change clears it if the signer must read a whole policy */
     bool is_brief; /* leave out the examples, the text of policies, hashes that a fingerprint covers and old warnings */
     bool is_grouped; /* a brief description for a signer, which has one sentence for all that have the same cause */

@@ -340,7 +340,8 @@ static int describe_document(const struct change *c, const struct shelf *live, s
     switch (d->next->type) {
     case DOCUMENT_ROOT:
         describe_root(d->before, d->next, r, w);
-        describe_teams(c, d, live, r, w);
+        describe_leaving_keys(c, d, live, w);
+        describe_teams(c, d, r, w);
         return 0;
     case DOCUMENT_ROSTER:
         return describe_roster(c, d, w, err);
@@ -404,6 +405,12 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     if (e->kind == CHANGE_REVOKE_DEVICE)
         change_words_add(w, WORDS_CHANGES, "Revoke workload %s. Its name and TPM stay taken until it is dropped.",
                          e->name);
+    if (e->kind == CHANGE_REVOKE_KEY)
+        change_words_add(
+            w, WORDS_ACCESS,
+            "The present key of %s is revoked in all policies. It can no longer approve, and any standing "
+            "approvals, vouchers, builds and issuer keys that it has signed are void. That cannot be undone.",
+            describe_key(c->base_root, e->key).text);
     if (e->kind == CHANGE_HALT_POLICY)
         change_words_add(w, WORDS_CHANGES, "Halt policy %s. Only the administrators can lift a halt.", e->name);
 

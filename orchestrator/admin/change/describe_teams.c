@@ -7,7 +7,6 @@
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "common/factors/leaves.h"
-#include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_leaver.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -16,7 +15,6 @@
 #include "orchestrator/admin/remote/remote_actions.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/description.h"
-#include <jansson.h>
 #include <string.h>
 
 #define RECENT_DAYS 30u
@@ -268,74 +266,6 @@ static void describe_removal(struct leaver *k, struct remote *r)
     describe_kept(k, r);
 }
 
-/* ---- policies that still trust a leaver */
-
-struct trust {
-    const struct change *change;
-    const struct change_document *root;
-    const struct shelf *live;
-    const struct note_key *key;
-    json_t *seen; /* {PUBLIC KEY: true} */
-    struct change_words *words;
-};
-
-static void describe_if_trusted(const struct trust *t, const struct document *policy)
-{
-    const struct note_key *approver = policy_approvers_find(policy, t->key->public);
-    const char *name = change_key_name(policy->network, t->key);
-    if (approver != NULL)
-        change_words_add(t->words, WORDS_WARNINGS,
-                         "Policy %s still trusts the key of %s for approvals, so another change must follow. %s.",
-                         policy->name, name, policy_approvers_advice(t->root->next, policy, approver).text);
-    if (policy_approvers_has_other_use(policy, t->key))
-        change_words_add(t->words, WORDS_WARNINGS,
-                         "Policy %s still trusts the key of %s, for example for vouchers. Replace it there.",
-                         policy->name, name);
-}
-
-/* Somebody who leaves several places is described once. */
-static void describe_trust(struct trust *t, const struct note_key *key)
-{
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(key->public), hex);
-    if (json_object_get(t->seen, hex) != NULL)
-        return;
-
-    (void)json_object_set_new(t->seen, hex, json_true());
-    t->key = key;
-
-    /* The change may leave out the policies that it does not touch. describe_access says if this machine lacks one. */
-    const struct status *status = &t->change->base_status->status;
-    for (size_t i = 0; i < status->document_count; i++) {
-        const struct status_entry *e = &status->documents[i];
-        const struct document *policy = change_find(t->change, t->change->phase_count, DOCUMENT_POLICY, e->name);
-        if (policy == NULL)
-            policy = shelf_find_hash(t->live, DOCUMENT_POLICY, e->hash);
-        if (policy != NULL)
-            describe_if_trusted(t, policy);
-    }
-}
-
-static void describe_trusted_leavers(const struct change *c, const struct change_document *root,
-                                     const struct shelf *live, struct change_words *w)
-{
-    const struct root *before = &root->before->root, *next = &root->next->root;
-    const struct role_keys *were = &before->role[ROLE_ROOT], *are = &next->role[ROLE_ROOT];
-    json_auto_t *seen = json_object();
-    struct trust t = {.change = c, .root = root, .live = live, .seen = seen, .words = w};
-
-    for (size_t i = 0; i < were->count; i++)
-        if (!role_keys_include(are, were->keys[i].public))
-            describe_trust(&t, &were->keys[i]);
-    for (size_t i = 0; i < before->auditor_count; i++)
-        if (!policy_approvers_is_person(next, before->auditors[i].public))
-            describe_trust(&t, &before->auditors[i]);
-    for (size_t i = before->team_line_count; i < next->team_line_count; i++)
-        if (next->team_lines[i].role == TEAM_REMOVED &&
-            !policy_approvers_is_person(next, next->team_lines[i].key.public))
-            describe_trust(&t, &next->team_lines[i].key);
-}
-
 /* ---- all members */
 
 static size_t count_removals(const struct change *c)
@@ -361,8 +291,8 @@ static bool only_moves(const struct change *c, const struct change_document *roo
     return count_removals(c) > 0;
 }
 
-void describe_teams(const struct change *c, const struct change_document *root, const struct shelf *live,
-                    struct remote *r, struct change_words *w)
+void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
+                    struct change_words *w)
 {
     const struct root *next = &root->next->root;
     CLEANUP(change_leaver_teams_done) struct leaver_teams teams = {NULL};
@@ -374,7 +304,6 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                          "them.",
                          c->id);
 
-    describe_trusted_leavers(c, root, live, w);
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
         struct leaver leaver = {c,

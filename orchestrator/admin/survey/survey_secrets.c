@@ -161,7 +161,7 @@ static int check_documents(const struct survey *s, const struct survey_secret *s
     TRY(closure_check_caller(s->status, &secret->policy->policy, &secret->envelope->envelope, err));
 
     const struct approver_question q = {shelf_inventory(s->remote->shelf), s->status, secret->policy,
-                                        &secret->envelope->envelope, NULL};
+                                        &secret->envelope->envelope,       NULL,      0};
     if (approver_shortage_find(&q).is_total)
         return err_set(err, ERR_APPROVALS, "policy %s has too few approvers left for any of its workloads", policy);
     return 0;

@@ -9,6 +9,7 @@ target_sources(enfilade-admin PRIVATE
   plan_drop.c
   plan_enter.c
   plan_leave.c
+  plan_leaving_keys.c
   plan_targets.c
   plan_first_policy.c
   plan_fit.c

@@ -9,6 +9,7 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
+#include "orchestrator/admin/commands/plan/plan_leaving_keys.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_record.h"
 #include "orchestrator/admin/commands/plan/plan_removals.h"
@@ -224,6 +225,7 @@ static int add_phases(const struct planning *p, struct change_draft *d, struct e
     /* Its revocations and halts. */
     if (begins_with_roster)
         revoke_removed_nodes(p, 0, d);
+    TRY(plan_leaving_keys_revoke(p, p->options->in_policies, d, err));
     halt_dropped_policies(p, d);
     for (size_t i = 0; i < p->revocation_count; i++)
         change_draft_edit(d, CHANGE_REVOKE_DEVICE, p->revocations[i].name);

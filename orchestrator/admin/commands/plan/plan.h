@@ -34,7 +34,8 @@ struct plan_options {
     const struct change
         *proposal; /* NULL, or a change whose lists of kept versions are copied; the caller checks them */
     const struct change_pending *pending; /* what the nodes hold; it may be empty */
-    const char *admits; /* NULL, or a pattern of the workloads whose refused PCR values the policies get */
+    const char *admits;      /* NULL, or a pattern of the workloads whose refused PCR values the policies get */
+    const char *in_policies; /* see plan_leaving_keys.h */
     bool renews; /* the root, roster and inventory get next versions in any case, and so do policies that are due */
     uint64_t lifetime_ms;    /* that a renewal gives to the documents, or 0 if none was chosen */
     bool skips_policies;     /* policies are not renewed */

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/commands/plan/export.h"
 #include "orchestrator/admin/commands/plan/plan.h"
 #include "orchestrator/admin/commands/plan/plan_drop.h"
+#include "orchestrator/admin/commands/plan/plan_leaving_keys.h"
 #include "orchestrator/admin/commands/plan/plan_record.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/guard/guard_report.h"
@@ -23,6 +24,7 @@
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/cli/shell_word.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
@@ -269,12 +271,22 @@ static int check_deliverable(const struct invocation *o, struct err *err)
 {
     const struct change_session *s = &o->session;
     TRY(change_session_check_new(s, err));
+    TRY(plan_leaving_keys_check(&s->words, o->plan.in_policies, err));
     if (o->plan.allows_outage || s->chosen != &s->own)
         return 0;
     if (s->words.is_unchecked)
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was proposed, because the secrets could not be checked; --dry-run says why, and "
                        "--" GUARD_OPTION " proposes the change anyway");
+
+    /* A change that also takes a key out may remove a stolen one, whose names must get a new owner. */
+    const struct change *c = s->chosen->change;
+    const bool drops_key = change_guard_root_drops_key(&c->base_root->root, &c->phases[0].root->root);
+    if (s->words.takes_names && !drops_key && s->loader.remote != NULL)
+        return err_set(err, ERR_USAGE,
+                       "nothing was proposed, because stored secrets would close for the workloads that learn the new "
+                       "owner of their names; --dry-run names them. With --" GUARD_OPTION
+                       ", the new owner must put each of them again");
     if (s->words.outage_count > 0)
         return err_set(
             err, ERR_USAGE,
@@ -302,7 +314,8 @@ static int deliver(struct invocation *o, struct err *err)
     if (o->out != NULL) {
         TRY(change_session_write_file(s, o->out, err));
         change_signing_say_missing(s);
-        change_session_say(s, "Wrote %s. Those who must sign run `enfilade change sign %s`.", o->out, o->out);
+        change_session_say(s, "Wrote %s. Those who must sign run `enfilade change sign %s`.", o->out,
+                           shell_word(o->out).text);
         change_signing_say_last_step(s, o->out);
         return 0;
     }
@@ -426,7 +439,7 @@ static int plan_restore(struct invocation *o, struct err *err)
     }
 
     change_signing_say_missing(s);
-    change_session_say(s, "Holders run `enfilade change sign %s`, one after the other.", file.text);
+    change_session_say(s, "Holders run `enfilade change sign %s`, one after the other.", shell_word(file.text).text);
     if (!restore_losses_include_signer(s->chosen->change))
         return 0;
 
@@ -532,6 +545,7 @@ static const struct command_option options[] = {
                 "Write the change to FILE instead of posting it, for holders without a network."),
     OPTION_FLAG(struct invocation, plan.allows_outage, GUARD_OPTION,
                 "Propose the change even though secrets would close. It then lists them."),
+    PLAN_LEAVING_KEYS_ROW(struct invocation, plan.in_policies),
     OPTION_TEXT(struct invocation, plan.admits, "admit", "PATTERN",
                 "Edit the policies that have refused these workloads, such as web-1 or 'web-*', in the last 24 hours, "
                 "and their other policies that have the same values and need no further signer. "

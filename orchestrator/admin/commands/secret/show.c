@@ -324,7 +324,7 @@ static int analyse(struct showing *s, const struct access_network *n, const stru
     TRY(access_examine(&s->access, s->envelope, e, err));
     secret_tolerance_count(&question, &s->tolerance);
     s->tolerance.nodes = s->closed.now;
-    s->shortage = approver_shortage_find(&(struct approver_question){n->inventory, n->status, policy, e, NULL});
+    s->shortage = approver_shortage_find(&(struct approver_question){n->inventory, n->status, policy, e, NULL, 0});
 
     for (size_t i = 0; i < policy->policy.stage_count; i++)
         evidence_each_with_builds(&policy->policy.stages[i].factors, add_build, s);

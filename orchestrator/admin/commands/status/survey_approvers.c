@@ -6,9 +6,11 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/cli/shell_word.h"
 #include <jansson.h>
 
 struct search {
@@ -24,7 +26,8 @@ static struct approver_shortage find_shortage(const struct search *s, const stru
                                               const struct note_key *revoking)
 {
     const struct survey *v = s->survey;
-    return approver_shortage_find(&(struct approver_question){v->network.inventory, v->status, policy, NULL, revoking});
+    return approver_shortage_find(
+        &(struct approver_question){v->network.inventory, v->status, policy, NULL, revoking, revoking != NULL});
 }
 
 static bool has_revoked_approver(const struct survey *s, const struct policy *p)
@@ -80,15 +83,15 @@ static struct description describe_cost(const struct search *s, const struct not
 /* A name would also revoke the person's new key in the policies that have it, so the command has the whole key. */
 static void warn_of_approver(const struct search *s, const struct document *policy, const struct note_key *key)
 {
-    CLEANUP(buf_done) struct buf urgent;
-    buf_init(&urgent, FINDING_MAX);
-    buf_str(&urgent, "That key can still approve. If this is urgent, first run `enfilade revoke --approver ");
-    note_key_text(key, &urgent);
-    buf_printf(&urgent, "` on a signer's host. That cannot be undone, and %s", describe_cost(s, key).text);
+    json_auto_t *whole = policy_body_key(key);
+    json_auto_t *urgent = NULL;
+    if (whole != NULL && !status_revokes(s->survey->status, REVOKED_APPROVER, BYTES_OF(key->public)))
+        urgent =
+            json_sprintf("That key can still approve. If this is urgent, first run `enfilade revoke --approver %s` "
+                         "on a signer's host. That cannot be undone, and %s",
+                         shell_word(json_string_value(whole)).text, describe_cost(s, key).text);
 
-    const char *text = buf_cstr(&urgent);
-    if (text == NULL || status_revokes(s->survey->status, REVOKED_APPROVER, BYTES_OF(key->public)))
-        text = "That key is revoked, so fewer people can approve";
+    const char *text = urgent != NULL ? json_string_value(urgent) : "That key is revoked, so fewer people can approve";
     findings_add_with(
         s->survey, (struct finding){.name = FINDING_APPROVER_LEFT, .policy = policy->name, .cause = key->name},
         "policy %s has the approver %s, whose key was removed from the network or replaced. %s. %s", policy->name,
@@ -135,11 +138,10 @@ static void check_key(void *search, const struct note_key *key)
         return;
 
     (void)json_object_set_new(s->seen, hex, json_true());
-    const struct role_keys *signers = &s->root->root.role[ROLE_STATUS];
-    if (policy_approvers_is_person(&s->root->root, key->public) ||
-        change_keys_include(signers->keys, signers->count, key->public))
+    if (policy_approvers_has_role(&s->root->root, key->public))
         return;
 
+    const bool is_revoked = status_revokes(s->survey->status, REVOKED_APPROVER, BYTES_OF(key->public));
     for (size_t i = 0; i < s->in_force->count; i++) {
         const struct document *policy = s->in_force->at[i].document;
         struct leaver k = {s, policy, approval_find_approver(policy, key->public),
@@ -152,10 +154,10 @@ static void check_key(void *search, const struct note_key *key)
             findings_add_with(
                 s->survey,
                 (struct finding){.name = FINDING_POLICY_KEY_REMOVED, .policy = policy->name, .cause = k.name},
-                "policy %s still trusts a key of %s that was removed from the network or replaced, for "
+                "policy %s still %s key of %s that was removed from the network or replaced, for "
                 "example for vouchers. Replace it in the policy's file (manual: A key in a policy must be "
                 "replaced)",
-                policy->name, k.name);
+                policy->name, is_revoked ? "lists a revoked" : "trusts a", k.name);
     }
 }
 

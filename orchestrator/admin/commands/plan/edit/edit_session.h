@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/admin/commands/plan/edit/network_edit.h"
 #include "orchestrator/admin/commands/plan/plan.h"
+#include "orchestrator/admin/commands/plan/plan_leaving_keys.h"
 
 /* clang-format off */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `e` is a member's name */
@@ -14,6 +15,7 @@
                 "exists, compare and sign the change in it."), \
     OPTION_FLAG(type, e.is_forced, "force", "Continue even if secrets would close, the root role would have no spare " \
                 "key, or the proposal keeps other versions of a leaver than the nodes have."), \
+    PLAN_LEAVING_KEYS_ROW(type, e.in_policies), \
     OPTION_FLAG(type, e.is_dry_run, "dry-run", "Only compare and show the change."), \
     OPTION_FLAG(type, e.session.is_full, "full", "Show the description of `change show --full`."), \
     CHANGE_SIGNING_ROWS(type, e.signing), CHANGE_SESSION_ROWS(type, e.session)
@@ -31,7 +33,7 @@
 struct edit_session { /* zeroed at first */
     struct change_session session;
     struct change_signing signing;
-    const char *path;
+    const char *path, *in_policies;
     bool is_forced, is_dry_run;
 
     /* The command sets these, and edit_session_finish releases them. */

@@ -198,8 +198,10 @@ const struct command command_remove = {
         "NAME is a person, a node or a workload. If it has several meanings, write person/NAME, node/NAME or "
         "workload/NAME. A person loses all roles, and a node its status key. Removed nodes and workloads are revoked. "
         "You can also remove one member of a team (member/shop/frank), a whole team (team/shop/), a status key "
-        "(signer/n2), a policy (policy/NAME), or an approver from the policies (approver/bob). Removing a person edits "
-        "no policy, and removing an approver never lowers the number of approvals. While a replacement waits for its "
+        "(signer/n2), a policy (policy/NAME), or an approver from the policies (approver/bob). Removing a person "
+        "revokes "
+        "their key if a policy lists it. Removing an approver never lowers the number of approvals. While a "
+        "replacement waits for its "
         "repair, removing the new node ends it, and keeps the old one.\n\n" EDIT_SESSION_HELP,
     .notes = USER_KEY_HELP,
     .example = "enfilade remove frank\n"
