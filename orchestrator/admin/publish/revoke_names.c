@@ -223,11 +223,10 @@ static const char *complete_name(const struct shelf *s, enum revoke_kind kind, c
     return revoke_names_is_known(s, kind, memory) ? memory : name;
 }
 
-bool revoke_names_is_key(const struct shelf *s, enum revoke_kind kind, const char *name)
+bool revoke_names_has_meaning(const struct shelf *s, enum revoke_kind kind, const char *name)
 {
     char memory[NOTE_NAME_MAX + 2];
-    const bool is_person = kind == REVOKE_APPROVER || kind == REVOKE_SIGNER || kind == REVOKE_MEMBER;
-    return is_person && revoke_names_is_known(s, kind, complete_name(s, kind, name, memory));
+    return revoke_names_is_known(s, kind, complete_name(s, kind, name, memory));
 }
 
 int revoke_names_add(const struct shelf *s, enum revoke_kind kind, const char *name, struct renew_changes *changes,

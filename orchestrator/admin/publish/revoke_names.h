@@ -24,7 +24,7 @@ MUST_CHECK int revoke_names_add(const struct shelf *s, enum revoke_kind kind, co
 /* Returns whether a document has this name for something of this kind. No document lists standing approvals or values
  * of PCR 11. */
 bool revoke_names_is_known(const struct shelf *s, enum revoke_kind kind, const char *name);
-/* The same only for people's keys, whose names may be given without the network's, as in the network file. */
-bool revoke_names_is_key(const struct shelf *s, enum revoke_kind kind, const char *name);
+/* The same, but the names of people's keys may be given without the network's, as in the network file. */
+bool revoke_names_has_meaning(const struct shelf *s, enum revoke_kind kind, const char *name);
 
 #endif

@@ -1,60 +1,36 @@
-/* closed_secrets: lists the secrets only of those policies that have too few approvers. */
+/* closed_secrets: prints the guard's findings about the revoked keys as warnings. */
 #include "orchestrator/admin/commands/emergency/closed_secrets.h"
 #include "common/base/cleanup.h"
-#include "orchestrator/admin/analysis/approver_shortage.h"
-#include "orchestrator/admin/analysis/policy_approvers.h"
-#include "orchestrator/admin/analysis/prefix_policies.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/guard/guard_keys.h"
 #include "orchestrator/cli/warnings.h"
+#include <string.h>
 
-static int warn_if_closed(void *question, struct document *d, struct err *err)
+static void warn_of_secret(void *arg, const char *name, const char *effect)
 {
-    struct approver_question q = *(const struct approver_question *)question;
-    (void)err;
-    if (!str_equal(d->envelope.policy_name, q.policy->name))
-        return 0;
-
-    q.envelope = &d->envelope;
-    const struct approver_shortage shortage = approver_shortage_find(&q);
-    if (shortage.requesters.count > 0)
-        warnings_add("%s is now closed for %s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
-                     access_names_describe(&shortage.requesters).text);
-    return 0;
+    (void)arg;
+    warnings_add("%s is now %s", name, effect);
 }
 
-static void warn_of_policy(struct remote *r, struct approver_question *q)
+static void warn_of_policy(void *arg, const char *cause)
 {
-    const struct approver_shortage shortage = approver_shortage_find(q);
-    if (shortage.requesters.count == 0)
-        return;
-
-    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
-    struct err why = {0};
-    int rc = remote_envelopes_list(r, NULL, NULL, &list, &why);
-    if (rc == 0 && list.count > 0)
-        rc = remote_listed_fetch(r, list.at, list.count, warn_if_closed, q, &why);
-    if (rc != 0)
-        warnings_add("the secrets that are now closed could not be listed: %s", why.text);
-    warnings_add("%s", approver_shortage_describe(shelf_root(r->shelf), q->policy, &shortage).text);
+    (void)arg;
+    warnings_add("%s", cause);
 }
 
-static bool has_revoked_key(const struct renew_changes *changes, const struct document *policy)
+void closed_secrets_warn(const struct loader *l, const struct renew_changes *changes, const struct document *status)
 {
+    struct note_key keys[RENEW_CHANGES_MAX] = {0};
+    size_t count = 0;
     for (size_t i = 0; i < changes->revoke_hash_count; i++)
-        if (changes->revoke_hashes[i].kind == REVOKED_APPROVER &&
-            policy_approvers_find(policy, changes->revoke_hashes[i].hash) != NULL)
-            return true;
-    return false;
-}
+        if (changes->revoke_hashes[i].kind == REVOKED_APPROVER)
+            memcpy(keys[count++].public, changes->revoke_hashes[i].hash, ED25519_PUBLIC_LEN);
 
-void closed_secrets_warn(struct remote *r, const struct renew_changes *changes, const struct document *status)
-{
     CLEANUP(prefix_policies_done) struct prefix_policies in_force;
-    prefix_policies_open(&in_force, r->shelf);
-    for (size_t i = 0; i < in_force.count; i++) {
-        struct approver_question q = {shelf_inventory(r->shelf), status, in_force.at[i].document, NULL, NULL};
-        if (has_revoked_key(changes, q.policy))
-            warn_of_policy(r, &q);
-    }
+    prefix_policies_open(&in_force, l->shelf);
+
+    const struct guard_keys_question q = {l,     shelf_root(l->shelf), status,         &in_force, keys,
+                                          count, warn_of_secret,       warn_of_policy, NULL};
+    struct err why = {0};
+    if (guard_keys_check(&q, &why) != 0)
+        warnings_add("the secrets that are now closed could not be listed: %s", why.text);
 }

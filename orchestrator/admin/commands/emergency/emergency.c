@@ -8,6 +8,7 @@
 #include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
 
@@ -21,6 +22,7 @@ struct job {
     size_t count;
     struct buf holders;    /* the names of the status role's keys, each after a space */
     struct buf equivalent; /* the options of `document status` that have the same effect, each after a space */
+    const char *unhalted;  /* an old policy that did not fit into `targets`, or NULL */
     struct status_result result;
 };
 
@@ -31,7 +33,7 @@ static int resolve_all(struct job *j, struct operands operands, struct err *err)
         TRY(j->command->resolve(j->command->arg, j->documents.shelf, operands.at[j->count], &j->changes, t, err));
         buf_printf(&j->equivalent, " --%s", t->option);
         if (t->name != NULL)
-            buf_printf(&j->equivalent, " %s", t->name);
+            buf_printf(&j->equivalent, " %s", shell_word(t->name).text);
     }
     return 0;
 }
@@ -51,6 +53,25 @@ static int resolve_with_policies(struct job *j, struct operands operands, struct
         TRY(loader_refresh(&j->documents, true, err));
     }
     return resolve_all(j, operands, err);
+}
+
+/* Whoever halts a prefix's policy means the prefix, and the versions from before a fit are still under an old one. */
+static void halt_old_policy(void *job, const char *own, const char *old)
+{
+    struct job *j = job;
+    if (j->count == RENEW_CHANGES_MAX) {
+        j->unhalted = old;
+        return;
+    }
+
+    struct emergency_target *t = &j->targets[j->count++];
+    *t = (struct emergency_target){.kind = "policy", .name = old, .option = "halt-policy"};
+    (void)snprintf(t->undo, sizeof(t->undo),
+                   "It has the older versions of that prefix. The administrators can undo both halts with `enfilade "
+                   "plan --lift-halt policy/%s --lift-halt policy/%s --sign`.",
+                   own, old);
+    j->changes.halt_policies[j->changes.halt_policy_count++] = old;
+    buf_printf(&j->equivalent, " --%s %s", t->option, old);
 }
 
 static int check_signer(struct job *j, struct err *err)
@@ -153,15 +174,11 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     struct buf out;
     TRY(tolerate_clock(j, err));
     TRY(resolve_with_policies(j, operands, err));
+    TRY(old_policies_load(&j->documents, &j->changes, err));
+    old_policies_each(j->documents.shelf, &j->changes, halt_old_policy, j);
     TRY(check_signer(j, err));
     TRY(check_majority(j, err));
     TRY(publish(j, err));
-
-    for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++)
-        if (t->also != NULL)
-            warnings_add("%.70s was revoked only as %s. If its key was stolen, also run `enfilade revoke --%s %.70s`%s",
-                         t->name, t->kind, t->also, t->name,
-                         str_equal(t->also, "approver") ? ", which closes secrets if too few approvers remain" : "");
 
     buf_init(&out, OUTPUT_MAX);
     if (json)
@@ -170,7 +187,13 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
         put_text(j, &out);
 
     const int exit_code = cli_print(&out);
-    closed_secrets_warn(j->documents.remote, &j->changes, j->result.status);
+    closed_secrets_warn(&j->documents, &j->changes, j->result.status);
+    if (j->unhalted != NULL)
+        return err_set(err, ERR_USAGE,
+                       "at most %d policies can be halted at once, so old ones such as %s are still open. Run this "
+                       "command again with fewer names",
+                       RENEW_CHANGES_MAX, j->unhalted);
+    TRY(old_policies_check(j->documents.shelf, &j->changes, err));
     return exit_code;
 }
 
@@ -197,8 +220,6 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
     buf_init(&j.holders, ERR_TEXT_MAX / 2);
     buf_init(&j.equivalent, OUTPUT_MAX);
     int result = run(&j, o->json, operands, err);
-    if (result == 0)
-        old_policies_warn(&j.documents, &j.changes);
     if (j.documents.remote != NULL && j.documents.remote->cache_error.code != 0)
         warnings_add("this command worked without its cache, because %s", j.documents.remote->cache_error.text);
 

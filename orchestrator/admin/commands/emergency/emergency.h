@@ -15,14 +15,14 @@ struct emergency_options {
         OPTION_CONFIG(type, member.config), OPTION_JSON(type, member.json)
 /* NOLINTEND(bugprone-macro-parentheses) */
 #define EMERGENCY_EXIT_CODES                                                                                           \
-    "0 every node has it, 2 usage, an unknown name or no status key, 4 some nodes lack it, so run the command again."
+    "0 every node has it, 2 usage, an unknown name, no status key or a prefix that is halted only in part, 4 some "    \
+    "nodes lack it, so run the command again."
 
 struct emergency_target {
     const char *kind;   /* such as "workload" */
     const char *name;   /* NULL for the whole network */
     const char *option; /* of `document status`, which has the same effect */
     char undo[512];     /* a sentence that says how the effect is undone, or that it cannot be */
-    const char *also;   /* the option for another meaning of the name, which is not affected; or NULL */
 };
 
 struct emergency {

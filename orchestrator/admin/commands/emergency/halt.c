@@ -76,7 +76,8 @@ const struct command command_halt = {
     COMMAND_OPTIONS(struct arguments, options),
     .description =
         "The nodes release nothing more in the whole network, under that policy, or at that node. Nothing is "
-        "deleted. If a name has two meanings, write policy/NAME or node/NAME.\n\n"
+        "deleted. The halt of a prefix's policy also halts that prefix's old policies. If a name has two meanings, "
+        "write policy/NAME or node/NAME.\n\n"
         "The command needs the status key, and can be repeated. Lifting a halt needs the administrators, who "
         "sign `enfilade plan --lift-halt`.",
     .example = "enfilade halt network\nenfilade halt policy/shop",

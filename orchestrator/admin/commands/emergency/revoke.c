@@ -2,7 +2,8 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "orchestrator/admin/publish/revoke_names.h"
-#include "proto/level.h"
+#include "orchestrator/cli/description.h"
+#include "orchestrator/cli/shell_word.h"
 
 struct arguments {
     struct emergency_options common;
@@ -25,28 +26,8 @@ static const struct {
     [REVOKE_MEMBER] = {"member", "member", "revoke-member", NULL},
 };
 
-typedef bool (*has_meaning)(const struct shelf *s, enum revoke_kind kind, const char *name);
-
-/* Only the root role can undo a revocation, so a name with two meanings is never guessed. */
-static int find_only_kind(const struct shelf *s, const char *name, has_meaning has, enum revoke_kind *io_kind,
-                          struct err *err)
-{
-    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
-        if (!has(s, kind, name))
-            continue;
-        if (*io_kind != REVOKE_KIND_COUNT)
-            return err_set(err, ERR_USAGE, "nothing was revoked, because '%.70s' has two meanings: add --%s or --%s",
-                           name, kinds[*io_kind].flag, kinds[kind].flag);
-        *io_kind = kind;
-    }
-    return 0;
-}
-
-static bool had_meaning(const struct shelf *s, enum revoke_kind kind, const char *name)
-{
-    return kind != REVOKE_MEMBER && revoke_names_is_known(s, kind, name);
-}
-
+/* Only the root role can undo a revocation, and a meaning that is left out may be the stolen key. So a name with
+ * several meanings is never guessed. */
 static int find_kind(const struct arguments *a, const struct shelf *s, const char *name, enum revoke_kind *ret,
                      struct err *err)
 {
@@ -54,29 +35,29 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
         if (a->is_kind[*ret])
             return 0;
 
-    /* Scripts rely on what a name meant in release 0.5, which knew neither members nor short names. */
-    TRY(find_only_kind(s, name, had_meaning, ret, err));
-    if (*ret == REVOKE_KIND_COUNT)
-        TRY(find_only_kind(s, name, revoke_names_is_key, ret, err));
+    struct description flags = {""};
+    size_t count = 0;
+    for (enum revoke_kind kind = 0; kind < REVOKE_KIND_COUNT; kind++) {
+        if (!revoke_names_has_meaning(s, kind, name))
+            continue;
+        description_add(&flags, " or ", "--%s", kinds[kind].flag);
+        *ret = kind;
+        count++;
+    }
 
-    if (*ret != REVOKE_KIND_COUNT)
+    if (count == 1)
         return 0;
+    if (count > 1)
+        return err_set(err, ERR_USAGE,
+                       "nothing was revoked, because '%.70s' has several meanings: add %s. To revoke more than one of "
+                       "those, run the command once for each",
+                       name, flags.text);
     return err_set(
         err, ERR_NOT_FOUND,
         "nothing was revoked, because no workload, node, member, approver, signer or build has the name '%.70s'. "
         "`enfilade device list` and `enfilade network status` show the names. A hash needs --standing or "
         "--pcr11, and an administrator's key is replaced with `enfilade plan`",
         name);
-}
-
-static const char *find_other_meaning(const struct shelf *s, enum revoke_kind kind, const char *name)
-{
-    for (enum revoke_kind other = 0; other < REVOKE_KIND_COUNT; other++) {
-        const bool is_one_a_member = (kind == REVOKE_MEMBER) != (other == REVOKE_MEMBER);
-        if (is_one_a_member && shelf_level(s) >= LEVEL_REVOKED_MEMBERS && revoke_names_is_key(s, other, name))
-            return kinds[other].flag;
-    }
-    return NULL;
 }
 
 static bool has_status_key(const struct shelf *s, const char *node)
@@ -97,14 +78,17 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
     TRY(find_kind(a, s, name, &kind, err));
     changes->are_devices_checked = !a->is_kind[REVOKE_WORKLOAD];
     *ret = (struct emergency_target){.kind = kinds[kind].word, .name = name, .option = kinds[kind].option};
-    ret->also = find_other_meaning(s, kind, name);
 
     if (kind == REVOKE_MEMBER)
-        (void)snprintf(ret->undo, sizeof(ret->undo),
-                       "Its stored versions, logins and other signatures count until its key is removed with `enfilade "
-                       "remove` or replaced. The administrators can undo this with `enfilade plan --lift-revocation "
-                       "member/%.250s --sign`.",
-                       name);
+        (void)snprintf(
+            ret->undo, sizeof(ret->undo),
+            "Its stored versions, logins, approvals and other signatures count until its key is removed with `enfilade "
+            "remove` or replaced. The administrators can undo this with `enfilade plan --lift-revocation "
+            "member/%.200s --sign`.%s",
+            shell_word(name).text,
+            revoke_names_has_meaning(s, REVOKE_APPROVER, name)
+                ? " To stop its approvals now, repeat this command with --approver instead."
+                : "");
     else if (kinds[kind].remedy == NULL)
         (void)snprintf(ret->undo, sizeof(ret->undo),
                        "The administrators can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
@@ -153,12 +137,13 @@ const struct command command_revoke = {
     .operands_min = 1,
     .operands_max = RENEW_CHANGES_MAX,
     COMMAND_OPTIONS(struct arguments, options),
-    .description = "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
-                   "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has two "
-                   "meanings. Without --member, NAME means a member only if it has no other meaning.\n\n"
-                   "The administrators can undo the revocation of a workload, a node or a member with `enfilade plan "
-                   "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back "
-                   "a secret that was already opened, so replace those.",
+    .description =
+        "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
+        "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has several "
+        "meanings.\n\n"
+        "The administrators can undo the revocation of a workload, a node or a member with `enfilade plan "
+        "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back "
+        "a secret that was already opened, so replace those.",
     .example = "enfilade revoke web-1",
     .exit_codes = EMERGENCY_EXIT_CODES,
     .locks_memory = true,
