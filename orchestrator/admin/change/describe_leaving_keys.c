@@ -4,7 +4,7 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
-#include "orchestrator/admin/guard/guard_keys.h"
+#include "orchestrator/admin/change/key_impact.h"
 
 /* The change may leave out the policies that it does not touch. describe_access says if this machine lacks one. */
 static void open_policies(const struct change *c, size_t phases, const struct shelf *live, struct prefix_policies *ret)
@@ -104,10 +104,10 @@ void describe_revoked_keys(const struct change *c, const struct loader *live, st
     CLEANUP(prefix_policies_done) struct prefix_policies policies;
     open_policies(c, count_prompt_phases(c), live->shelf, &policies);
 
-    const struct guard_keys_question q = {live,  c->phases[0].root, status,         &policies, keys,
+    const struct key_impact_question q = {live,  c->phases[0].root, status,         &policies, keys,
                                           count, describe_secret,   describe_cause, w};
     struct err why = {0};
-    if (guard_keys_check(&q, &why) == 0)
+    if (key_impact_check(&q, &why) == 0)
         return;
 
     change_words_add(w, WORDS_SECRETS, "The secrets that the revocation closes could not be listed: %s.", why.text);

@@ -1,6 +1,5 @@
 target_sources(enf_admin PRIVATE
   guard.c
-  guard_keys.c
   guard_nodes.c
   guard_report.c
   guard_root.c

@@ -1,7 +1,7 @@
-/* closed_secrets: prints the guard's findings about the revoked keys as warnings. */
+/* closed_secrets: prints what key_impact finds as warnings. */
 #include "orchestrator/admin/commands/emergency/closed_secrets.h"
 #include "common/base/cleanup.h"
-#include "orchestrator/admin/guard/guard_keys.h"
+#include "orchestrator/admin/change/key_impact.h"
 #include "orchestrator/cli/warnings.h"
 #include <string.h>
 
@@ -28,9 +28,9 @@ void closed_secrets_warn(const struct loader *l, const struct renew_changes *cha
     CLEANUP(prefix_policies_done) struct prefix_policies in_force;
     prefix_policies_open(&in_force, l->shelf);
 
-    const struct guard_keys_question q = {l,     shelf_root(l->shelf), status,         &in_force, keys,
+    const struct key_impact_question q = {l,     shelf_root(l->shelf), status,         &in_force, keys,
                                           count, warn_of_secret,       warn_of_policy, NULL};
     struct err why = {0};
-    if (guard_keys_check(&q, &why) != 0)
+    if (key_impact_check(&q, &why) != 0)
         warnings_add("the secrets that are now closed could not be listed: %s", why.text);
 }

@@ -1,11 +1,11 @@
-/* guard_keys: finds the secrets that close when the keys of approvers or signers are revoked. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_KEYS_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_GUARD_GUARD_KEYS_H
+/* key_impact: finds the secrets that close when the keys of approvers or signers are revoked. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_KEY_IMPACT_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_KEY_IMPACT_H
 
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/loader/loader.h"
 
-struct guard_keys_question { /* all borrowed */
+struct key_impact_question { /* all borrowed */
     const struct loader *documents;
     const struct document *root, *status; /* the status may have revoked the keys already */
     const struct prefix_policies *policies;
@@ -21,6 +21,6 @@ struct guard_keys_question { /* all borrowed */
 
 /* It reads the versions only if a policy needs one of the keys. An error means that it could not list them, and
  * on_policy has been called even then. */
-MUST_CHECK int guard_keys_check(const struct guard_keys_question *q, struct err *err);
+MUST_CHECK int key_impact_check(const struct key_impact_question *q, struct err *err);
 
 #endif

@@ -1,18 +1,18 @@
-/* guard_keys: first finds the policies that need the keys, and then the versions under those. */
-#include "orchestrator/admin/guard/guard_keys.h"
+/* key_impact: first finds the policies that need the keys, and then the versions under those. */
+#include "orchestrator/admin/change/key_impact.h"
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/guard/guard_versions.h"
 
 struct search {
-    const struct guard_keys_question *question;
+    const struct key_impact_question *question;
     json_t *causes;  /* {POLICY: why it needs the keys} */
     json_t *secrets; /* {SECRET: true} */
 };
 
 /* Workloads that had too few approvers even with these keys lose nothing. `envelope` may be NULL. */
-static struct approver_shortage find_shortage(const struct guard_keys_question *q, const struct document *policy,
+static struct approver_shortage find_shortage(const struct key_impact_question *q, const struct document *policy,
                                               const struct envelope *envelope)
 {
     bool is_listed = false, is_revoked = false;
@@ -33,7 +33,7 @@ static struct approver_shortage find_shortage(const struct guard_keys_question *
 }
 
 /* Nobody knows here which vouchers and builds the workloads present, so any such use counts. */
-static bool has_other_use(const struct guard_keys_question *q, const struct document *policy)
+static bool has_other_use(const struct key_impact_question *q, const struct document *policy)
 {
     for (size_t i = 0; i < q->key_count; i++)
         if (policy_approvers_has_other_use(policy, &q->keys[i]))
@@ -41,7 +41,7 @@ static bool has_other_use(const struct guard_keys_question *q, const struct docu
     return false;
 }
 
-static struct description find_cause(const struct guard_keys_question *q, const struct document *policy)
+static struct description find_cause(const struct key_impact_question *q, const struct document *policy)
 {
     const struct approver_shortage shortage = find_shortage(q, policy, NULL);
     struct description cause = {""};
@@ -57,7 +57,7 @@ static struct description find_cause(const struct guard_keys_question *q, const 
 static int check_version(void *search, const struct document *d, bool is_removed, struct err *err)
 {
     const struct search *s = search;
-    const struct guard_keys_question *q = s->question;
+    const struct key_impact_question *q = s->question;
     const char *name = d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name;
     if (is_removed || json_object_get(s->causes, d->envelope.policy_name) == NULL ||
         json_object_get(s->secrets, name) != NULL)
@@ -77,7 +77,7 @@ static int check_version(void *search, const struct document *d, bool is_removed
     return json_object_set_new(s->secrets, name, json_true()) == 0 ? 0 : err_nomem(err);
 }
 
-int guard_keys_check(const struct guard_keys_question *q, struct err *err)
+int key_impact_check(const struct key_impact_question *q, struct err *err)
 {
     json_auto_t *causes = json_object(), *secrets = json_object();
     for (size_t i = 0; i < q->policies->count; i++) {
