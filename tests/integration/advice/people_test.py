@@ -229,7 +229,7 @@ class People(unittest.TestCase):
             people.choose("has the approver dave", "remove")
 
         with self.subTest("an urgent revocation leaves too few approvers"):
-            net.each(SIGNERS, "remove erin")
+            net.each(SIGNERS, "remove erin --in-policies keep")
             advice = people.advice("can still approve")
             people.choose("can still approve", "revoke")
             self.assertNotEqual(net.opens(name="glass/root").code, 0)

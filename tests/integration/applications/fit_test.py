@@ -86,14 +86,15 @@ class Growth(Fitting):
         self.net.agree("remove web-2 --for shop/")
         self.assertEqual([self.net.can_open("web-2", name) for name in (NAME, "shop/new")], [False, False])
 
-    def step_6_an_edit_by_hand_and_a_halt_name_what_stays_open(self):
+    def step_6_an_edit_by_hand_names_the_old_policy_and_a_halt_includes_it(self):
         net = self.net
         read = self.edit_policy("shop", "/^ *- web-1$/d")
         self.assertRegex(read, "The old policy carol still admits web-1 .*shop/db up to version 1")
         net.do("web-1", f"enroll {net.invitation}")
         net.agree("add --workloads web-1 --for shop/")
 
-        self.assertIn("`enfilade halt policy/carol`", net.do("c1", "halt policy/shop").err)
+        self.assertIn("The policy carol is halted", net.do("c1", "halt policy/shop").out)
+        net.agree_to_plan("--lift-halt policy/carol")
         self.assertEqual(net.put("shop/meanwhile", code=2).out, "", "a halt must not bring the old policy back")
         self.assertIn("is halted", net.attempt("add --fit shop/").err)
         net.agree_to_plan("--lift-halt policy/shop")
@@ -203,7 +204,7 @@ class Skipped(Fitting):
 
     def step_2_it_is_halted(self):
         net = self.net
-        net.do("c1", "halt policy/carol")
+        self.assertIn("`enfilade halt policy/shop`", net.do("c1", "halt policy/carol", code=2).err)
         net.new_workload("soft", has_tpm=False)
         self.assertRegex(net.agree("add --workloads soft --weaker-evidence soft --for shop/")[0], "soft cannot open .*shop/db.*halt is lifted")
         self.follow(section(net.agree_to_plan("--lift-halt policy/carol")[0], "Warnings"))

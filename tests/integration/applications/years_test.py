@@ -51,7 +51,7 @@ class Years(unittest.TestCase):
         policy = json.loads(net.do("bob", "secret show mail/smtp --json").out)["policy"]
         net.learn_owners("web-1")
         read = net.agree("remove team/mail/ --force")[0]
-        self.assertNotIn("still trusts", section(read, "Warnings"))
+        self.assertNotRegex(read, "still trusts|revoked key")
         self.assertTrue(net.can_open("web-1", "mail/smtp"))
         with self.subTest("the description says who keeps access"):
             self.assertIn("go on opening its secrets until `enfilade enroll`", read)

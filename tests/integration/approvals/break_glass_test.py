@@ -186,7 +186,7 @@ class Successors(WithApprovers):
 
     def step_3_replacing_a_person_needs_no_other_team_and_warns_once_for_each_policy(self):
         self.connect("dave", 160)
-        described = one_line(self.net.each(("alice", "dave", "carol"), "add --replace bob=dave"))
+        described = one_line(self.net.each(("alice", "dave", "carol"), "add --replace bob=dave --in-policies keep"))
         self.assertCountEqual(re.findall(r"Policy (\w+) still trusts the key of bob", described), ["backups", "glass", "ivan"])
         self.assertIn("`enfilade add --replace approver/bob=SUCCESSOR --for policy/glass`", described)
 
@@ -218,7 +218,7 @@ class Successors(WithApprovers):
     def step_6_a_new_key_takes_the_old_ones_place_and_only_the_old_one_is_revoked(self):
         self.net.add("dave-2", 163)
         self.net.do("dave-2", f"connect {self.net.invitation} --name dave")
-        self.net.each((*SIGNERS, "dave-2"), "add --replace dave=dave")
+        self.net.each((*SIGNERS, "dave-2"), "add --replace dave=dave --in-policies keep")
         self.assertIn("it lists another key", self.refusal("add --approvers glass/=dave"))
         cure = re.search(r"`enfilade (add [^`]*)`", self.warnings()["glass"])[1]
         self.assertEqual(cure, "add --replace approver/dave=dave --for policy/glass")

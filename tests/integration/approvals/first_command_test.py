@@ -38,7 +38,7 @@ class FirstCommand(unittest.TestCase):
 
         self.assertIn("The approver uma is revoked", w.on("c1", "revoke", "uma").out)
         self.assertIn("add --approver or --member", w.on("c1", "revoke", "frank", code=2).err)
-        self.assertIn("`enfilade revoke --approver frank`", w.on("c1", "revoke", "--member", "frank").err)
+        self.assertIn("repeat this command with --approver", w.on("c1", "revoke", "--member", "frank").out)
         w.on("frank", "approve", "standing", "--secret", "shop/backup", "--uses", 10, "--until", "1h", "--comment", "he is still an approver")
         self.assertEqual(w.on("web-1", *get).out, "value")
         lifted = w.on("c1", "document", "status", "--lift-revocations", "--out", "status.note").err

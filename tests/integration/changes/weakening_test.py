@@ -234,6 +234,8 @@ class Weakening(unittest.TestCase):
         self.typed("remove bob --force")
         self.typed("add --approvers shop/=bob,carol", signers=("carol",))
         self.typed("add --approvers shop/=alice --wait-for-approval shop/=2h")
+        said = self.typed("add --replace bob=dave --in-policies revoke", "dave")
+        self.assertIn("After the revocation, secret shop/db is closed", "".join(section(said, "Secrets")))
 
     def step_4_nodes(self):
         w = self.w
@@ -303,7 +305,7 @@ class Weakening(unittest.TestCase):
             network["workloads"].append(w.described["workloads"][-1])
         w.on("c1", "revoke", "web-3")
         w.on("c1", "revoke", "--member", "bob")
-        w.on("c1", "halt", "policy/carol")
+        w.on("c1", "halt", "policy/carol", code=2)  # the fitted policy stays open
         w.on("c1", "revoke", "n5")
         self.planned("--lift-revocation", "web-3", "--lift-revocation", "bob", "--lift-revocation", "n5", "--lose-log")
         self.planned("--lift-halt", "policy/carol")

@@ -95,7 +95,7 @@ class Sole(unittest.TestCase):
         net.put("glass/root")
         net["carol"].power_off()
         net.new_person("dave")
-        net.agree("add --replace carol=dave", (*REMAINING, "dave"))
+        net.agree("add --replace carol=dave --in-policies keep", (*REMAINING, "dave"))
         people.administrators, people.owner = (*REMAINING, "dave"), "dave"
 
         finding = "policy glass has the approver carol"

@@ -65,7 +65,9 @@ class NewOwners(Case):
         w.connect("ivan")
         w.described["owners"].append({"prefix": "shop/eu/", "holder": "ivan"})
         self.set_owners_of("web-1", "shop/", "shop/eu/")
-        w.change("alice", "bob", "ivan")
+        w.plan("c1", "--allow-outage")
+        w.sign("alice", "bob", "ivan")
+        w.settle()
 
         w.put("ivan", "shop/eu/db", "new")
         self.assertEqual((w.get("shop/eu/db"), w.get("shop/us")), ("former", "former"))

@@ -116,16 +116,15 @@ class Revoked(unittest.TestCase):
         self.assert_refused("frank", "secret", "put", "shop/db")
         self.assertNotIn("example.net/ci", self.findings())
 
-    def step_07_a_name_keeps_its_other_meaning(self):
+    def step_07_a_name_with_another_meaning_needs_an_option(self):
         w = self.w
         w.hosts["runner"] = "client.yaml"
         w.describe("workloads", "ci", fingerprint=w.begin("runner", "enroll", w.invitation, "--name", "ci")["fingerprint"])
         w.change("alice", "bob", planner="alice")
         w.finish("runner")
 
-        done = w.on("c1", "revoke", "ci")
-        self.assertIn("The workload ci is revoked", done.out)
-        self.assertIn("`enfilade revoke --member ci`", done.err)
+        self.assertIn("add --workload or --member", w.on("c1", "revoke", "ci", code=2).err)
+        self.assertIn("The workload ci is revoked", w.on("c1", "revoke", "--workload", "ci").out)
         self.assertNotIn("example.net/ci", self.findings())
         w.on("c1", "document", "status", "--revoke-member", "ci")
         self.assert_refused("ci", "secret", "put", "shop/db")
