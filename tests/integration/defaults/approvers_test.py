@@ -174,7 +174,8 @@ class Defaults(unittest.TestCase):
     def test_a_name_of_two_kinds_is_not_revoked_in_part(self):
         w = self.w
         w.connect("runner")
-        w.describe("workloads", "runner", fingerprint=w.begin("host", "enroll", w.invitation, "--name", "runner", "--tcti", w.tcti("host"))["fingerprint"])
+        request = w.begin("host", "enroll", w.invitation, "--name", "runner", "--tcti", w.tcti("host"))
+        w.describe("workloads", "runner", fingerprint=request["fingerprint"])
         for who in WITH_OWNER:
             w.on(who, "add", "--writers", "shop/=runner", "--workloads", "runner", "--for", "shop/", stdin=adding.lines(w, "runner").encode())
         w.settle()
