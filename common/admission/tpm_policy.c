@@ -1,10 +1,34 @@
 /* tpm_policy: assumes that every factor is met unless it needs the TPM, or names other workloads. */
 #include "common/admission/tpm_policy.h"
 #include "common/base/mutant.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 
-static bool needs_enrolled_tpm(const struct factor *tree)
+static bool is_unusable(const char *name, const struct document *inventory, const struct document *status)
+{
+    struct device d;
+    return revoked_check_device(status, bytes_str(name), NULL) == ERR_REVOKED ||
+           (inventory != NULL && devices_by_id(inventory, bytes_str(name), &d, NULL) == ERR_NOT_FOUND);
+}
+
+/* A removal edits no policy, because it must not wait for an owner. So a policy may list names that nobody has. */
+static bool names_nobody(const struct factor *leaf, const struct document *inventory, const struct document *status)
+{
+    if (leaf->type != &device_name_factor || device_name_is_spiffe(leaf) || mutant("TPM_LIST_GONE"))
+        return false;
+
+    const struct device_name_terms *t = leaf->terms;
+    for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++)
+        if (p->has_star || !is_unusable(p->head, inventory, status))
+            return false;
+    return true;
+}
+
+static bool needs_enrolled_tpm(const struct factor *tree, const struct document *inventory,
+                               const struct document *status)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     const size_t count = factors_leaves(tree, leaves);
@@ -13,13 +37,18 @@ static bool needs_enrolled_tpm(const struct factor *tree)
     for (size_t i = 0; i < count; i++)
         if (evidence_of(leaves[i]) == NULL || evidence_allows_guests(leaves[i]))
             met_without |= UINT64_C(1) << i;
+
+    /* Each name is a search of the inventory, which most policies do not need. */
+    for (size_t i = 0; i < count && factors_hold(tree, met_without); i++)
+        if (names_nobody(leaves[i], inventory, status))
+            met_without &= ~(UINT64_C(1) << i);
     return !factors_hold(tree, met_without);
 }
 
-bool tpm_policy_is_checked(const struct policy *p)
+bool tpm_policy_is_checked(const struct policy *p, const struct document *inventory, const struct document *status)
 {
     for (size_t i = 0; i < p->stage_count; i++)
-        if (!needs_enrolled_tpm(&p->stages[i].factors))
+        if (!needs_enrolled_tpm(&p->stages[i].factors, inventory, status))
             return false;
     return true;
 }

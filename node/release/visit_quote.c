@@ -14,7 +14,8 @@ void visit_quote_keep(void *visit, const struct appraise_evidence *e, const stru
 static enum tpm_check_attempt next_attempt(const struct visit *v)
 {
     const struct policy *p = &v->policy->policy;
-    const bool is_omitted = v->device != NULL && !tpm_policy_may_admit(p, v->device->id) && tpm_policy_is_checked(p);
+    const bool is_omitted = v->device != NULL && !tpm_policy_may_admit(p, v->device->id) &&
+                            tpm_policy_is_checked(p, v->inventory, v->status);
     if (is_omitted || v->handover.has_timed_out)
         return TPM_ATTEMPT_UNLISTED;
     return v->has_been_refused ? TPM_ATTEMPT_LAST : TPM_ATTEMPT_FIRST;

@@ -40,16 +40,19 @@ static int compare_keys(const void *a, const void *b)
     return memcmp(a, b, HASH_LEN);
 }
 
-static enum tpm_list_kind kind_of(const struct document *policy)
+static enum tpm_list_kind kind_of(const struct shelf *s, const struct document *policy)
 {
     if (policy == NULL)
         return mutant("TPM_LIST_MISSING") ? TPM_LIST_UNCHECKED : TPM_LIST_MISSING;
-    return tpm_policy_is_checked(&policy->policy) ? TPM_LIST_CHECKED : TPM_LIST_UNCHECKED;
+
+    const bool is_checked = tpm_policy_is_checked(&policy->policy, shelf_inventory(s), shelf_status(s));
+    return is_checked ? TPM_LIST_CHECKED : TPM_LIST_UNCHECKED;
 }
 
-static void put_policy(const char *name, const struct document *policy, const struct tpm_list *l, struct buf *out)
+static void put_policy(const struct shelf *s, const char *name, const struct document *policy, const struct tpm_list *l,
+                       struct buf *out)
 {
-    const enum tpm_list_kind kind = kind_of(policy);
+    const enum tpm_list_kind kind = kind_of(s, policy);
     put_name(name, out);
     buf_u8(out, (uint8_t)kind);
 
@@ -80,7 +83,7 @@ static uint32_t put_policies(const struct shelf *s, const char *node, uint64_t n
         if (policy != NULL && policy->expires_ms <= now_ms && !mutant("TPM_LIST_ENDED"))
             continue;
 
-        put_policy(e->name, policy, l, out);
+        put_policy(s, e->name, policy, l, out);
         count++;
     }
     return count;

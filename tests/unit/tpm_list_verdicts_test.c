@@ -313,7 +313,7 @@ static void the_callers_meet_each_factor(void **state)
                             passes_a_template(&p->policy, &h.workloads[3].device);
         if (is_met != is_exact(p))
             fail_msg("%s is%s met", leaves[i], is_met ? "" : " not");
-        assert_int_equal(tpm_policy_is_checked(&p->policy), str_equal(leaves[i], QUOTE) || !is_met);
+        assert_int_equal(tpm_policy_is_checked(&p->policy, NULL, NULL), str_equal(leaves[i], QUOTE) || !is_met);
     }
     history_done(&h);
 }

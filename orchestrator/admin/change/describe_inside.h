@@ -42,6 +42,7 @@ bool describe_policy_needs_conditions(const struct change *c, const struct chang
 /* In the next three, `c` is NULL for a document that is already published. */
 MUST_CHECK int describe_roster(const struct change *c, const struct change_document *d, struct change_words *w,
                                struct err *err);
+void describe_policy_unchecked(const struct document *policy, struct change_words *w); /* by tokend, from now on */
 MUST_CHECK int describe_policy(const struct change *c, const struct change_document *d, struct change_words *w,
                                struct err *err);
 /* `before` is NULL for a new node. Errors: ERR_DOCUMENTS, and those of key_attestation_verify. */

@@ -187,13 +187,12 @@ static void describe_claim(const struct document *policy, struct change_words *w
         change_words_add(w, WORDS_CHANGES, "Policy %s no longer says which names it serves.", policy->name);
 }
 
-static void describe_tpm_check(const struct change_document *d, struct change_words *w)
+void describe_policy_unchecked(const struct document *policy, struct change_words *w)
 {
-    if (tpm_policy_is_checked(&d->before->policy) && !tpm_policy_is_checked(&d->next->policy))
-        change_words_add(w, WORDS_WEAKER,
-                         "The TPM check no longer protects any secret of policy %s, because a stage can be passed "
-                         "without an enrolled TPM.",
-                         d->next->name);
+    change_words_add(w, WORDS_WEAKER,
+                     "The TPM check no longer protects any secret of policy %s, because a stage can be passed "
+                     "without an enrolled TPM.",
+                     policy->name);
 }
 
 bool describe_policy_needs_conditions(const struct change *c, const struct change_document *d)
@@ -213,8 +212,9 @@ int describe_policy(const struct change *c, const struct change_document *d, str
     w->edits_unaccepted_policy |= is_edited && reason != NULL;
     if (!policy_prefix_is_same(reason == NULL ? d->before : NULL, d->next))
         describe_claim(d->next, w);
-    if (is_edited)
-        describe_tpm_check(d, w);
+    if (is_edited && tpm_policy_is_checked(&d->before->policy, NULL, NULL) &&
+        !tpm_policy_is_checked(&d->next->policy, NULL, NULL))
+        describe_policy_unchecked(d->next, w);
     if (is_edited && !w->is_short)
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)

@@ -64,12 +64,16 @@ static void each_unprotected(const struct survey *s, const struct document *enve
     }
 }
 
+static bool is_checked(const struct survey *s, const struct policy *p)
+{
+    return tpm_policy_is_checked(p, shelf_inventory(s->remote->shelf), s->status);
+}
+
 static bool is_protected(const struct survey *s, const struct document *envelope, const struct policy *p)
 {
     struct access_names others = {.count = 0};
     each_unprotected(s, envelope, access_names_add, &others);
-    return tpm_policy_is_checked(p) && are_shares_protected(s, &envelope->envelope) &&
-           (!is_key(envelope) || others.count == 0);
+    return is_checked(s, p) && are_shares_protected(s, &envelope->envelope) && (!is_key(envelope) || others.count == 0);
 }
 
 void protection_write(const struct survey *s, const struct document *envelope, const struct policy *p, struct buf *out)
@@ -83,7 +87,7 @@ void protection_write(const struct survey *s, const struct document *envelope, c
             out,
             "  The TPM check protects it, unless its value was ever under a policy that did not demand an enrolled "
             "TPM, or had shares on further nodes that do not enforce the check. The nodes report this themselves.\n");
-    else if (!tpm_policy_is_checked(p))
+    else if (!is_checked(s, p))
         buf_printf(out, "  It is not protected, because a stage of policy %s can be passed without an enrolled TPM.\n",
                    p->name);
     else if (others.count > 0)
@@ -104,7 +108,7 @@ void protection_write_json(const struct survey *s, const struct document *envelo
 {
     json_open(j, "tpm_check", '{');
     json_flag(j, "protected", is_protected(s, envelope, p));
-    json_flag(j, "policy_checked", tpm_policy_is_checked(p));
+    json_flag(j, "policy_checked", is_checked(s, p));
     json_open(j, "not_enforcing", '[');
     each_unprotected(s, envelope, write_name_json, j);
     json_close(j, ']');

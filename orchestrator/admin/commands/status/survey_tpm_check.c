@@ -8,7 +8,7 @@ static bool has_checked_policy(const struct survey *s)
 {
     for (size_t i = 0; s->status != NULL && i < s->status->status.document_count; i++) {
         const struct document *policy = shelf_policy_of_entry(s->remote->shelf, &s->status->status.documents[i]);
-        if (policy != NULL && tpm_policy_is_checked(&policy->policy))
+        if (policy != NULL && tpm_policy_is_checked(&policy->policy, s->network.inventory, s->status))
             return true;
     }
     return false;
