@@ -1,5 +1,6 @@
 /* access_workloads: evaluates the factor trees with and without the workload's name. */
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "common/base/prefix.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/factors/approvals.h"
@@ -17,6 +18,7 @@ struct caller {
     const char *secret_name; /* NULL for any secret */
     const json_t *pcrs;
     bool needs_certainty;         /* evidence counts only if `pcrs` alone meets it */
+    const uint32_t *less_than;    /* unless NULL, evidence counts only if it lists a part of these PCRs */
     access_workloads_lacks lacks; /* NULL: every approval is given */
     void *arg;
 };
@@ -47,6 +49,22 @@ static bool may_have_evidence(const struct caller *c, const struct reference *wa
     return want->builds == NULL || !c->needs_certainty;
 }
 
+static bool lists_part_of(const struct reference *want, uint32_t pcrs)
+{
+    if (want->known == NULL || !str_equal(want->format, "tpm2") || want->builds != NULL)
+        return false;
+
+    uint32_t listed = 0;
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
+        for (size_t k = 0; k < want->terms[i].count; k++) {
+            if (str_starts_with(want->known->rules[i].key, "pcrs_")) /* another bank */
+                return false;
+            if (str_equal(want->known->rules[i].key, "pcrs"))
+                listed |= UINT32_C(1) << want->terms[i].lists[k].index;
+        }
+    return listed != pcrs && (listed & ~pcrs) == 0;
+}
+
 static bool may_own(const struct own_secrets_terms *t, const struct caller *c)
 {
     const struct own_secrets_caller only = own_secrets_caller(t, c->secret_name);
@@ -62,6 +80,9 @@ static bool may_meet(const struct factor *leaf, const void *arg)
         return false;
     if (own_secrets_of(leaf) != NULL && c->secret_name != NULL)
         return may_own(leaf->terms, c);
+
+    if (c->less_than != NULL && leaf->type == &evidence_factor && !lists_part_of(leaf->terms, *c->less_than))
+        return false;
 
     const bool compares_evidence = c->pcrs != NULL || c->needs_certainty;
     if (compares_evidence && leaf->type == &evidence_factor && !may_have_evidence(c, leaf->terms))
@@ -110,6 +131,11 @@ enum access_match access_workloads_match(const struct policy *p, const struct de
 
     caller.needs_certainty = true;
     return admits(p, NULL, caller) ? MATCH_ADMITTED : MATCH_UNKNOWN;
+}
+
+bool access_workloads_passes_with_less(const struct policy *p, const struct device *d, uint32_t pcrs)
+{
+    return admits(p, NULL, (struct caller){.device = d, .uses_name = true, .less_than = &pcrs});
 }
 
 struct listing {

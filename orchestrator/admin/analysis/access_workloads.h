@@ -36,6 +36,10 @@ struct json_t;
 /* `pcrs` has the values that are known of the workload, like {"pcrs.7": HEX}. It may be NULL. */
 enum access_match access_workloads_match(const struct policy *p, const struct device *d, const struct json_t *pcrs);
 
+/* Can the workload pass without evidence, or with a quote of only some of these PCRs? `pcrs` has a bit for each PCR of
+ * the SHA-256 bank. A factor with `builds` or `pcr11_keys`, or for other evidence, never counts as less. */
+bool access_workloads_passes_with_less(const struct policy *p, const struct device *d, uint32_t pcrs);
+
 typedef void (*access_workloads_visit)(void *arg, const char *name);
 /* Visits the admitted workloads that are not revoked. Returns false if a part of the inventory is missing. */
 bool access_workloads_each(const struct access_network *n, const struct policy *p, const struct envelope *envelope,

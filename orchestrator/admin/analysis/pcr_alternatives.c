@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/factors/device.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/cli/description.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -453,13 +454,19 @@ static json_t *copy_conditions(struct entry *n, json_t *alternative, enum fit *b
     return json_incref(conditions);
 }
 
+/* A workload that gets its first TPM is checked like the others that have one. */
+static bool is_own_model(const struct entry *n, json_t *alternative)
+{
+    return names_workload(alternative, n->edit.workload) && (!n->newcomer->replaces || has_tpm_factor(alternative));
+}
+
 /* The alternatives that name the workload must give the same copy, or else all that check a TPM, or else all that
  * select hosts. So one workload without a TPM sets no example for the next. Returns the copy or NULL. */
 static json_t *agreed_conditions(struct entry *n, const json_t *any, enum fit *best)
 {
     bool is_named = false, checks_tpm = false;
     for (size_t i = 0; i < json_array_size(any); i++) {
-        is_named |= names_workload(json_array_get(any, i), n->edit.workload);
+        is_named |= is_own_model(n, json_array_get(any, i));
         checks_tpm |= has_tpm_factor(json_array_get(any, i)) && !mutant("ENTER_EXCEPTION");
     }
 
@@ -467,7 +474,7 @@ static json_t *agreed_conditions(struct entry *n, const json_t *any, enum fit *b
     for (size_t i = 0; i < json_array_size(any); i++) {
         json_t *alternative = json_array_get(any, i);
         const bool is_example = checks_tpm ? has_tpm_factor(alternative) : selects_hosts(alternative);
-        const bool is_model = is_named ? names_workload(alternative, n->edit.workload) : is_example;
+        const bool is_model = is_named ? is_own_model(n, alternative) : is_example;
         if (!is_model)
             continue;
 
@@ -492,6 +499,39 @@ static void remove_names(const struct entry *n, json_t *any)
     }
 }
 
+/* Do these `conditions` have all others of the alternative, and a TPM where it has none, or further PCRs? */
+static bool is_weaker(const struct entry *n, json_t *alternative, const json_t *conditions)
+{
+    const uint32_t pcrs = pcr_factors_bits(n->edit.values);
+    json_auto_t *own = without_names(json_object_get(alternative, "all"), names_of(alternative));
+    for (size_t i = 0; i < json_array_size(own); i++) {
+        json_t *condition = json_array_get(own, i), *evidence = json_object_get(condition, "evidence");
+        const uint32_t listed = pcr_factors_listed(evidence);
+        const bool lists_part = listed != pcrs && (listed & ~pcrs) == 0 && signed_pcrs(evidence) == 0;
+        if (has_tpm_factor(condition) ? !lists_part : !policy_body_list_has(conditions, condition))
+            return false;
+    }
+    return true;
+}
+
+/* Returns whether the workload has left any alternative. */
+static bool leave_weaker(const struct entry *n, json_t *any, const json_t *conditions)
+{
+    bool has_left = false;
+    for (size_t i = json_array_size(any); i-- > 0;) {
+        json_t *names = names_of(json_array_get(any, i));
+        const size_t index = find_name(names, n->edit.workload);
+        if (index == SIZE_MAX || !is_weaker(n, json_array_get(any, i), conditions))
+            continue;
+
+        has_left = true;
+        (void)json_array_remove(names, index);
+        if (json_array_size(names) == 0)
+            (void)json_array_remove(any, i);
+    }
+    return has_left;
+}
+
 static int enter_list(struct entry *n, json_t *any, struct err *err)
 {
     struct edit *e = &n->edit;
@@ -511,7 +551,9 @@ static int enter_list(struct entry *n, json_t *any, struct err *err)
                        "it pins %s, which the workload has not reported. Run `enfilade enroll` there again, and list "
                        "all pinned PCRs with --pcrs",
                        e->lacking.text);
-    if (fit == FIT_ADMITS)
+
+    const bool needs_entry = n->newcomer->replaces ? leave_weaker(n, any, conditions) : fit != FIT_ADMITS;
+    if (!needs_entry)
         return 0;
 
     if (n->newcomer->must_leave != NULL)
@@ -572,10 +614,10 @@ int pcr_alternatives_enter(json_t *policy, const struct pcr_newcomer *newcomer, 
     const bool has_evidence = mentions(stages, "evidence");
     for (size_t i = 0; i < json_array_size(stages); i++) {
         json_t *stage = json_array_get(stages, i), *factors = json_object_get(stage, "factors");
-        if (!selects_hosts(factors))
+        n.adds_evidence = !has_evidence || has_tpm_factor(factors);
+        if (!selects_hosts(factors) || (newcomer->replaces && !n.adds_evidence))
             continue;
 
-        n.adds_evidence = !has_evidence || has_tpm_factor(factors);
         n.edit.has_failed |= !pcr_factors_join_lists(stage);
         TRY(enter_factor(&n, factors, err));
         n.edit.has_failed |= !pcr_factors_split_list(stage);

@@ -30,6 +30,7 @@ struct pcr_newcomer {
     json_t *values;     /* empty without a TPM; a value may also be a list */
     json_t *source;     /* NULL, or the factor that has these values elsewhere; its other keys are added */
     bool may_be_weaker; /* it may lack a TPM, or PCRs that the policy pins for the others */
+    bool replaces;      /* it enters only in place of alternatives that name it, and check no TPM or fewer PCRs */
     /* Unless this is NULL, the stages that change lose the names that it selects. */
     bool (*must_leave)(const void *arg, const char *name);
     const void *arg;

@@ -200,6 +200,24 @@ uint32_t pcr_factors_listed(json_t *evidence)
     return bits;
 }
 
+uint32_t pcr_factors_bits(json_t *values)
+{
+    uint32_t bits = 0;
+    for (EACH_MEMBER(i, values))
+        bits |= PCR_BIT(strtoul(strchr(json_object_iter_key(i), '.') + 1, NULL, 10) % PCR_COUNT);
+    return bits;
+}
+
+json_t *pcr_factors_fewest(const json_t *list)
+{
+    json_t *fewest = json_array_get(list, 0);
+    for (size_t i = 1; i < json_array_size(list); i++)
+        if (__builtin_popcount(pcr_factors_listed(json_array_get(list, i))) <
+            __builtin_popcount(pcr_factors_listed(fewest)))
+            fewest = json_array_get(list, i);
+    return fewest;
+}
+
 /* Returns a bit for each PCR of a factor that has only the keys `format` and `pcrs`. */
 static uint32_t exact_pcrs(json_t *evidence)
 {

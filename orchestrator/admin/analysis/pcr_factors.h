@@ -29,7 +29,9 @@ json_t *pcr_factors_stages(json_t *policy);
 /* Lists the evidence factors of format tpm2. `stage` may be NULL. */
 void pcr_factors_list(json_t *stage, struct pcr_factors *ret);
 bool pcr_factors_is_for(const struct pcr_factor *f, const char *workload);
-uint32_t pcr_factors_listed(json_t *evidence); /* a bit for each PCR of the SHA-256 bank */
+uint32_t pcr_factors_listed(json_t *evidence);  /* a bit for each PCR of the SHA-256 bank */
+uint32_t pcr_factors_bits(json_t *values);      /* the same for values like {"pcrs.7": HEX} */
+json_t *pcr_factors_fewest(const json_t *list); /* the `evidence` object that lists the fewest PCRs, or NULL */
 /* Returns a bit for each PCR that both `evidence` objects list, and for which `now` has a value that `was` lacks. */
 uint32_t pcr_factors_changed(json_t *was, json_t *now);
 

@@ -215,6 +215,17 @@ const struct root_owner *prefix_policies_prefix_of(const struct prefix_policies 
     return NULL;
 }
 
+struct description prefix_policies_target(const struct prefix_policies *s, const struct document *policy)
+{
+    const struct root_owner *o = prefix_policies_prefix_of(s, policy);
+    struct description text = {""};
+    if (o != NULL && o->prefix[0] != '\0')
+        description_add(&text, "", "%s", o->prefix);
+    else
+        description_add(&text, "", "policy/%s", policy->name);
+    return text;
+}
+
 bool prefix_policies_is_further(const struct prefix_policies *s, const struct prefix_policy *p,
                                 const uint8_t key[ED25519_PUBLIC_LEN])
 {

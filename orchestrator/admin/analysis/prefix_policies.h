@@ -15,6 +15,7 @@
 
 #include "common/documents/shelf.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
+#include "orchestrator/cli/description.h"
 
 struct prefix_policy {
     const struct document *document;
@@ -55,6 +56,8 @@ const struct document *prefix_policies_own(const struct prefix_policies *s, cons
 bool prefix_policies_is_old(const struct prefix_policies *s, const struct document *policy, const struct root_owner *o);
 /* Returns the prefix whose own or old policy this is, or NULL. `policy` is one of the set's, or NULL. */
 const struct root_owner *prefix_policies_prefix_of(const struct prefix_policies *s, const struct document *policy);
+/* Returns the word for `add --for` that reaches the policy: its prefix, or else policy/NAME. */
+struct description prefix_policies_target(const struct prefix_policies *s, const struct document *policy);
 /* Is this a policy of that key which belongs to none of its prefixes, and claims none? */
 bool prefix_policies_is_further(const struct prefix_policies *s, const struct prefix_policy *p,
                                 const uint8_t key[ED25519_PUBLIC_LEN]);

@@ -53,6 +53,7 @@ target_sources(enf_admin PRIVATE
   describe_root.c
   describe_short.c
   describe_signers.c
+  describe_stricter.c
   describe_teams.c
   describe_workloads.c
   own_removal.c

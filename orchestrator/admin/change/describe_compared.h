@@ -56,6 +56,16 @@ void describe_new_values(const struct compared *k, struct change_words *w);
 void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w);
 /* Returns the name of another policy in force that has the same PCR values for this workload, or NULL. */
 const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload);
+/* Returns policy_entries_list for that side. The result is borrowed. */
+json_t *describe_evidence_entries(struct compared_policy *p, enum side side);
+
+/* ---- describe_stricter.c */
+
+/* Does the policy name this workload, and stop admitting it without a TPM or with fewer PCRs? */
+bool describe_stricter_applies(struct compared_policy *p, const char *workload);
+/* `stricter` has {WORKLOAD: []} for those whose first TPM the inventory gains. It gets {WORKLOAD: [POLICY, the bits of
+ * its PCRs]} for those that a policy checks more strictly. */
+void describe_stricter(const struct compared *k, json_t *stricter, struct change_words *w);
 
 /* ---- describe_approvers.c */
 

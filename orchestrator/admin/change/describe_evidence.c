@@ -1,6 +1,7 @@
 /* describe_evidence: compares the TPM factors that two versions of a policy have for each workload that they name. */
 #include "common/base/prefix.h"
 #include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -9,7 +10,7 @@
 #include "orchestrator/admin/change/describe_compared.h"
 #include <string.h>
 
-static json_t *entries_of(struct compared_policy *p, enum side side)
+json_t *describe_evidence_entries(struct compared_policy *p, enum side side)
 {
     if (p->entries[side] == NULL)
         p->entries[side] = policy_entries_list(p->version[side]);
@@ -23,8 +24,8 @@ const char *describe_evidence_source(const struct compared *k, struct compared_p
         if (other == p || source == NULL || !bytes_contain(source->text, workload))
             continue;
 
-        const json_t *theirs = json_object_get(entries_of(other, BEFORE), workload);
-        const json_t *ours = json_object_get(entries_of(p, AFTER), workload);
+        const json_t *theirs = json_object_get(describe_evidence_entries(other, BEFORE), workload);
+        const json_t *ours = json_object_get(describe_evidence_entries(p, AFTER), workload);
         if (json_array_size(ours) > 0 && policy_entries_have_same_pcrs(ours, theirs))
             return source->name;
     }
@@ -70,8 +71,21 @@ static bool has_new_values(const json_t *was, const json_t *is)
     return json_is_null(is) && !json_is_null(was);
 }
 
+/* A stricter entry may also have another value for a PCR that was checked before. */
+static bool only_narrows(struct compared_policy *p, const char *workload, const json_t *was, const json_t *is)
+{
+    for (size_t i = 0; i < json_array_size(is); i++) {
+        bool was_accepted = !needs_evidence(p->version[BEFORE], workload);
+        for (size_t n = 0; n < json_array_size(was); n++)
+            was_accepted |= pcr_factors_changed(json_array_get(was, n), json_array_get(is, i)) == 0;
+        if (!was_accepted)
+            return false;
+    }
+    return describe_stricter_applies(p, workload);
+}
+
 struct findings {
-    struct access_names unchecked, unchecked_revoked, checked_less;
+    struct access_names unchecked, checked_less;
     json_t *copied; /* the workloads whose values come from another policy, in groups that get one sentence each */
     bool has_enrolled_values, has_further_values; /* the latter for a workload that the policy named before */
 };
@@ -79,33 +93,36 @@ struct findings {
 static void compare_entry(const struct compared *k, struct compared_policy *p, const char *workload,
                           struct findings *found, struct change_words *w)
 {
-    const json_t *was = json_object_get(entries_of(p, BEFORE), workload);
-    const json_t *is = json_object_get(entries_of(p, AFTER), workload);
+    const json_t *was = json_object_get(describe_evidence_entries(p, BEFORE), workload);
+    const json_t *is = json_object_get(describe_evidence_entries(p, AFTER), workload);
     if (was != NULL && !w->is_short) /* each changed condition has its own line */
         return;
 
     const struct document *status = k->network[AFTER].status;
-    const bool is_revoked = status != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(workload));
+    if (revoked_check_device(status, bytes_str(workload), NULL) == ERR_REVOKED) /* a lift describes what it gains */
+        return;
+
     const bool was_unchecked = was != NULL && !needs_evidence(p->version[BEFORE], workload);
     if (!was_unchecked && !needs_evidence(p->version[AFTER], workload) && could_be_checked(k, p, workload))
-        access_names_add(is_revoked ? &found->unchecked_revoked : &found->unchecked, workload);
+        access_names_add(&found->unchecked, workload);
     if (!has_new_values(was, is))
         return;
 
     const uint32_t listed = pcr_factors_listed(json_array_get(is, json_array_size(is) - 1));
-    if (json_array_size(is) > 0 && demands_more(entries_of(p, BEFORE), listed))
+    if (json_array_size(is) > 0 && demands_more(describe_evidence_entries(p, BEFORE), listed))
         access_names_add(&found->checked_less, workload);
 
     const char *source = describe_evidence_source(k, p, workload);
+    const bool is_further = was != NULL && !only_narrows(p, workload, was, is);
     found->has_enrolled_values |= source == NULL;
-    found->has_further_values |= source == NULL && was != NULL;
+    found->has_further_values |= source == NULL && is_further;
     if (source == NULL)
         return;
 
     struct description key = {""};
-    description_add(&key, "", "%s %d %d %s", source, was != NULL, is_revoked, w->is_grouped ? "" : workload);
-    json_auto_t *part = json_pack("{s{sssbsbs{sb}}}", key.text, "source", source, "was_named", was != NULL,
-                                  "is_revoked", is_revoked, "workloads", workload, true);
+    description_add(&key, "", "%s %d %s", source, is_further, w->is_grouped ? "" : workload);
+    json_auto_t *part =
+        json_pack("{s{sssbs{sb}}}", key.text, "source", source, "is_further", is_further, "workloads", workload, true);
     w->lines[WORDS_ACCESS].failed |= json_object_update_recursive(found->copied, part) != 0;
 }
 
@@ -114,26 +131,23 @@ static void describe_copied(const char *policy, const json_t *group, struct chan
     json_t *workloads = json_object_get(group, "workloads");
     json_auto_t *names = change_words_list(workloads, " and ");
     const bool is_one = json_object_size(workloads) == 1;
-    struct description remark = {""};
-    if (json_is_true(json_object_get(group, "is_revoked")))
-        description_add(&remark, "", " That has no effect, because the %s removed or revoked.",
-                        is_one ? "workload is" : "workloads are");
 
     w->lines[WORDS_ACCESS].failed |= names == NULL;
-    change_words_add(w, json_is_true(json_object_get(group, "was_named")) ? WORDS_WEAKER : WORDS_ACCESS,
-                     "Policy %s accepts %s with the PCR values that policy %s has for %s.%s", policy,
+    change_words_add(w, json_is_true(json_object_get(group, "is_further")) ? WORDS_WEAKER : WORDS_ACCESS,
+                     "Policy %s accepts %s with the PCR values that policy %s has for %s.", policy,
                      names != NULL ? json_string_value(names) : "", json_string_value(json_object_get(group, "source")),
-                     is_one ? "it" : "them", remark.text);
+                     is_one ? "it" : "them");
 }
 
 void describe_evidence(const struct compared *k, struct compared_policy *p, struct change_words *w)
 {
     json_auto_t *copied = json_object();
     struct findings found = {.copied = copied};
-    json_t *entries = entries_of(p, AFTER);
+    json_t *entries = describe_evidence_entries(p, AFTER);
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
-        const bool is_old = json_equal(json_object_get(entries_of(p, BEFORE), name), json_object_iter_value(i)) != 0;
+        const bool is_old =
+            json_equal(json_object_get(describe_evidence_entries(p, BEFORE), name), json_object_iter_value(i)) != 0;
         if (!is_old && !str_equal(name, PRECHECK_NOBODY) && !str_equal(name, PRECHECK_NOBODY_ELSE))
             compare_entry(k, p, name, &found, w);
     }
@@ -146,11 +160,6 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
                          "Policy %s admits %s without checking a TPM or other evidence, so a copy of the workload's "
                          "key file is enough.",
                          policy, access_names_describe(&found.unchecked).text);
-    if (found.unchecked_revoked.count > 0)
-        change_words_add(w, WORDS_WEAKER,
-                         "Policy %s accepts %s without checking a TPM or other evidence. That has no effect, because "
-                         "the workload is removed or revoked.",
-                         policy, access_names_describe(&found.unchecked_revoked).text);
     if (found.checked_less.count > 0)
         change_words_add(w, WORDS_WEAKER, "Policy %s checks fewer PCRs of %s than of its other workloads.", policy,
                          access_names_describe(&found.checked_less).text);

@@ -5,6 +5,7 @@
 #include "common/factors/quota.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
@@ -141,7 +142,7 @@ static void describe_excluded(const struct access_names *excluded, const json_t 
                      excluded->count > 1 ? " for the first of them" : "");
 }
 
-static void describe_edit(const struct compared_policy *old, const struct compared_policy *own, const char *prefix,
+static void describe_edit(struct compared_policy *old, const struct compared_policy *own, const char *prefix,
                           struct change_words *w)
 {
     json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
@@ -149,7 +150,12 @@ static void describe_edit(const struct compared_policy *old, const struct compar
     const bool is_lifted = old->version[BEFORE] == NULL; /* it has missed what happened during its halt */
     const struct access_names remaining = list_remaining(had, has, stays),
                               excluded = list_gaining(is_lifted ? NULL : had, has, stays);
-    const struct access_names included = list_gaining(was, stays, NULL);
+    json_auto_t *widened = json_copy(stays);
+    for (EACH_MEMBER(i, stays))
+        if (describe_stricter_applies(old, json_object_iter_key(i)))
+            (void)json_object_del(widened, json_object_iter_key(i));
+
+    const struct access_names included = list_gaining(was, widened, NULL);
     const struct description versions = describe_versions(old->old_versions, prefix);
     const char *name = old->version[AFTER]->name;
 
@@ -236,7 +242,8 @@ static void describe_halted(const struct compared *k, struct change_words *w)
         const struct policy_prefix claim = policy_prefix_of(old);
         const struct compared_policy *own = find_own(k, AFTER, claim.text);
         json_auto_t *had = policy_entries_list(own->version[BEFORE]), *has = policy_entries_list(own->version[AFTER]);
-        json_auto_t *stays = policy_entries_list(old);
+        const struct document *edited = change_find(k->change, k->change->phase_count, DOCUMENT_POLICY, old->name);
+        json_auto_t *stays = policy_entries_list(edited != NULL ? edited : old);
         const struct access_names excluded = list_gaining(had, has, stays);
         if (excluded.count > 0)
             describe_excluded(&excluded, has, own->version[AFTER], old->name,
@@ -244,10 +251,32 @@ static void describe_halted(const struct compared *k, struct change_words *w)
     }
 }
 
+/* A fit leaves out the revoked workloads, so lifting a revocation brings back only the versions from before it. */
+static void describe_returned(const struct compared *k, const struct document *old, struct change_words *w)
+{
+    const struct policy_prefix claim = policy_prefix_of(old);
+    const struct compared_policy *own = claim.is_old ? find_own(k, AFTER, claim.text) : NULL;
+    if (own == NULL || !change_has_edit(k->change, CHANGE_LIFT_DEVICE, NULL))
+        return;
+
+    json_auto_t *entries = policy_entries_list(old);
+    for (EACH_MEMBER(i, entries)) {
+        const char *name = json_object_iter_key(i);
+        if (change_has_edit(k->change, CHANGE_LIFT_DEVICE, name) &&
+            policy_devices_admission(own->version[AFTER], name) == DEVICE_REFUSED)
+            change_words_add(w, WORDS_AFTERWARDS,
+                             "%s opens only what is under the old policy %s. For newer values, run `enfilade add "
+                             "--workloads %s --for %s`.",
+                             name, old->name, name,
+                             prefix_policies_target(&k->in_force[AFTER], own->version[AFTER]).text);
+    }
+}
+
 void describe_old_policies(const struct compared *k, struct change_words *w)
 {
     describe_halted(k, w);
-    for (const struct compared_policy *old = k->policies; old != NULL && old < k->policies + k->policy_count; old++) {
+    for (struct compared_policy *old = k->policies; old != NULL && old < k->policies + k->policy_count; old++) {
+        describe_returned(k, old->version[AFTER], w);
         if (old->version[AFTER] == NULL || !describe_old_policy_is_affected(k, old->version[AFTER]->name))
             continue;
 

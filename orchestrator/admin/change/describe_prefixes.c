@@ -174,9 +174,7 @@ static void describe_prefix_for_put(const struct compared *k, const struct root_
     const struct prefix_policies *before = &k->in_force[BEFORE], *after = &k->in_force[AFTER];
     const bool is_new = !root_owner_has_key(prefix_policies_find_prefix(before, o->prefix), o->key.public);
     if (is_new && count_policies(after, o->key.public) == 1 && prefix_policies_own(after, o) == NULL)
-        change_words_add(w, WORDS_WARNINGS,
-                         "The names %s* have no policy of their own, so `put` needs --policy. Release 0.7 or earlier "
-                         "takes the policy of another prefix instead, and its workloads can then open the secret.",
+        change_words_add(w, WORDS_WARNINGS, "The names %s* have no policy of their own, so `put` needs --policy.",
                          o->prefix);
 }
 

@@ -1,6 +1,7 @@
 /* describe_workloads: says which workloads gain and lose which prefixes.
  *
  * A workload gains a prefix if a policy newly admits it, or if a policy that admits it newly protects that prefix. */
+#include "common/admission/tpm_policy.h"
 #include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
@@ -14,6 +15,7 @@
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_compared.h"
+#include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/change/describe_pcrs.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include <stdlib.h>
@@ -33,6 +35,7 @@ struct comparison {
     struct change_document inventories; /* from change_rows_compared */
     struct difference *differences;     /* for each policy */
     struct access_names unused;         /* new workloads that no policy admits */
+    json_t *stricter;                   /* for describe_stricter */
     struct posted_requests requests;
 };
 
@@ -87,6 +90,11 @@ static bool has_other_prefixes(const struct compared_policy *p)
     return !json_equal(p->prefixes[BEFORE], p->prefixes[AFTER]);
 }
 
+static bool has_tpm(const struct device *d)
+{
+    return !bytes_is_zero(BYTES_OF(d->ak_hash));
+}
+
 /* `before` and `after` are NULL where the workload is not enrolled. */
 static void compare_workload(struct comparison *k, const char *name, const struct device *before,
                              const struct device *after)
@@ -100,6 +108,9 @@ static void compare_workload(struct comparison *k, const char *name, const struc
         after = NULL;
     if (change_has_edit(both->change, CHANGE_REVOKE_DEVICE, name))
         after = NULL;
+
+    if (before != NULL && after != NULL && has_tpm(after) && !has_tpm(before))
+        (void)json_object_set_new(k->stricter, name, json_array());
 
     bool is_used = false;
     const bool is_same = before != NULL && after != NULL && hash_equal(before->ak_hash, after->ak_hash);
@@ -408,6 +419,21 @@ static void describe_further_signers(const struct compared_policy *p, struct cha
                              json_object_iter_key(i), p->version[AFTER]->name);
 }
 
+static bool is_checked(const struct compared *both, const struct compared_policy *p, enum side side)
+{
+    return tpm_policy_is_checked(&p->version[side]->policy, both->network[side].inventory, both->network[side].status);
+}
+
+/* describe_policy judges only the text, in which the name of a removed workload without a TPM still counts. Lifting
+ * its revocation, or enrolling another under that name, ends the protection without any edit. */
+static void describe_returning_name(const struct compared *both, const struct compared_policy *p,
+                                    struct change_words *w)
+{
+    if (!tpm_policy_is_checked(&p->version[BEFORE]->policy, NULL, NULL) && is_checked(both, p, BEFORE) &&
+        !is_checked(both, p, AFTER))
+        describe_policy_unchecked(p->version[AFTER], w);
+}
+
 static void describe_policy_difference(const struct compared *both, struct compared_policy *p,
                                        const struct difference *d, struct change_words *w)
 {
@@ -423,6 +449,7 @@ static void describe_policy_difference(const struct compared *both, struct compa
         return;
 
     describe_last_workload(both, p, d, w);
+    describe_returning_name(both, p, w);
     if (p->version[AFTER] != p->version[BEFORE])
         describe_further_signers(p, w);
     for (enum side side = BEFORE; side < SIDES; side++)
@@ -431,13 +458,15 @@ static void describe_policy_difference(const struct compared *both, struct compa
 
 void describe_workloads(const struct compared *both, struct change_words *w)
 {
-    struct comparison k = {.both = both, .requests.remote = both->remote};
+    json_auto_t *stricter = json_object();
+    struct comparison k = {.both = both, .stricter = stricter, .requests.remote = both->remote};
     k.differences = alloc_zeroed(both->policy_count + 1, sizeof(*k.differences));
     const bool is_complete = compare_workloads(&k);
 
     const size_t said_len = w->lines[WORDS_ACCESS].len;
     for (size_t i = 0; i < both->policy_count; i++)
         describe_policy_difference(both, &both->policies[i], &k.differences[i], w);
+    describe_stricter(both, stricter, w);
 
     w->has_unlisted_versions &= w->lines[WORDS_ACCESS].len > said_len;
     if (w->has_unlisted_versions)

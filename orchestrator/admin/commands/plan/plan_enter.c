@@ -1,18 +1,20 @@
 /* plan_enter: admits the workloads of `enfilade add` to the policies that its --for names.
  *
- * A new workload brings its PCR values in its request. An enrolled one keeps those that another policy has for it. */
+ * A new workload brings its PCR values in its request. An enrolled one keeps those that another policy has for it.
+ * If it now brings a TPM or further PCRs, its weaker entries leave in the same change. */
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/factors/device.h"
+#include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
 #include "orchestrator/admin/analysis/policy_demands.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
-#include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
@@ -25,7 +27,7 @@ struct newcomer {
     json_t *reported;   /* the values of its request, or NULL without one */
     json_t *sources;    /* {POLICY: [EVIDENCE]} */
     const char *chosen; /* the source that the arguments name, or "" */
-    bool may_be_weaker;
+    bool is_enrolled, may_be_weaker;
 };
 
 static void newcomer_done(struct newcomer *n)
@@ -188,7 +190,9 @@ static int enter_source(const struct newcomer *n, const json_t *source, struct p
 
 static int enter_without_source(const struct newcomer *n, struct planned_policy *draft, struct err *err)
 {
-    if (access_workloads_admission(&draft->document->policy, NULL, &n->device) == ACCESS_BY_NAME)
+    json_auto_t *entries = policy_entries_list(draft->document);
+    const bool is_named = json_object_get(entries, n->device.id) != NULL; /* without evidence, although it has a TPM */
+    if (!is_named && access_workloads_admission(&draft->document->policy, NULL, &n->device) == ACCESS_BY_NAME)
         return 0;
 
     const bool has_hardware = !bytes_is_zero(BYTES_OF(n->device.ak_hash)) || n->device.chip_id_len > 0;
@@ -200,6 +204,66 @@ static int enter_without_source(const struct newcomer *n, struct planned_policy 
     json_auto_t *none = json_object();
     return enter_values(n, none, NULL, draft, err);
 }
+
+/* ---- a stricter enrolment */
+
+static struct description list_patterns(const struct policy *policy, const char *workload)
+{
+    json_auto_t *patterns = json_object();
+    for (size_t i = 0; i < policy->stage_count; i++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        for (size_t k = factors_leaves(&policy->stages[i].factors, leaves); k-- > 0;) {
+            const struct device_name_terms *t = leaves[k]->terms;
+            for (size_t m = 0; leaves[k]->type == &device_name_factor && m < t->count; m++)
+                if (t->patterns[m].has_star && device_pattern_matches(&t->patterns[m], workload))
+                    (void)json_object_update_new(
+                        patterns, json_pack("{s++b}", t->patterns[m].head, "*", t->patterns[m].tail, true));
+        }
+    }
+
+    struct description text = {""};
+    for (EACH_MEMBER(i, patterns))
+        description_add(&text, " or ", "the pattern %s", json_object_iter_key(i));
+    return text;
+}
+
+/* Takes the `source` factors if there are any, and otherwise the request. An old policy need not ask for more than
+ * the owners have accepted in the prefix's own. */
+static int replace_weaker(const struct newcomer *n, const json_t *source, struct planned_policy *draft, struct err *err)
+{
+    json_t *factor = pcr_factors_fewest(source);
+    json_auto_t *values = factor != NULL ? pcr_factors_values(factor) : json_incref(n->reported);
+    const uint32_t pcrs = pcr_factors_bits(values);
+    const bool has_tpm = factor != NULL || pcrs != 0;
+    if (!n->is_enrolled || !has_tpm || !access_workloads_passes_with_less(&draft->document->policy, &n->device, pcrs))
+        return 0;
+
+    /* Without a request, a pattern is simply how this policy admits its workloads. */
+    json_auto_t *entries = policy_entries_list(draft->document);
+    if (n->reported == NULL && n->chosen[0] == '\0' && json_object_get(entries, n->device.id) == NULL)
+        return 0;
+
+    struct err why = {0};
+    const bool may_be_weaker = n->may_be_weaker || policy_prefix_of(draft->document).is_old;
+    const int rc = edit(
+        n, (struct pcr_newcomer){n->device.id, values, factor, may_be_weaker, .replaces = true, .arg = n}, draft, &why);
+    if (rc == ERR_NOMEM)
+        return err_nomem(err);
+    if (n->may_be_weaker || !access_workloads_passes_with_less(&draft->document->policy, &n->device, pcrs))
+        return 0;
+
+    const struct description patterns = list_patterns(&draft->document->policy, n->device.id);
+    if (patterns.text[0] == '\0' && rc == ERR_EVIDENCE)
+        return err_set(err, rc, "%s", why.text);
+    if (patterns.text[0] == '\0' && rc != 0)
+        return err_set(err, ERR_EVIDENCE, "%s. " PLAN_BY_HAND, why.text);
+    return err_set(err, ERR_EVIDENCE,
+                   "%.200s would still admit it without its TPM or some of its PCRs. Change that first. " PLAN_BY_HAND,
+                   patterns.text[0] != '\0' ? patterns.text
+                                            : "an alternative without its name, or with other conditions,");
+}
+
+/* ---- a prefix's own policy */
 
 static int explain(const struct newcomer *n, const char *policy, const struct err *why, struct err *err)
 {
@@ -221,11 +285,28 @@ static void hint_at_other_values(const struct newcomer *n, const char *policy, c
         }
 }
 
+static bool ignores_tpm(const struct newcomer *n, const struct document *policy)
+{
+    return !bytes_is_zero(BYTES_OF(n->device.ak_hash)) &&
+           access_workloads_passes_with_less(&policy->policy, &n->device, 0);
+}
+
+static int enter(const struct newcomer *n, const json_t *source, struct planned_policy *draft, struct err *err)
+{
+    TRY(replace_weaker(n, source, draft, err));
+    if (source != NULL)
+        return enter_source(n, source, draft, err);
+    if (n->reported != NULL)
+        return enter_values(n, n->reported, NULL, draft, err);
+    return enter_without_source(n, draft, err);
+}
+
 static int enter_policy(const struct newcomer *n, struct planned_policy *draft, struct err *err)
 {
     json_auto_t *entries = n->reported == NULL ? policy_entries_list(draft->document) : NULL;
-    if (json_object_get(entries, n->device.id) != NULL && n->chosen[0] == '\0') {
-        hint_at_other_values(n, draft->document->name, json_object_get(entries, n->device.id));
+    const json_t *own = json_object_get(entries, n->device.id);
+    if (own != NULL && n->chosen[0] == '\0' && !ignores_tpm(n, draft->document)) {
+        hint_at_other_values(n, draft->document->name, own);
         return 0;
     }
 
@@ -235,19 +316,12 @@ static int enter_policy(const struct newcomer *n, struct planned_policy *draft, 
         TRY(choose_source(n, &source, err));
 
     struct err why = {0};
-    int rc;
-    if (source != NULL)
-        rc = enter_source(n, source, draft, &why);
-    else if (n->reported != NULL)
-        rc = enter_values(n, n->reported, NULL, draft, &why);
-    else
-        rc = enter_without_source(n, draft, &why);
-    return rc == 0 ? 0 : explain(n, draft->document->name, &why, err);
+    return enter(n, source, draft, &why) == 0 ? 0 : explain(n, draft->document->name, &why, err);
 }
 
 /* ---- the old policies of a prefix */
 
-/* The proposer may have release 0.9, or may see another prefix's versions that this signer cannot. */
+/* The proposer may see another prefix's versions that this signer cannot. */
 static bool is_proposed(const struct newcomer *n, const char *policy)
 {
     const struct change *c = n->plan->options->proposal;
@@ -288,15 +362,43 @@ static void enter_old_policy(const struct newcomer *n, struct planned_policy *ol
     if (copy_entry(*n, own->document, &trial) && trial.document != old->document) {
         document_unref(old->document);
         old->document = document_ref(trial.document);
-        plan_note_correction(n->plan);
     }
     document_unref(trial.document);
 }
 
+/* Like a removal, this also reaches the old policies that are halted or need a further signer, because the prefix's
+ * stored versions would otherwise stay open to a copied key or another kernel. */
+static int tighten_old_policy(const struct newcomer *n, struct planned_policy *old, const struct planned_policy *own,
+                              struct err *err)
+{
+    struct err why = {0};
+    json_auto_t *entries = policy_entries_list(own->document);
+    if (replace_weaker(n, json_object_get(entries, n->device.id), old, &why) != 0)
+        return explain(n, old->document->name, &why, err);
+    return 0;
+}
+
 /* ---- all workloads */
 
-static int enter_workload(const struct planning *p, size_t index, json_t *sources, const struct plan_targets *targets,
-                          json_t *old_policies, struct err *err)
+struct destinations {
+    struct plan_targets targets, with_old;
+    json_t *following; /* from plan_old_policies_find */
+};
+
+/* Returns the target whose prefix has this old policy, or NULL. */
+static const struct planned_policy *find_successor(const struct plan_targets *targets, const struct document *old)
+{
+    const struct policy_prefix claim = policy_prefix_of(old);
+    for (size_t i = 0; claim.is_old && i < targets->count; i++) {
+        const struct policy_prefix other = policy_prefix_of(targets->at[i]->document);
+        if (other.is_claimed && !other.is_old && str_equal(other.text, claim.text))
+            return targets->at[i];
+    }
+    return NULL;
+}
+
+static int enter_workload(const struct planning *p, size_t index, json_t *sources, const struct destinations *to,
+                          struct err *err)
 {
     const struct plan_access *access = p->options->access;
     const char *name = p->file->workloads[index].name;
@@ -306,21 +408,26 @@ static int enter_workload(const struct planning *p, size_t index, json_t *source
                          .may_be_weaker = json_object_get(access->weaker, name) != NULL};
 
     /* What the policies have under the name of a new workload was meant for an earlier one. */
-    const bool is_enrolled = devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(name), &n.device, NULL) == 0;
-    if (is_enrolled)
+    n.is_enrolled = devices_by_id(plan_current(p, DOCUMENT_INVENTORY), bytes_str(name), &n.device, NULL) == 0;
+    if (n.is_enrolled)
         n.sources = json_incref(json_object_get(sources, name));
 
     const struct join_request *q = &p->requests[index];
     if (q->body.len > 0) {
         n.device = q->device;
         n.reported = pcr_factors_enrolled(buf_view(&q->evidence));
-    } else if (!is_enrolled) {
+    } else if (!n.is_enrolled) {
         return err_set(err, ERR_NOT_FOUND, "workload %s is not enrolled, and has no request", name);
     }
 
-    for (size_t i = 0; i < targets->count; i++)
-        TRY(enter_policy(&n, targets->at[i], err));
-    for (EACH_MEMBER(i, old_policies))
+    for (size_t i = 0; i < to->targets.count; i++)
+        TRY(enter_policy(&n, to->targets.at[i], err));
+    for (size_t i = 0; i < to->with_old.count; i++) {
+        const struct planned_policy *own = find_successor(&to->targets, to->with_old.at[i]->document);
+        if (own != NULL)
+            TRY(tighten_old_policy(&n, to->with_old.at[i], own, err));
+    }
+    for (EACH_MEMBER(i, to->following))
         enter_old_policy(&n, plan_find_policy(p, json_object_iter_key(i)),
                          plan_find_policy(p, json_string_value(json_object_iter_value(i))));
     return 0;
@@ -347,26 +454,20 @@ int plan_enter(struct planning *p, struct err *err)
     if (access == NULL || json_object_size(access->entering) == 0)
         return 0;
 
-    struct plan_targets targets;
+    struct destinations to;
     TRY(fetch_requests(p, err));
-    TRY(plan_targets_find(p, true, &targets, err));
-    TRY(plan_reuse_workloads(p, &targets, err));
+    TRY(plan_targets_find(p, true, &to.targets, err));
+    TRY(plan_targets_find(p, false, &to.with_old, err));
+    TRY(plan_reuse_workloads(p, &to.targets, err));
 
-    /* During a replacement, release 0.9 writes a second policy in place of one that still awaits its owner. */
-    for (size_t i = 0; i < targets.count; i++) {
-        const struct document *held =
-            shelf_find(p->live->shelf, DOCUMENT_POLICY, bytes_str(targets.at[i]->document->name));
-        if (held != NULL && policy_first_awaits_owner(held) && plan_roster_for_policies(p) != plan_final_roster(p))
-            plan_note_correction(p);
-    }
-
-    json_auto_t *old_policies = plan_old_policies_find(p, access->targets);
-    for (size_t i = 0; i < targets.count; i++)
-        (void)json_object_del(old_policies, targets.at[i]->document->name);
+    json_auto_t *following = plan_old_policies_find(p, access->targets);
+    for (size_t i = 0; i < to.targets.count; i++)
+        (void)json_object_del(following, to.targets.at[i]->document->name);
+    to.following = following;
 
     json_auto_t *sources = list_sources(p);
     for (size_t i = 0; i < p->file->workloads_count; i++)
         if (json_object_get(access->entering, p->file->workloads[i].name) != NULL)
-            TRY(enter_workload(p, i, sources, &targets, old_policies, err));
+            TRY(enter_workload(p, i, sources, &to, err));
     return 0;
 }

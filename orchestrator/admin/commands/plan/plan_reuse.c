@@ -12,13 +12,13 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
-#include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/plan/plan_signers.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 
 /* ---- workloads */
 
-/* A policy that the arguments name may keep the entry, unless that would spare the new machine the check of its TPM. */
+/* A policy that the arguments name may keep the entry, unless the new machine would be checked less by it than
+ * by an entry of its own. One without a TPM then needs --weaker-evidence, like any other. */
 static bool has_stale_entry(const struct document *policy, const struct join_request *q, bool is_target)
 {
     if (!bytes_contain(policy->text, q->device.id))
@@ -28,8 +28,9 @@ static bool has_stale_entry(const struct document *policy, const struct join_req
     const json_t *checks = json_object_get(entries, q->device.id);
     if (!is_target)
         return checks != NULL;
-    return checks != NULL && q->evidence.len > 0 && precheck_asks_evidence(policy, "tpm2") &&
-           access_workloads_match(&policy->policy, &q->device, NULL) == MATCH_ADMITTED;
+
+    json_auto_t *values = pcr_factors_enrolled(buf_view(&q->evidence));
+    return checks != NULL && access_workloads_passes_with_less(&policy->policy, &q->device, pcr_factors_bits(values));
 }
 
 /* Nothing opens under a policy that no owner has signed, or that was removed after its owners had left. */
@@ -52,10 +53,11 @@ static int free_name(struct planning *p, const struct join_request *q, const str
     const char *workload = q->device.id;
     for (struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count; draft++) {
         const char *name = draft->document->name;
-        if (!has_stale_entry(draft->document, q, plan_targets_include(targets, name)) || is_unused(p, name))
+        const bool is_target = plan_targets_include(targets, name);
+        if (!has_stale_entry(draft->document, q, is_target) || is_unused(p, name))
             continue;
 
-        if (plan_signers_needs_more(p, p->options->access->targets, draft->document))
+        if (!is_target && plan_signers_needs_more(p, p->options->access->targets, draft->document))
             return err_set(err, ERR_CONFIG,
                            "policy %s still names an earlier workload %s, and the new one must not inherit that. First "
                            "run `enfilade remove %s --for policy/%s`, which that policy's owner signs too. Or enrol "

@@ -30,6 +30,7 @@ target_sources(enfilade-admin PRIVATE
   survey_text.c
   survey_tpm_check.c
   survey_unadmitted.c
+  survey_unchecked.c
   survey_workloads.c
 )
 enf_assets(enfilade-admin status.css)

@@ -34,6 +34,7 @@
 #include "orchestrator/admin/commands/status/survey_teams.h"
 #include "orchestrator/admin/commands/status/survey_tpm_check.h"
 #include "orchestrator/admin/commands/status/survey_unadmitted.h"
+#include "orchestrator/admin/commands/status/survey_unchecked.h"
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
@@ -698,6 +699,7 @@ void survey_findings_take(struct survey *s)
         find_node_faults(s, &s->nodes[i]);
     survey_workloads_find(s);
     survey_unadmitted_find(s);
+    survey_unchecked_find(s);
     survey_prefixes_find(s);
     survey_keys_find(s);
     survey_tpm_check_find(s);

@@ -65,10 +65,11 @@ static const struct command_option options[] = {
                             "Add keys that can only put new values under PREFIX."),
     [WORKLOADS] = OPTION_LIST(struct adding, given[WORKLOADS], "workloads", "NAME,...",
                               "Admit these workloads. A new one has the measurements that it enrolled with. An "
-                              "enrolled one keeps those that other policies have for it, and NAME=POLICY chooses one."),
+                              "enrolled one keeps those that other policies have for it, and NAME=POLICY chooses one. "
+                              "If it now has a TPM or further PCRs, they replace its weaker entries."),
     [WEAKER] = OPTION_LIST(struct adding, given[WEAKER], "weaker-evidence", "NAME,...",
                            "Admit these workloads even if they have no TPM, or report fewer PCRs than the policy "
-                           "checks for the others."),
+                           "checks for the others, or if a pattern admits them without what they have enrolled."),
     OPTION_LIST(struct adding, targets, "for", "PREFIX,...",
                 "The secrets that those workloads may open. You need this only if there are several prefixes. Write "
                 "policy/NAME for a policy that belongs to no prefix."),

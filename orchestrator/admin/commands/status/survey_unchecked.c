@@ -1,0 +1,71 @@
+/* survey_unchecked: tries every workload under each policy that tokend's TPM check does not cover. */
+#include "orchestrator/admin/commands/status/survey_unchecked.h"
+#include "common/admission/tpm_policy.h"
+#include "common/base/cleanup.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/commands/status/findings.h"
+
+#define NAMED_MAX 64u /* workloads of one policy that get their own finding, so that a pattern leaves room for others  \
+                       */
+
+struct search {
+    struct survey *survey;
+    const struct prefix_policies *in_force;
+    const struct document *policy;
+    json_t *entries;
+    size_t count;
+};
+
+/* People believe that an enrolled TPM is checked. An entry beside one with a TPM factor is a deliberate exception. */
+static int try_workload(void *search, const struct device *d)
+{
+    struct search *k = search;
+    if (!access_workloads_passes_with_less(&k->policy->policy, d, 0) ||
+        revoked_check_device(k->survey->status, bytes_str(d->id), NULL) == ERR_REVOKED || k->count++ >= NAMED_MAX)
+        return 0;
+
+    const json_t *checks = json_object_get(k->entries, d->id);
+    const bool has_tpm = !bytes_is_zero(BYTES_OF(d->ak_hash));
+    const bool ignores_tpm = has_tpm && json_is_array(checks) && json_array_size(checks) == 0;
+    const struct finding f = {.name = FINDING_WORKLOAD_WITHOUT_EVIDENCE,
+                              .state = ignores_tpm ? SURVEY_WARNING : SURVEY_OK,
+                              .subject = d->id,
+                              .cause = k->policy->name};
+    findings_add_with(k->survey, f,
+                      "%s passes policy %s without evidence, so a copy of its key file does too. %s `enfilade enroll "
+                      "INVITATION --tcti device:/dev/tpmrm0` there, and give its line to `enfilade add --workloads %s "
+                      "--for %s`",
+                      d->id, k->policy->name, has_tpm ? "To have its TPM checked, run" : "If it has a TPM, run", d->id,
+                      prefix_policies_target(k->in_force, k->policy).text);
+    return 0;
+}
+
+static void find_in_policy(struct survey *s, const struct prefix_policies *in_force, const struct document *policy)
+{
+    if (!precheck_asks_evidence(policy, NULL) ||
+        tpm_policy_is_checked(&policy->policy, s->network.inventory, s->status))
+        return;
+
+    json_auto_t *entries = policy_entries_list(policy);
+    struct search k = {s, in_force, policy, entries, 0};
+    (void)!devices_each(s->network.inventory, try_workload, &k, NULL);
+    if (k.count > NAMED_MAX)
+        findings_add(s, FINDING_WORKLOAD_WITHOUT_EVIDENCE, NULL, "%zu more workloads pass policy %s without evidence",
+                     k.count - NAMED_MAX, policy->name);
+}
+
+void survey_unchecked_find(struct survey *s)
+{
+    if (s->status == NULL || s->network.inventory == NULL)
+        return;
+
+    CLEANUP(prefix_policies_done) struct prefix_policies in_force;
+    prefix_policies_open(&in_force, s->remote->shelf);
+    for (size_t i = 0; i < in_force.count; i++)
+        find_in_policy(s, &in_force, in_force.at[i].document);
+}
