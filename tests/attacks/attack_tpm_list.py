@@ -97,6 +97,15 @@ class Removals(Case):
     def step_4_remove_a_workload(self):
         self.assert_stays_out("web-3", self.shop, SIGNERS, "remove web-3")
 
+    def step_4a_remove_the_workload_that_had_no_tpm(self):
+        net = self.net
+        net.set_mutants([])
+        net.enroll(net.add("soft", 210), f"env -u ENFILADE_TCTI enfilade enroll {net.invitation}")
+        net.each(SIGNERS, "add --workloads soft --weaker-evidence soft --for shop/")
+        net.finish_enrolling()
+        self.change(SIGNERS, "remove soft")
+        self.assert_needs("TPM_LIST_GONE", [], self.shop, "stranger")
+
     def step_5_revoke(self):
         self.assert_stays_out("web-2", self.shop, ["c1"], "revoke web-2")
         self.assert_needs("TPM_LIST_REVOKED", [], self.shop, "web-2")
