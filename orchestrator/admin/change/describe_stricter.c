@@ -40,8 +40,9 @@ static void describe_replaced(struct compared_policy *p, json_t *stricter, struc
     }
 
     if (with_tpm.count > 0)
-        change_words_add(w, WORDS_STRONGER, "Policy %s now demands the TPM of %s, so a copied key file opens nothing.",
-                         policy->name, access_names_describe(&with_tpm).text);
+        change_words_add(w, WORDS_STRONGER,
+                         "Policy %s now demands the TPM of %s, so a copied key file does not pass it.", policy->name,
+                         access_names_describe(&with_tpm).text);
     if (with_pcrs.count > 0)
         change_words_add(w, WORDS_STRONGER, "Policy %s now checks further PCRs of %s, and no longer accepts fewer.",
                          policy->name, access_names_describe(&with_pcrs).text);

@@ -10,8 +10,9 @@
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/status/findings.h"
 
-#define NAMED_MAX 64u /* workloads of one policy that get their own finding, so that a pattern leaves room for others  \
-                       */
+#define NAMED_MAX                                                                                                      \
+    64u /* workloads of one policy that get their own finding, so that a pattern leaves room for others                \
+         */
 
 struct search {
     struct survey *survey;
@@ -37,11 +38,12 @@ static int try_workload(void *search, const struct device *d)
                               .subject = d->id,
                               .cause = k->policy->name};
     findings_add_with(k->survey, f,
-                      "%s passes policy %s without evidence, so a copy of its key file does too. %s `enfilade enroll "
-                      "INVITATION --tcti device:/dev/tpmrm0` there, and give its line to `enfilade add --workloads %s "
-                      "--for %s`",
-                      d->id, k->policy->name, has_tpm ? "To have its TPM checked, run" : "If it has a TPM, run", d->id,
-                      prefix_policies_target(k->in_force, k->policy).text);
+                      "%s passes policy %s without evidence, so a copy of its key file does too. %s there, and give "
+                      "its line to `enfilade add --workloads %s --for %s`",
+                      d->id, k->policy->name,
+                      has_tpm ? "To have its TPM checked, run `enfilade enroll INVITATION`"
+                              : "If it has a TPM, run `enfilade enroll INVITATION --tcti device:/dev/tpmrm0`",
+                      d->id, prefix_policies_target(k->in_force, k->policy).text);
     return 0;
 }
 
