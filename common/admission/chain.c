@@ -49,7 +49,7 @@ static int check_expiry(const struct judged *j)
     for (size_t i = 0; i < COUNT_OF(all); i++)
         if (all[i]->expires_ms <= j->now_ms)
             return err_set(j->err, ERR_EXPIRED, "the %s %s has expired; %s", document_type_name(all[i]->type),
-                           all[i]->name, expiry_advice(all[i]));
+                           all[i]->name, expiry_advice(all[i]).text);
 
     if (j->document->expires_ms <= j->now_ms)
         return err_set(j->err, ERR_EXPIRED, "the chain's not_after has passed; generate a new chain");

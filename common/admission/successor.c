@@ -54,7 +54,7 @@ int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struc
     for (size_t i = 0; i < COUNT_OF(current); i++)
         if (current[i]->expires_ms <= now_ms)
             return err_set(err, ERR_EXPIRED, "the %s has expired; %s", document_type_name(current[i]->type),
-                           expiry_advice(current[i]));
+                           expiry_advice(current[i]).text);
 
     TRY(rules_policy_in_force(w->status, w->policy, err));
     return rules_not_halted(w->status, w->policy->name, err);

@@ -142,7 +142,7 @@ void expiry_connected_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY
 {
     const struct wording *m = wording_of(i);
     if (str_equal(i->type, "envelope"))
-        (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade document renew envelope-%.64s", i->name);
+        (void)snprintf(ret, EXPIRY_REMEDY_MAX, EXPIRY_RENEW_ENVELOPE, i->name);
     else if (str_equal(i->type, EXPIRY_ENVELOPE_MORE))
         (void)snprintf(ret, EXPIRY_REMEDY_MAX, "enfilade renew");
     else if (m != NULL && m->command == NULL)

@@ -36,7 +36,7 @@ int offer_check_time(const struct offer *o, const struct document *d)
         return err_set(o->err, ERR_EXPIRED, "%s: issued in the future; check the clock of this host and of the issuer",
                        o->source);
     if (d->expires_ms <= o->now_ms && !may_be_expired)
-        return err_set(o->err, ERR_EXPIRED, "%s: has expired; %s", o->source, expiry_advice(d));
+        return err_set(o->err, ERR_EXPIRED, "%s: has expired; %s", o->source, expiry_advice(d).text);
     return 0;
 }
 

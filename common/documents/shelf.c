@@ -386,7 +386,7 @@ static int check_fresh(const struct document *status, const struct document *d, 
         return err_set(err, ERR_DOCUMENTS, "the %s document is missing here", name);
     if (d->expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "the %s document, version %llu, has expired; %s", name,
-                       (unsigned long long)d->version, expiry_advice(d));
+                       (unsigned long long)d->version, expiry_advice(d).text);
     for (size_t i = 0; i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         if (e->type != type)
@@ -414,7 +414,7 @@ int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err)
         return err_set(err, ERR_STATUS, "the status document is missing here");
     if (status->expires_ms <= now_ms)
         return err_set(err, ERR_STATUS, "the status document, version %llu, has expired; %s",
-                       (unsigned long long)status->version, expiry_advice(status));
+                       (unsigned long long)status->version, expiry_advice(status).text);
     TRY(check_fresh(status, shelf_root(s), DOCUMENT_ROOT, now_ms, err));
     TRY(check_fresh(status, s->in_force[IN_FORCE_ROSTER], DOCUMENT_ROSTER, now_ms, err));
     if (s->forgoes_inventory || (s->postpones_inventory && shelf_missing_inventory(s) != NULL))

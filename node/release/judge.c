@@ -154,8 +154,7 @@ static int check_halts(struct visit *v)
         if (v->envelopes[i]->expires_ms <= v->now_ms)
             return visit_secret_blame(
                 v, i,
-                err_set(&v->err, ERR_EXPIRED,
-                        "the envelope has expired: put the secret again, or have its owner run `enfilade renew`"));
+                err_set(&v->err, ERR_EXPIRED, "the envelope has expired: %s", expiry_advice(v->envelopes[i]).text));
     return 0;
 }
 
@@ -219,7 +218,8 @@ static int check_in_force(struct visit *v)
         return err_set(&v->err, ERR_TLS, "the workload's certificate has expired");
     TRY(rules_policy_in_force(v->status, v->policy, &v->err));
     if (v->policy->expires_ms <= v->now_ms)
-        return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: %s", v->policy->name, expiry_advice(v->policy));
+        return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: %s", v->policy->name,
+                       expiry_advice(v->policy).text);
 
     if (!mutant("HALTS"))
         TRY(check_halts(v));

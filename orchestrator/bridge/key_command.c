@@ -15,10 +15,10 @@
 #include <unistd.h>
 
 #define OUTPUT_MAX ((size_t)16 * 1024 * 1024)
-#define WORDS_MAX 21
+#define WORDS_MAX 23
 
 struct command {
-    const char *name, *config, *owner_key, *policy, *operation, *weakest, *expires;
+    const char *name, *config, *owner_key, *policy, *operation, *weakest, *expires, *earlier;
     bool json, allows_outage, is_rotation;
     json_t *rows;  /* the current versions, and then the removed ones, newest first */
     json_t *rules; /* of `secret put --dry-run` */
@@ -115,6 +115,7 @@ static struct words put_words(const struct command *c, const char *name)
     add_option(&w, "--operation", c->operation);
     add_option(&w, "--weakest", c->weakest);
     add_option(&w, "--expires", c->expires);
+    add_option(&w, "--earlier", c->earlier);
     if (c->allows_outage)
         w.at[w.count++] = "--allow-outage";
     if (c->json)
@@ -228,7 +229,8 @@ int key_command(int argc, char **argv, struct err *err)
     const struct cli_option table[] = {{"config", .value = &c.config},   {"key", .value = &c.owner_key},
                                        {"policy", .value = &c.policy},   {"operation", .value = &c.operation},
                                        {"weakest", .value = &c.weakest}, {"expires", .value = &c.expires},
-                                       {"json", .flag = &c.json},        {"allow-outage", .flag = &c.allows_outage}};
+                                       {"json", .flag = &c.json},        {"allow-outage", .flag = &c.allows_outage},
+                                       {"earlier", .value = &c.earlier}};
     struct options parser = {
         .argc = argc, .argv = argv, .table = table, .count = COUNT_OF(table), .refuses_repeats = true};
     struct cli_list operands = {.count = 0};
@@ -236,6 +238,10 @@ int key_command(int argc, char **argv, struct err *err)
     TRY(options_parse(&parser, &operands, err));
     if (operands.count != 1)
         return err_set(err, ERR_USAGE, "give the name of one key, such as shop/vault");
+    if (c.earlier != NULL && !str_equal(c.earlier, "keep"))
+        return err_set(err, ERR_USAGE,
+                       "--earlier takes only keep here, because existing data needs the earlier keys. Once none does, "
+                       "remove each with `enfilade secret rm NAME/ID`");
     c.name = operands.at[0];
     TRY(wrapping_key_check_name(c.name, err));
 

@@ -45,6 +45,7 @@ static const char help[] =
     "  --policy NAME, --operation NAME, --weakest TEMPLATE, --expires SPAN, --allow-outage, --config FILE, --key KEY\n"
     "                        As for `enfilade secret put`. A rotation keeps the policy, operation and template.\n"
     "                        --expires ends only encryption (default: never). The key can always decrypt.\n"
+    "  --earlier keep        Accept that the earlier keys keep their rules, if this one gets others.\n"
     "  --json                Print the result and errors as JSON.\n"
     "\n"
     "Exit codes: 0 done, or stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 3 denied,\n"

@@ -62,7 +62,10 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
 
     TRY(issuing_publish(l, old, buf_view(text), &next, err));
     r->renewed_count++;
-    renew_due_print("renewed", next);
+    if (next->type == DOCUMENT_ENVELOPE)
+        renew_envelopes_print(next);
+    else
+        renew_due_print("renewed", next);
     return 0;
 }
 
@@ -85,6 +88,8 @@ static int renew_one(struct renewal *r, const struct document *d, uint64_t now, 
 {
     struct buf text;
     struct err warning = {0};
+    if (renew_envelopes_skip_expired(d, now))
+        return 0;
     TRY(next_version_text(r->documents->shelf, d, now, 0, &text, err));
 
     int rc = network_precheck_text(buf_view(&text), now, r->documents->is_test_network ? err : &warning);

@@ -1,5 +1,6 @@
 /* renew_envelopes: processes one envelope at a time, without putting it on the shelf. */
 #include "orchestrator/admin/publish/renew_envelopes.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
@@ -12,6 +13,7 @@
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -33,6 +35,35 @@ struct renewing {
     size_t batch_count;
 };
 
+static const char *name_of(const struct document *d)
+{
+    return d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name;
+}
+
+bool renew_envelopes_skip_expired(const struct document *d, uint64_t now_ms)
+{
+    if (d->type != DOCUMENT_ENVELOPE || d->expires_ms > now_ms)
+        return false;
+    (void)fprintf(stderr, "enfilade: secret %s has expired, and stays closed: %s\n", name_of(d), expiry_advice(d).text);
+    return true;
+}
+
+void renew_envelopes_print(const struct document *d)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    clock_text(d->expires_ms, until);
+    (void)fprintf(stderr, "enfilade: renewed envelope %s, version %" PRIu64 ", until %s\n", name_of(d), d->version,
+                  until);
+}
+
+static void print_note(struct bytes note)
+{
+    struct bytes text;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (note_text(note, &text, NULL) == 0 && document_parse(text, "the renewal", &d, NULL) == 0)
+        renew_envelopes_print(d);
+}
+
 static void discard_batch(struct renewing *r)
 {
     while (r->batch_count > 0)
@@ -50,6 +81,8 @@ static int publish_batch(struct renewing *r, struct err *err)
 
     const struct remote_batch batch = {.notes = notes, .count = r->batch_count};
     int rc = batch.count > 0 ? remote_publish(r->remote, &batch, NULL, err) : 0;
+    for (size_t i = 0; rc == 0 && i < batch.count; i++)
+        print_note(notes[i]);
     discard_batch(r);
     if (rc != 0)
         return err_wrap(err, rc, "a batch of renewed envelopes");
@@ -113,6 +146,8 @@ static int write_next(struct renewing *r, const struct indexed_envelope *e, stru
     }
     if (rc == 0)
         rc = file_write(e->path, buf_view(&note), 0644, err);
+    if (rc == 0)
+        print_note(buf_view(&note));
     buf_done(&note);
     return rc;
 }
@@ -123,6 +158,8 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
     struct err why = {.code = 0};
     char until[CLOCK_TEXT_LEN + 1];
     if (e->path == NULL) /* the caller renews those on the shelf */
+        return 0;
+    if (!r->keeps_dates && renew_envelopes_skip_expired(e->document, r->now_ms))
         return 0;
 
     int rc = write_next(r, e, &why);

@@ -221,16 +221,25 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
         TRY(check_new(l->shelf, &l->skipped, err));
 
     TRY(add_revocations(g, l->shelf, err));
+    bool withdraws_nothing = false;
     if (g->changes.withdraw_older)
-        TRY(withdrawal_report_print(l, err));
-    return sign_status(g, l, span_ms, err);
+        TRY(withdrawal_report_print(l, &withdraws_nothing, err));
+    TRY(sign_status(g, l, span_ms, err));
+
+    /* Unlike the nodes, this directory may lack the envelope that has replaced a secret. */
+    if (!withdraws_nothing)
+        return 0;
+    return err_set(err, ERR_NOT_FOUND,
+                   "the status is signed, but withdraws no further version. If a secret was replaced, its old value "
+                   "still opens: put the new "
+                   "envelope into the local documents directory, and run this command again");
 }
 
 static int sign_for_nodes(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)
 {
     TRY(add_revocations(g, l->remote->shelf, err));
     if (g->changes.withdraw_older)
-        TRY(withdrawal_report_print(l, err));
+        TRY(withdrawal_report_print(l, NULL, err));
     return publish_status(g, l, span_ms, err);
 }
 
@@ -258,7 +267,7 @@ static int sign_in_network(struct given *g, struct ceremony *c, uint64_t span_ms
     TRY(add_revocations(g, c->shelf, err));
     TRY(level_check_nodes(NULL, c->shelf, &g->changes, err));
     if (g->changes.withdraw_older)
-        TRY(withdrawal_report_print(&c->documents, err));
+        TRY(withdrawal_report_print(&c->documents, NULL, err));
     return ceremony_status(c, &g->changes, span_ms, err);
 }
 

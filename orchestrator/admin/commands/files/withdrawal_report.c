@@ -33,7 +33,7 @@ static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *
     return 0;
 }
 
-int withdrawal_report_print(const struct loader *l, struct err *err)
+int withdrawal_report_print(const struct loader *l, bool *ret_is_empty, struct err *err)
 {
     struct visit_stats t = {.status = shelf_last_status(l->shelf)};
     TRY(envelope_index_each_of(l, has_unwithdrawn_generations, on_envelope, &t, err));
@@ -41,11 +41,10 @@ int withdrawal_report_print(const struct loader *l, struct err *err)
     if (t.new_count > SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: and the older versions of %zu more\n", t.new_count - SHOWN_MAX);
     if (t.new_count == 0)
-        (void)fprintf(
-            stderr,
-            "enfilade: warning: --withdraw-older withdraws nothing: %s. If a secret was replaced, its old value still "
-            "opens: put the new envelope into the local documents directory, then run this command again\n",
-            t.replaced_count == 0 ? "no envelope here has a version above 1"
-                                  : "the older versions of all envelopes here are withdrawn already");
+        (void)fprintf(stderr, "enfilade: --withdraw-older withdraws nothing: %s\n",
+                      t.replaced_count == 0 ? "no envelope here has a version above 1"
+                                            : "the older versions of all envelopes here are withdrawn already");
+    if (ret_is_empty != NULL)
+        *ret_is_empty = t.new_count == 0;
     return 0;
 }

@@ -4,8 +4,8 @@
 
 #include "orchestrator/admin/loader/loader.h"
 
-/* Prints the list on stderr, or a warning if nothing is withdrawn. Call it while the shelf still has the previous
- * status. Returns the errors of envelope_index_each_of. */
-MUST_CHECK int withdrawal_report_print(const struct loader *l, struct err *err);
+/* Prints the list on stderr. Call it while the shelf still has the previous status. ret_is_empty may be NULL.
+ * Returns the errors of envelope_index_each_of. */
+MUST_CHECK int withdrawal_report_print(const struct loader *l, bool *ret_is_empty, struct err *err);
 
 #endif

@@ -1,6 +1,7 @@
 target_sources(enfilade-admin PRIVATE
   adopt.c
   closed.c
+  earlier.c
   edit.c
   edit_publish.c
   fence.c

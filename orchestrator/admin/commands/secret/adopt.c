@@ -2,8 +2,10 @@
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "common/admission/post_quantum.h"
 #include "common/base/cleanup.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/shelf_team.h"
+#include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -128,6 +130,14 @@ static int name_policy_in_force(const struct edit_job *j, const struct document 
     return post_quantum_check_envelope(policy, &(*ret)->envelope, shelf_level(s), err);
 }
 
+/* An adoption keeps the end date. Returns 0, for the same lifetime again, if there is none or it has passed. */
+static uint64_t time_left_ms(const struct document *d)
+{
+    const uint64_t issued_ms = max_u64(cli_now_s_ms(), d->issued_ms + 1000);
+    const bool has_chosen_end = lifetime_renewed(d) != LIFETIME_ENDLESS;
+    return has_chosen_end && d->expires_ms > issued_ms ? d->expires_ms - issued_ms : 0;
+}
+
 int adopt_version(struct edit_job *j, struct err *err)
 {
     TRY(edit_publish_connect(j, err));
@@ -139,16 +149,21 @@ int adopt_version(struct edit_job *j, struct err *err)
 
     struct required_signers who;
     CLEANUP(buf_done) struct buf note = {0};
-    TRY(next_version_text(r->shelf, d, now_ms(), 0, &note, err));
+    TRY(next_version_text(r->shelf, d, now_ms(), time_left_ms(d), &note, err));
     CLEANUP_POINTER(document_unref) struct document *next = NULL;
     TRY(name_policy_in_force(j, d, &note, &next, err));
     TRY(next_version_for_holder(r->shelf, next, r->key->signer.public, &note, &who, err));
     TRY(signing_add_by(&note, &r->key->signer, who.keys->name, err));
-    if (hash_equal(next->envelope.policy_hash, d->envelope.policy_hash))
+    const bool keeps_repairs = hash_equal(next->envelope.policy_hash, d->envelope.policy_hash);
+    if (keeps_repairs)
         TRY(repair_record_copy_lines(d->note, &note, err));
-    else if (d->envelope.repairs.count > 0)
-        warnings_add("the adopted version is back on the nodes that it was put on; run `enfilade repair` again");
+
+    CLEANUP_POINTER(document_unref) struct document *adopted = NULL;
+    TRY(earlier_check_note(r, j->earlier, buf_view(&note), &adopted, err));
     TRY(remote_publish_note(r, buf_view(&note), err));
+    TRY(earlier_withdraw(r, j->earlier, adopted, err));
+    if (!keeps_repairs && d->envelope.repairs.count > 0)
+        warnings_add("the adopted version is back on the nodes that it was put on; run `enfilade repair` again");
 
     /* The nodes now delete the leaver's copy, so `put` will take these rules for the holder's own choice. */
     warnings_add("you have also adopted this version's policy %s and operation %s, which a later put may inherit. "

@@ -13,6 +13,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define TIMEOUT_MS 60000u
+
 static bool has_records(const struct edit_job *j)
 {
     return shelf_level(j->remote->shelf) >= LEVEL_OWNER_RECORDS;
@@ -58,10 +60,21 @@ static int draft(const struct edit_job *j, uint64_t number, struct document *ret
     return 0;
 }
 
+static int predict_state(struct edit_job *j, struct err *err)
+{
+    struct document next;
+    TRY(draft(j, j->held.highest + 1, &next, err));
+    if (has_records(j))
+        j->state = edit_state(&j->held, &next);
+    return 0;
+}
+
 int edit_publish_connect(struct edit_job *j, struct err *err)
 {
     TRY(named_check_name(j->edit.name, err));
-    TRY(cli_span(j->timeout != NULL ? j->timeout : "60s", "timeout", &j->timeout_ms, err));
+    j->timeout_ms = TIMEOUT_MS;
+    if (j->timeout != NULL)
+        TRY(cli_span(j->timeout, "timeout", &j->timeout_ms, err));
 
     TRY(named_connect(&j->options, &j->remote, err));
     if (!closes(&j->edit))
@@ -136,11 +149,7 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
     if (held->record == NULL || held->list.record_holder_count >= j->remote->majority)
         TRY(edit_check_effect(&j->edit, held, err));
 
-    struct document next;
-    TRY(draft(j, held->highest + 1, &next, err));
-    if (has_records(j))
-        j->state = edit_state(held, &next);
-    return 0;
+    return predict_state(j, err);
 }
 
 /* ---- below level 4 */
@@ -259,6 +268,23 @@ int edit_publish(struct edit_job *j, struct err *err)
                         "%s is signed, but '%s' may stay readable until more nodes have received it",
                         edit_noun(&j->edit), j->edit.name);
     return err_wrap(err, ERR_UNAVAILABLE, "too few nodes have confirmed this, but it may still take effect; repeat it");
+}
+
+int edit_publish_withdraw(struct remote *r, const char *name, uint64_t version, struct err *err)
+{
+    struct edit_job j = {.edit = {.kind = EDIT_WITHDRAW, .name = name, .version = version},
+                         .options.json = true, /* no progress is printed */
+                         .timeout_ms = TIMEOUT_MS,
+                         .remote = r};
+    TRY(named_own(r, name, &j.secret, err));
+
+    int rc = read_secret(&j, err);
+    if (rc == 0)
+        rc = predict_state(&j, err);
+    if (rc == 0)
+        rc = edit_publish(&j, err);
+    remote_secret_done(&j.held);
+    return rc;
 }
 
 int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struct buf *out)

@@ -15,7 +15,7 @@
 struct edit_job { /* the arguments of these commands; they also set `edit` */
     struct edit edit;
     struct named_options options;
-    const char *timeout, *version, *adopted;
+    const char *timeout, *version, *adopted, *earlier;
     bool is_confirmed, allows_outage;
 
     uint64_t timeout_ms;
@@ -36,6 +36,8 @@ MUST_CHECK int edit_publish_prepare(struct edit_job *j, struct err *err);
 /* Writes the record, or below level 4 the withdrawal in the status. ERR_APPROVALS: the record waits for the signatures
  * of the policy role. ERR_UNAVAILABLE: the message says whether it may still take effect. */
 MUST_CHECK int edit_publish(struct edit_job *j, struct err *err);
+/* Withdraws the versions before this one, for a command that is connected already. The errors are edit_publish's. */
+MUST_CHECK int edit_publish_withdraw(struct remote *r, const char *name, uint64_t version, struct err *err);
 /* Prints `out` if rc is 0. Frees the job and `out`, and returns the result for the dispatcher. */
 int edit_publish_finish(struct edit_job *j, int rc, const struct err *err, struct buf *out);
 

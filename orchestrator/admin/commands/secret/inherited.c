@@ -4,7 +4,6 @@
 #include "common/base/mutant.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
-#include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/warnings.h"
@@ -134,24 +133,14 @@ static void warn(const struct remote *r, const struct put_plan *plan, const char
     warnings_add("%s", warning.text);
 }
 
-static void warn_of_unusual_policy(const struct remote *r, const struct put_plan *plan)
+bool inherited_warn_of_policy(const struct remote *r, const struct put_plan *plan, const struct put_choices *c)
 {
-    const char *policy = plan->policy->name, *fitted = put_policy_successor(r, &plan->secret, policy);
-    if (fitted != NULL)
+    const char *fitted = put_policy_successor(r, &plan->secret, plan->policy->name);
+    if (c->token_key == NULL && fitted != NULL)
         warnings_add(
             "%s stays under the old policy %s, which is weaker than policy %s. An owner's put without --policy "
             "moves it there",
-            plan->secret.name, policy, fitted);
-    if (policy_first_is_for_keys(&plan->policy->policy))
-        warnings_add("policy %s is for signing keys, so one operator may be able to read a value under it. Put values "
-                     "under another prefix",
-                     policy);
-}
-
-bool inherited_warn_of_policy(const struct remote *r, const struct put_plan *plan, const struct put_choices *c)
-{
-    if (c->token_key == NULL)
-        warn_of_unusual_policy(r, plan);
+            plan->secret.name, plan->policy->name, fitted);
 
     const char *other = put_policy_other_prefix(r, &plan->secret, plan->policy, c->policy == NULL);
     if (other != NULL)
@@ -182,6 +171,11 @@ static bool needs_history(const struct remote *r, const struct put_plan *plan)
     return false;
 }
 
+static bool can_ask(void)
+{
+    return terminal_has_input() && isatty(STDERR_FILENO) == 1;
+}
+
 int inherited_check(struct remote *r, const struct put_plan *plan, struct inherited_notice *notice, struct err *err)
 {
     const struct named *n = &plan->secret;
@@ -199,7 +193,10 @@ int inherited_check(struct remote *r, const struct put_plan *plan, struct inheri
         if (!plan->inherits[rule] || c.is_known_to_caller)
             continue;
 
-        const bool is_refused = c.is_only_writers && n->by.role != TEAM_WRITER && !mutant("WRITERS_CHOICE");
+        /* A writer has no choice but the current rules, and a move to the fitted policy may be a reseal. */
+        const bool needs_consent = plan->is_unusual[rule] && !put_plan_is_move(plan) && !can_ask();
+        const bool is_refused =
+            (c.is_only_writers || needs_consent) && n->by.role != TEAM_WRITER && !mutant("WRITERS_CHOICE");
         description_add(is_refused ? &refused : &foreign, " and ", "--%s %s (chosen by %s)", options[rule],
                         rule_of(plan->held.latest, rule),
                         c.by != NULL ? c.by->envelope.repairs.signer : "an unknown key");
@@ -207,7 +204,7 @@ int inherited_check(struct remote *r, const struct put_plan *plan, struct inheri
 
     if (refused.text[0] != '\0')
         return err_set(err, ERR_USAGE,
-                       "'%s' has %s. A holder's value does not inherit what only a writer has chosen, so give your own "
+                       "'%s' has %s. Your value does not inherit that unasked, so give your own "
                        "choice on the command line. With these rules, it can be opened by %s",
                        n->name, refused.text, describe_readers(r, plan).text);
     if (foreign.text[0] != '\0')
@@ -217,7 +214,7 @@ int inherited_check(struct remote *r, const struct put_plan *plan, struct inheri
 
 int inherited_confirm(bool *needs_answer, struct err *err)
 {
-    const bool asks = *needs_answer && isatty(STDERR_FILENO) == 1;
+    const bool asks = *needs_answer && can_ask();
     *needs_answer = false;
     if (!asks)
         return 0;

@@ -13,11 +13,11 @@ struct inherited_notice { /* what the user has been told about one name; zeroed 
 };
 
 /* Examines the rules that the plan inherits. If another key has chosen one, it warns and sets needs_answer, unless
- * *notice has the same warning already. Errors: ERR_USAGE if a holder would inherit what only a writer has chosen, and
- * those of remote_secret_get. */
+ * *notice has the same warning already. Errors: ERR_USAGE if a holder would inherit what only a writer has chosen, or
+ * without a terminal another member's unusual choice; and those of remote_secret_get. */
 MUST_CHECK int inherited_check(struct remote *r, const struct put_plan *plan, struct inherited_notice *notice,
                                struct err *err);
-/* Warns if the plan's policy is an old one, is for signing keys, or belongs to another prefix, whoever has chosen it.
+/* Warns if the plan's policy is an old one, or belongs to another prefix, whoever has chosen it.
  * Returns true if this put gives the name another prefix's policy. */
 bool inherited_warn_of_policy(const struct remote *r, const struct put_plan *plan, const struct put_choices *c);
 /* On a terminal, asks whether to go on if *needs_answer is set. It clears that. ERR_USAGE unless the user agrees. */

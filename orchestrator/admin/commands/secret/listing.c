@@ -631,6 +631,13 @@ static void write_origins(const struct listing *l, struct buf *out)
                        row->name, row->origin);
 }
 
+static void write_ends(const struct listing *l, struct buf *out)
+{
+    for (const struct row *row = l->rows; row < l->rows + l->count; row++)
+        if (named_expiry(row->expires_ms).text[0] != '\0')
+            buf_printf(out, "Version %" PRIu64 " %s.\n", row->version, named_expiry(row->expires_ms).text);
+}
+
 static void write_recovery(const struct listing *l, struct buf *out)
 {
     size_t count = 0;
@@ -647,6 +654,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
     write_readable(l, out);
     if (l->name != NULL) {
         write_origins(l, out);
+        write_ends(l, out);
         write_bounds(l, out);
         write_closed_table(l, out);
     } else {

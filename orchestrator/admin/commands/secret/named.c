@@ -1,11 +1,12 @@
 /* named: what the subcommands of `enfilade secret` share. */
 #include "orchestrator/admin/commands/secret/named.h"
+#include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
-#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/warnings.h"
 #include "proto/level.h"
 #include <signal.h>
@@ -129,6 +130,16 @@ int named_check_outage(struct remote *r, const struct named *n, const struct doc
     if (n->by.role == TEAM_FIRST_KEY || current == NULL || current->signed_by.role != TEAM_FIRST_KEY)
         return 0;
     return remote_old_workloads_check(r, current->envelope.policy_name, allows_outage, err);
+}
+
+struct description named_expiry(uint64_t expires_ms)
+{
+    struct description words = {""};
+    char time[CLOCK_TEXT_LEN + 1];
+    clock_text(expires_ms, time);
+    if (expires_ms < LIFETIME_ENDLESS)
+        description_add(&words, "", "%s at %s", expires_ms > now_ms() ? "expires" : "expired", time);
+    return words;
 }
 
 int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value)

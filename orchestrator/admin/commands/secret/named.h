@@ -4,6 +4,7 @@
 
 #include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 
 struct named_options {
@@ -61,6 +62,8 @@ MUST_CHECK int named_require_records(const struct remote *r, const char *what, s
 MUST_CHECK int named_check_outage(struct remote *r, const struct named *n, const struct document *current,
                                   bool allows_outage, struct err *err);
 
+/* Returns "expires at TIME" or "expired at TIME", or nothing if the version has no end. */
+struct description named_expiry(uint64_t expires_ms);
 /* Like cli_fail, but with this exit code and one more key in the JSON object. */
 int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value);
 /* Reports the voters that lack what was just published: as `missing_at` in j, or as warnings if j is NULL. */

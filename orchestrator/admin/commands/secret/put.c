@@ -1,5 +1,6 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
+#include "common/documents/lifetime.h"
 #include "orchestrator/admin/commands/secret/sole_readers.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -84,8 +85,8 @@ static int store(struct put_command *c, struct err *err)
     if (inherited_warn_of_policy(p->remote, &p->plan, &p->choices))
         TRY(confirm_other_prefix(c, err));
     TRY(inherited_confirm(&p->notice.needs_answer, err));
-    if (c->key_reference != NULL)
-        TRY(token_key_confirm(&c->token_key, p->remote, p->name, p->plan.held.latest, err));
+    if (c->key_reference != NULL && c->if_version == NULL)
+        TRY(token_key_confirm(&c->token_key, p->remote, p->name, &p->plan.held, err));
     if (c->is_dry_run)
         return 0;
 
@@ -99,6 +100,9 @@ static int store(struct put_command *c, struct err *err)
 
 static void write_json(const struct put *p, struct buf *out)
 {
+    char expires[CLOCK_TEXT_LEN + 1];
+    clock_text(p->envelope->expires_ms, expires);
+
     struct json j;
     json_start(&j, out);
     json_open(&j, NULL, '{');
@@ -107,6 +111,7 @@ static void write_json(const struct put *p, struct buf *out)
     json_flag(&j, "changed", true);
     json_hex(&j, "envelope", BYTES_OF(p->plan.secret.id));
     json_text(&j, "policy", p->plan.policy->name);
+    json_text(&j, "expires", expires);
     secret_tolerance_write_json(&p->tolerance, &j);
 
     json_open(&j, "stages", '[');
@@ -156,6 +161,10 @@ static void write_text(const struct put_command *c, struct buf *out)
     buf_printf(out, "Stored %s, version %" PRIu64 ", under policy %s.", p->name, p->version, p->plan.policy->name);
     if (failures >= 0)
         buf_printf(out, " It tolerates %d node failure%s.", failures, description_plural((size_t)failures));
+    if (p->envelope->expires_ms < LIFETIME_ENDLESS)
+        buf_printf(out, " It %s.", named_expiry(p->envelope->expires_ms).text);
+    if (earlier_is_withdrawn(p->choices.earlier) && p->plan.held.current != NULL)
+        buf_str(out, " The earlier versions are withdrawn.");
     if (c->random != NULL && !c->is_text)
         buf_str(out, " The value is binary, as for a key. A password or a variable needs --text.");
     buf_str(out, "\n");
@@ -296,9 +305,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (p->stored != PUT_STORED_NO && p->plan.warning != NULL)
         (void)fprintf(stderr, "enfilade: warning: %s\n", put_plan_warning(&p->plan, p->version).text);
 
-    const bool is_kept = rc == ERR_STALE && c->if_absent && p->found > 0 && p->stored == PUT_STORED_NO;
-    if (is_kept && p->difference.code != 0)
-        (void)fprintf(stderr, "enfilade: warning: %s\n", p->difference.text);
+    const bool exists = rc == ERR_STALE && c->if_absent && p->found > 0 && p->stored == PUT_STORED_NO;
+    const bool is_kept = exists && p->difference.code == 0;
+    if (exists && !is_kept)
+        (void)err_set(err, rc, "%s. Leave out that option to keep the secret as it is, or --if-absent to replace it",
+                      p->difference.text);
     if (is_kept)
         write_kept(p, c->options.json, &out);
 
@@ -322,7 +333,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct put_command, is_text, "text", "With --random, use only letters and digits, as for a password."),
     OPTION_TEXT(struct put_command, key_reference, "token-key", "LINE",
                 "In place of a value, store the reference to a key in an HSM that `enfilade node key` printed. "
-                "Separate the lines of several nodes by spaces."),
+                "Separate the lines of several nodes by spaces. Giving a name another key, or leaving a node out, "
+                "needs --if-version."),
     OPTION_TEXT(struct put_command, put.choices.policy, "policy", "NAME",
                 "The policy that protects the secret (default: that of its prefix). It is needed only if a policy that "
                 "belongs to no prefix could serve this name too. Another prefix's policy is refused if the name's own "
@@ -331,12 +343,13 @@ static const struct command_option options[] = {
                 "The policy's operation that opens the secret (default: its first)."),
     OPTION_TEXT(struct put_command, put.choices.weakest, "weakest", "TEMPLATE",
                 "Only this template of the policy and the stronger ones open it (default: all)."),
+    EARLIER_ROW(struct put_command, put.choices.earlier),
     OPTION_TEXT(struct put_command, expires, "expires", "SPAN",
                 "How long the version can be opened, such as 90d (default: never expires)."),
     OPTION_TEXT(struct put_command, if_version, "if-version", "N",
                 "Store the value only if N is the current version. With 0, only if the name is new."),
     OPTION_FLAG(struct put_command, if_absent, "if-absent",
-                "Like --if-version 0, but succeed without storing anything if the secret exists. It warns if that has "
+                "Like --if-version 0, but succeed without storing anything if the secret exists. It fails if that has "
                 "another --policy, --operation or --weakest than you give."),
     OPTION_FLAG(
         struct put_command, is_dry_run, "dry-run",
@@ -351,13 +364,12 @@ static const char description[] =
     "asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when "
     "they have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
     "operation and weakest template of the previous one, unless you give others. An owner's version moves from an old "
-    "policy to the fitted one. If only a writer has chosen one of "
-    "them, a holder must give it. If another member has chosen it, and you have not put this name since, the "
-    "command warns, and on a terminal it asks.\n"
+    "policy to the fitted one. The command asks for the option "
+    "if it is unclear whether you mean that rule: after `rm` or a rollback, or if another member has chosen it.\n"
     "\n"
     "Two commands that run at once get different version numbers, and the higher one is current. A policy is used only "
     "if you or another holder of the prefix has signed its current version. A writer can store no version with weaker "
-    "rules than the current one. The JSON has tolerated_failures, which counts only the nodes that serve "
+    "rules than the current one. The JSON has expires, tolerated_failures, which counts only the nodes that serve "
     "now, and the critical_regions and critical_operators without which the secret does not open. In an error, "
     "`stored` is no, yes or unknown.\n"
     "\n"
@@ -365,9 +377,10 @@ static const char description[] =
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, old "
-    "workloads or a pending removal of your key need --allow-outage, or "
+    "workloads or a pending removal of your key need --allow-outage, no workload could open it under its new rules, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
-    "stored, but too few nodes are up to open it, or a change removes nodes that it needs. 7 unknown: too few nodes "
+    "stored, but too few nodes are up to open it, a change removes nodes that it needs, or the earlier versions are "
+    "not withdrawn. 7 unknown: too few nodes "
     "confirmed it, but it may take effect.";
 
 const struct command command_secret_put = {

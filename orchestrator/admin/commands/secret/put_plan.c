@@ -272,12 +272,6 @@ bool put_plan_is_special(const struct envelope *e)
     return e->key.use != KEY_USE_NONE;
 }
 
-static bool has_same_choices(const struct envelope *a, const struct envelope *b)
-{
-    return str_equal(a->policy_name, b->policy_name) && str_equal(a->operation, b->operation) &&
-           str_equal(a->sharings[0].template, b->sharings[0].template);
-}
-
 static int check_choice(const char *option, const char *chosen, const char *actual, struct err *err)
 {
     if (chosen == NULL || str_equal(chosen, actual))
@@ -293,14 +287,46 @@ int put_plan_check_kept(const struct put_choices *choices, const struct envelope
     return check_choice("weakest", choices->weakest, kept->sharings[0].template, err);
 }
 
+/* A secret is often removed because it had the wrong rules, so the next value gets only the usual ones unasked. */
+static void doubt_removed_rules(struct put_plan *plan, const struct put_choices *c)
+{
+    const struct envelope *removed = &plan->held.latest->envelope;
+    if (c->policy == NULL && plan->is_unusual[PUT_RULE_POLICY])
+        (void)err_set(&plan->unclear, ERR_USAGE,
+                      "the removed version of '%s' had policy %s, which is not that of its prefix. Name the policy of "
+                      "the new value with --policy",
+                      plan->secret.name, removed->policy_name);
+    else if (c->operation == NULL && plan->is_unusual[PUT_RULE_OPERATION])
+        (void)err_set(&plan->unclear, ERR_USAGE,
+                      "the removed version of '%s' had the operation %s, which is not its policy's first. Name the "
+                      "operation of the new value with --operation",
+                      plan->secret.name, removed->operation);
+}
+
+/* Whoever has rolled back may have meant only the value. A writer has no choice but the current rules. */
+static void doubt_rolled_back_rules(struct put_plan *plan, const struct put_choices *c)
+{
+    const struct envelope *current = &plan->held.latest->envelope, *later = &plan->held.envelopes[0]->envelope;
+    const char *const options[PUT_RULES] = {"policy", "operation", "weakest"};
+    const char *const given[PUT_RULES] = {c->policy, c->operation, c->weakest};
+    const char *const is[PUT_RULES] = {current->policy_name, current->operation, current->sharings[0].template};
+    const char *const was[PUT_RULES] = {later->policy_name, later->operation, later->sharings[0].template};
+
+    enum put_rule rule = 0;
+    while (rule < PUT_RULES && str_equal(is[rule], was[rule]))
+        rule++;
+    if (rule < PUT_RULES && given[rule] == NULL && is[rule][0] != '\0' && plan->secret.by.role != TEAM_WRITER)
+        (void)err_set(&plan->unclear, ERR_USAGE,
+                      "'%s' was rolled back to a version with --%s %s, and a later one had '%s'. Give that option for "
+                      "the new value",
+                      plan->secret.name, options[rule], is[rule], was[rule]);
+}
+
 /* A removed version counts too, as long as the nodes have it. */
 static int inherit(const struct remote *r, struct put_plan *plan, struct put_choices *c, struct err *err)
 {
     const struct remote_secret *held = &plan->held;
     const struct envelope *previous = &held->latest->envelope;
-    const char *fitted = c->policy == NULL && plan->secret.by.role != TEAM_WRITER
-                             ? put_policy_successor(r, &plan->secret, previous->policy_name)
-                             : NULL;
     const struct document *policy = shelf_policy_in_force(r->shelf, bytes_str(previous->policy_name));
     const bool loses_protection =
         put_plan_is_special(previous) && (c->token_key == NULL || previous->key.use == KEY_USE_NONE);
@@ -308,27 +334,34 @@ static int inherit(const struct remote *r, struct put_plan *plan, struct put_cho
         return err_set(err, ERR_USAGE,
                        "the previous version is pinned to a measurement or refers to a token key: replace it with "
                        "--token-key or `enfilade seal --replaces`, or remove it first");
-
     if (loses_protection)
         plan->warning = "the removed version was pinned to a measurement or referred to a token key, unlike this one";
-    if (held->current != NULL && (fitted != NULL || put_plan_check_kept(c, &held->current->envelope, NULL) != 0))
-        plan->warning = keeps_earlier_rules;
 
-    if (c->policy != NULL && !str_equal(c->policy, previous->policy_name))
+    const char *successor = put_policy_successor(r, &plan->secret, previous->policy_name);
+    const bool moves = successor != NULL &&
+                       (c->policy != NULL ? str_equal(c->policy, successor) : plan->secret.by.role != TEAM_WRITER);
+    if (moves && held->current != NULL && c->earlier == NULL)
+        plan->warning = keeps_earlier_rules;
+    if (!moves && c->policy != NULL && !str_equal(c->policy, previous->policy_name))
         return 0;
-    if (held->current == NULL && consent_of(r, policy, &plan->secret) == CONSENT_NOT_OWNER) {
-        plan->warning = "the policy of the removed version is no longer yours, so this one has the default rules";
-        return 0;
-    }
-    if (c->weakest == NULL && fitted == NULL && !has_same_choices(previous, &held->envelopes[0]->envelope))
-        plan->warning = "this version keeps the rules of the one that you rolled back to, and a later one had others";
+
+    plan->is_unusual[PUT_RULE_POLICY] =
+        successor == NULL && !put_policy_is_own(r, &plan->secret, previous->policy_name);
+    plan->is_unusual[PUT_RULE_OPERATION] =
+        policy != NULL && !str_equal(policy->policy.operations[0], previous->operation);
+    if (held->current == NULL)
+        doubt_removed_rules(plan, c);
+    if (plan->unclear.code == 0 && !moves)
+        doubt_rolled_back_rules(plan, c);
+    if (held->current == NULL && c->policy == NULL && consent_of(r, policy, &plan->secret) == CONSENT_NOT_OWNER)
+        return 0; /* the plan goes on with the prefix's policy, in case nothing is to be stored */
 
     bool has_templates = policy != NULL && policy->policy.templates[0].name[0] != '\0';
     plan->inherits[PUT_RULE_POLICY] =
         c->policy == NULL && put_policy_is_choice(r, &plan->secret, previous->policy_name);
     plan->inherits[PUT_RULE_OPERATION] = c->operation == NULL && policy != NULL && policy->policy.operation_count > 1;
 
-    c->policy = fitted != NULL ? fitted : previous->policy_name;
+    c->policy = moves ? successor : previous->policy_name;
     if (c->operation == NULL)
         c->operation = previous->operation;
     if (c->weakest == NULL && has_templates && previous->sharings[0].template[0] != '\0') {
@@ -353,10 +386,18 @@ static int decide(struct remote *r, struct put_choices c, struct put_plan *plan,
         TRY(put_policy_check_move(r, &plan->secret, plan->policy, err));
     TRY(choose_operation(c.operation, plan, err));
 
+    const struct policy *p = &plan->policy->policy;
     const bool was_deleted = plan->held.latest == NULL && plan->held.highest > 0;
-    if (was_deleted && c.weakest == NULL && plan->policy->policy.template_count > 1)
-        plan->warning = "the earlier versions of this name are deleted, and their rules are unknown. This one opens "
-                        "under every template; to restrict it, store it with --weakest and withdraw this one";
+    if (was_deleted && c.weakest == NULL && p->template_count > 1)
+        (void)err_set(&plan->unclear, ERR_USAGE,
+                      "the earlier versions of '%s' are deleted, and may have been stricter than the default. Name the "
+                      "weakest template with --weakest; with %s, all templates open it",
+                      plan->secret.name, p->templates[0].name);
+    if (c.policy == NULL && policy_first_is_for_keys(p))
+        (void)err_set(&plan->unclear, ERR_USAGE,
+                      "policy %s is for signing keys, so one operator may be able to read a value under it. Put '%s' "
+                      "under another prefix, or accept that with --policy %s",
+                      p->name, plan->secret.name, p->name);
     return choose_members(r, &c, plan, err);
 }
 

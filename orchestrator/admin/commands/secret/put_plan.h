@@ -10,6 +10,7 @@
 
 struct put_choices { /* from the options; NULL: as in the previous version, or else the default */
     const char *policy, *operation, *weakest;
+    const char *earlier;               /* see earlier.h; it is never inherited */
     bool is_for_new_secrets;           /* the plan ignores any previous version, and `held` is empty */
     const struct token_key *token_key; /* NULL: the version is a value */
 };
@@ -25,6 +26,8 @@ struct put_plan { /* a zeroed one is empty */
     struct remote_secret held;      /* from remote_secret_get_latest */
     struct change_pending pending;  /* from own_removal_read */
     bool inherits[PUT_RULES];       /* the rule is that of held.latest, and a new name could get another */
+    bool is_unusual[PUT_RULES];     /* held.latest has not its prefix's policy, or not that policy's first operation */
+    struct err unclear;             /* why the user must name a rule before a version is stored; or code 0 */
     const char *warning;            /* how the rules of the new version and of an earlier one differ; or NULL */
     name_text operation;
     struct seal_stage stages[STAGES_ALL_MAX];

@@ -122,6 +122,20 @@ int put_policy_default(const struct remote *r, const struct named *n, const char
     return 0;
 }
 
+bool put_policy_is_own(const struct remote *r, const struct named *n, const char *policy)
+{
+    CLEANUP(prefix_policies_done) struct prefix_policies s;
+    open_policies(r, n, &s);
+
+    const struct root_owner *o = named_root_owner(r, n->name);
+    const struct document *own = o != NULL ? prefix_policies_own(&s, o) : NULL;
+    if (own != NULL)
+        return str_equal(own->name, policy);
+
+    const char *usual = NULL;
+    return put_policy_default(r, n, &usual, NULL) == 0 && str_equal(usual, policy);
+}
+
 bool put_policy_is_choice(const struct remote *r, const struct named *n, const char *policy)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies s;

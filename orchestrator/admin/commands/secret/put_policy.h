@@ -10,6 +10,8 @@
  * Errors: ERR_USAGE if the user must choose, and ERR_POLICY if no policy lists the owner. */
 MUST_CHECK int put_policy_default(const struct remote *r, const struct named *n, const char **ret_name,
                                   struct err *err);
+/* Is this the policy of the name's prefix, or else the one that a new name would get? */
+bool put_policy_is_own(const struct remote *r, const struct named *n, const char *policy);
 /* Has the owner signed several policies, and would a new name not get this one by default? */
 bool put_policy_is_choice(const struct remote *r, const struct named *n, const char *policy);
 /* If this is an old policy of the name's prefix, returns the fitted one, and otherwise NULL. An owner of the prefix has

@@ -81,7 +81,10 @@ int put_version_check_rules(struct put *p, struct err *err)
     if (!p->are_rules_checked)
         TRY(inherited_check(p->remote, &p->plan, &p->notice, err));
     p->are_rules_checked = true;
-    return 0;
+
+    if (p->plan.unclear.code != 0)
+        return err_set(err, p->plan.unclear.code, "%s", p->plan.unclear.text);
+    return earlier_check(p->remote, &p->plan.secret, p->plan.held.current, &p->choices, err);
 }
 
 int put_version_check_value(struct put *p, struct err *err)
@@ -277,6 +280,7 @@ static int attempt(struct put *p, struct err *err)
 
     TRY(reserve(p, err));
     TRY(put_version_seal(p, err));
+    TRY(earlier_check_opens(p->remote, &p->plan.secret, p->plan.held.current, &p->choices, p->envelope, err));
     if (p->value.payload != NULL)
         TRY(remote_payload_upload(p->remote, p->envelope, p->value.payload,
                                   p->is_quiet ? NULL : transfer_progress_print, &p->copy_count, err));
@@ -285,7 +289,7 @@ static int attempt(struct put *p, struct err *err)
     return put_version_publish(p, &note, 1, err);
 }
 
-int put_version_store(struct put *p, struct err *err)
+static int store(struct put *p, struct err *err)
 {
     fence_init(&p->fence, RESERVE_FENCE_VALUES, CONTENTION_MS);
     for (;;) {
@@ -295,6 +299,23 @@ int put_version_store(struct put *p, struct err *err)
         *err = (struct err){0};
         TRY(put_version_plan(p, err));
     }
+}
+
+int put_version_store(struct put *p, struct err *err)
+{
+    int rc = store(p, err);
+    if (p->stored != PUT_STORED_YES || !earlier_is_withdrawn(p->choices.earlier))
+        return rc;
+
+    /* Nodes may have failed since earlier_check_opens. */
+    if (rc == 0 && p->closed.why[0] != '\0' && p->plan.held.current != NULL)
+        rc = err_set(err, ERR_UNAVAILABLE, "it is stored, but no workload can open it now, because %s", p->closed.why);
+    if (rc == 0)
+        return earlier_withdraw(p->remote, p->choices.earlier, p->envelope, err);
+    return err_wrap(err, rc,
+                    "the earlier versions stay open. Once the new one opens, run `enfilade secret withdraw %s --before "
+                    "%" PRIu64 "`",
+                    p->name, p->version);
 }
 
 void put_version_done(struct put *p)

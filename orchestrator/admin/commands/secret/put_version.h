@@ -4,6 +4,7 @@
 
 #include "orchestrator/admin/analysis/secret_tolerance.h"
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/fence.h"
 #include "orchestrator/admin/commands/secret/inherited.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
@@ -51,12 +52,14 @@ MUST_CHECK int put_version_plan(struct put *p, struct err *err);
 MUST_CHECK int put_version_check_condition(struct put *p, struct err *err);
 /* ERR_STALE if the secret has no current version, but one that is set aside and that `expected` does not name. */
 MUST_CHECK int put_version_check_set_aside(struct put *p, const struct remote_secret *held, struct err *err);
-/* Makes the checks that need no value: own_removal_check and inherited_check. */
+/* Makes the checks that need no value: own_removal_check, inherited_check and earlier_check. ERR_USAGE if
+ * the plan is unclear. */
 MUST_CHECK int put_version_check_rules(struct put *p, struct err *err);
 /* Calls put_version_check_rules. Also ERR_USAGE if storing the value would lose a key of the bridge, and the errors of
  * remote_old_workloads_check. */
 MUST_CHECK int put_version_check_value(struct put *p, struct err *err);
-/* Makes those checks, reserves a number, seals and publishes. It tries again while other commands are in the way. */
+/* Makes those checks, reserves a number, seals, publishes, and withdraws the earlier versions if the choices say so.
+ * It tries again while other commands are in the way. */
 MUST_CHECK int put_version_store(struct put *p, struct err *err);
 void put_version_done(struct put *p);
 

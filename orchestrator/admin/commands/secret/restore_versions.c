@@ -1,6 +1,7 @@
 /* restore_versions: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
 #include "common/admission/impact.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
+#include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/cli/warnings.h"
@@ -55,8 +56,11 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
 
     if (!j->options.json) {
         named_report_missing(j->remote, "the change", NULL);
-        buf_printf(out, "%s %s. Version %" PRIu64 " is current.\n",
+        buf_printf(out, "%s %s. Version %" PRIu64 " is current.",
                    j->edit.kind == EDIT_RESTORE ? "Restored" : "Rolled back", name, current->version);
+        if (named_expiry(current->expires_ms).text[0] != '\0')
+            buf_printf(out, " It %s.", named_expiry(current->expires_ms).text);
+        buf_str(out, "\n");
         return 0;
     }
 
@@ -100,7 +104,7 @@ static void warn_of_other_policy(const struct edit_job *j)
     else if (!str_equal(policy, newest))
         warnings_add("version %" PRIu64
                      " of %s is under policy %s, which can be weaker than policy %s of a later version. To move it "
-                     "there, an owner runs `enfilade secret put %s --policy %s`",
+                     "there, an owner runs `enfilade secret put %s --policy %s --earlier keep`",
                      current->version, j->edit.name, policy, newest, j->edit.name, newest);
 }
 
@@ -131,6 +135,8 @@ static int run_restore(void *arguments, struct operands operands, struct err *er
     j->edit.name = operands.at[0];
     if (j->version != NULL && j->adopted != NULL)
         return err_set(err, ERR_USAGE, "secret restore: give either --from or --adopt");
+    if (j->earlier != NULL && j->adopted == NULL)
+        return err_set(err, ERR_USAGE, "secret restore: --earlier needs --adopt");
 
     if (j->adopted != NULL)
         TRY(cli_value(text_u64(j->adopted, "--adopt", 1, INT64_MAX, &j->edit.version, err), err));
@@ -145,6 +151,7 @@ static const struct command_option restore_options[] = {
     OPTION_TEXT(struct edit_job, adopted, "adopt", "VERSION",
                 "Sign this version, which is set aside because its signer has left the team. `secret history` shows "
                 "who signed it and when. You cannot see its value, so if in doubt, put a new one instead."),
+    EARLIER_ROW(struct edit_job, earlier),
     NAMED_OUTAGE_ROW(struct edit_job, allows_outage),
     EDIT_ROWS,
 };

@@ -4,6 +4,7 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_secret.h"
+#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -107,41 +108,44 @@ int token_key_parse(const char *text, const char *name, struct token_key *ret, s
     return 0;
 }
 
-/* Returns true if it has warned. */
-static bool warn_of_difference(const struct token_key *k, const struct envelope *old, const struct document *roster)
+static int check_same(const struct token_key *k, const struct envelope *old, const struct document *roster,
+                      struct err *err)
 {
-    if (!is_same_key(&k->key, &old->key)) {
-        (void)fprintf(
-            stderr,
-            "enfilade: warning: this gives %s another public key, which those who rely on the old one will not accept. "
-            "Only `enfilade node key --import` brings the same key to another node, policy or owner\n",
-            old->secret_name);
-        return true;
-    }
+    if (!is_same_key(&k->key, &old->key))
+        return err_set(err, ERR_STALE,
+                       "this gives %s another public key, which those who rely on the old one will not accept. Only "
+                       "`enfilade node key --import` brings the same key to another node, policy or owner",
+                       old->secret_name);
 
     const struct envelope_stage *last = &old->stages[old->stage_count - 1];
     for (const struct envelope_member *m = last->members; m < last->members + last->count; m++)
-        if (!has_holder(k, m->node) && roster_find(roster, bytes_str(m->node)) != NULL) {
-            (void)fprintf(stderr,
-                          "enfilade: warning: the key at %s would no longer be used. To keep it, give the lines of all "
-                          "nodes in one --token-key\n",
-                          m->node);
-            return true;
-        }
-    return false;
+        if (!has_holder(k, m->node) && roster_find(roster, bytes_str(m->node)) != NULL)
+            return err_set(err, ERR_STALE,
+                           "the key at %s would no longer be used. To keep it, give the lines of all nodes in one "
+                           "--token-key",
+                           m->node);
+    return 0;
 }
 
-int token_key_confirm(const struct token_key *k, struct remote *r, const char *name, const struct document *previous,
+int token_key_confirm(const struct token_key *k, struct remote *r, const char *name, const struct remote_secret *held,
                       struct err *err)
 {
     CLEANUP(remote_secret_done) struct remote_secret former = {.count = 0};
-    for (size_t at = shelf_roots_count(r->shelf); previous == NULL && at > 0; previous = former.latest)
+    const struct document *previous = held->current;
+    for (size_t at = shelf_roots_count(r->shelf); held->count == 0 && previous == NULL && at > 0;
+         previous = former.current)
         TRY(remote_secret_get_by_name(r, name, &at, &former, err));
 
-    if (previous == NULL || previous->envelope.key.use == KEY_USE_NONE)
+    struct err why = {0};
+    if (previous == NULL || previous->envelope.key.use == KEY_USE_NONE ||
+        check_same(k, &previous->envelope, shelf_roster(r->shelf), &why) == 0)
         return 0;
-    if (warn_of_difference(k, &previous->envelope, shelf_roster(r->shelf)) &&
-        terminal_declines("Store it anyway? [y/N] "))
+    if (!terminal_has_input())
+        return err_set(err, ERR_STALE, "%s. To store it all the same, add --if-version %" PRIu64, why.text,
+                       held->current != NULL ? held->current->version : 0);
+
+    (void)fprintf(stderr, "enfilade: %s\n", why.text);
+    if (terminal_declines("Store it anyway? [y/N] "))
         return err_set(err, ERR_USAGE, "you have not confirmed it, so nothing was stored");
     return 0;
 }

@@ -11,6 +11,7 @@
 #include "orchestrator/seal/seal.h"
 
 struct remote;
+struct remote_secret;
 
 struct token_key {
     name_text policy;
@@ -22,10 +23,10 @@ struct token_key {
 /* Takes one reference, or those of several nodes separated by white space. ERR_USAGE if one is malformed, or is for
  * another name or key. */
 MUST_CHECK int token_key_parse(const char *text, const char *name, struct token_key *ret, struct err *err);
-/* Warns if the name had another key, also under a former owner, or if the key loses a node. On a terminal it then asks.
- * ERR_USAGE if the user declines. */
+/* ERR_STALE if the name has another key, also under a former owner, or if the key would lose a node. On a terminal it
+ * asks instead, and returns ERR_USAGE if the user declines. */
 MUST_CHECK int token_key_confirm(const struct token_key *k, struct remote *r, const char *name,
-                                 const struct document *previous, struct err *err);
+                                 const struct remote_secret *held, struct err *err);
 /* The value of such a version is the public key. ERR_NOMEM. Call value_close also after an error. */
 MUST_CHECK int token_key_value(const struct token_key *k, struct value *ret, struct err *err);
 

@@ -118,8 +118,8 @@ static void warn_of_current(const struct sharing *k, const struct document *poli
     struct description advice = {""};
     if (own != NULL)
         description_add(&advice, "",
-                        "An owner changes each value at its source, and runs `enfilade secret put NAME --policy %s`. "
-                        "For the earlier versions",
+                        "An owner changes each value at its source, and runs `enfilade secret put NAME --policy %s "
+                        "--earlier keep`. For the earlier versions",
                         own->name);
     else
         description_add(&advice, "", "To give %s* its own policy", o->prefix);

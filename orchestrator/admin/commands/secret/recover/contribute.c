@@ -80,7 +80,7 @@ static int add_share(void *arg, const struct requested_envelope *e, struct err *
     if (index >= 0)
         rc = recovery_share_open(e->document, (size_t)index, &c->key.private, &share, &why);
     if (rc == ERR_COMMITMENT || rc == ERR_FORMAT) {
-        (void)fprintf(stderr, "enfilade: warning: %s is left out: %s\n", name, why.text);
+        (void)fprintf(stderr, "enfilade: %s is left out: %s\n", name, why.text);
         c->altered_count++;
     } else if (rc != 0) {
         return err_set(err, rc, "%s", why.text);
@@ -147,6 +147,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     int result = contribute(c, err);
     if (result == 0)
         result = report(c);
+    if (result == 0 && c->altered_count > 0)
+        result = err_set(err, ERR_INTEGRITY,
+                         "%s can be used, but lacks your shares of the secrets that are named above", c->out);
 
     secret_free(c->wrapping_key);
     recovery_key_close(&c->key);
@@ -166,8 +169,8 @@ static const struct command_option options[] = {
 static const char description[] = "The command describes the request, and asks for its fingerprint. Get that from the "
                                   "requester in person or in a call, and never from the message that brought the file. "
                                   "Only the request's key can decrypt your contribution. The command needs no network.";
-static const char exit_codes[] =
-    "0 done, 1 internal, 2 usage or no share for this key, 5 a wrong fingerprint or an altered envelope.";
+static const char exit_codes[] = "0 done, 1 internal, 2 usage or no share for this key, 5 a wrong fingerprint or an "
+                                 "altered envelope, whose share is left out.";
 
 const struct command command_recover_contribute = {
     .operands = "REQUEST --key KEY --out FILE",

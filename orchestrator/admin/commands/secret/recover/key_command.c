@@ -67,10 +67,8 @@ static int describe(const char *name, const struct recovery_private *own, bool j
 {
     uint8_t public[MLKEM_PUBLIC_LEN];
     struct bytes mlkem = BYTES_NONE;
-    if (own->mlkem_seed != NULL && mlkem_require(NULL) != 0) {
-        (void)fputs("enfilade: warning: this OpenSSL cannot use the key's post-quantum half, so it is omitted\n",
-                    stderr);
-    } else if (own->mlkem_seed != NULL) {
+    if (own->mlkem_seed != NULL) {
+        TRY(mlkem_require(err));
         TRY(mlkem_public(own->mlkem_seed, public, err));
         mlkem = BYTES_OF(public);
     }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 struct requesting {
+    size_t left_out_count; /* of the wanted secrets, which have no recovery shares */
     const char *out, *reason;
     struct operands sources;
     struct cli_list secrets, owners;
@@ -62,8 +63,9 @@ static int add_envelope(void *arg, const struct indexed_envelope *e, struct err 
         is_wanted |= is_selected;
     }
 
+    q->left_out_count += is_wanted && !has_shares;
     if (is_wanted && !has_shares)
-        (void)fprintf(stderr, "enfilade: warning: %s cannot be recovered, because it is not sealed to recovery keys\n",
+        (void)fprintf(stderr, "enfilade: %s cannot be recovered, because it is not sealed to recovery keys\n",
                       recovery_request_name_of(e->document));
     if (!is_wanted || !has_shares)
         return 0;
@@ -133,6 +135,11 @@ static int make_request(struct requesting *q, struct err *err)
         printf("\nSend %s/" RECOVER_REQUEST_FILE
                " to the holders, and tell them its fingerprint over another channel:\n%s\n",
                q->out, r.fingerprint);
+    if (rc == 0 && q->left_out_count > 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "the request is written and can be used, but lacks the secrets that are named above: %zu. "
+                       "--secret selects only others",
+                       q->left_out_count);
     return rc;
 }
 

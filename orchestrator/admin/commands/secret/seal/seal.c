@@ -7,6 +7,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/change/own_removal.h"
+#include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
 #include "orchestrator/admin/commands/secret/seal/self_measure.h"
 #include "orchestrator/admin/commands/secret/seal/stage_options.h"
@@ -69,7 +70,7 @@ static int write_chunk(void *arg, struct bytes chunk, struct err *err)
 
 struct given {
     const char *operation, *policy, *owner_key, *in, *out, *payload, *id, *generation, *expires, *config, *weakest;
-    const char *use, *public_key, *replaces;
+    const char *use, *public_key, *replaces, *earlier;
     struct cli_list stages, documents, pcrs, attestations;
     bool json, self, is_new, is_offline, allows_outage;
 };
@@ -297,11 +298,16 @@ static int seal_out(const struct given *g)
                                          .paths = g->documents.at,
                                          .path_count = g->documents.count};
 
+    struct document *named = NULL;
     int rc = loader_open(&source, &shelf, &err);
+    if (rc == 0 && shelf.remote == NULL && g->earlier != NULL)
+        rc = err_set(&err, ERR_USAGE, "--earlier needs a connection to the nodes");
     if (rc == 0)
         rc = seal_given(g, &shelf, &w, &note, &err);
     if (rc == 0 && shelf.remote != NULL)
         rc = own_removal_check_name(shelf.remote, w.team, "", g->allows_outage, &err);
+    if (rc == 0 && shelf.remote != NULL)
+        rc = earlier_check_note(shelf.remote, g->earlier, buf_view(&note), &named, &err);
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
 
@@ -311,6 +317,9 @@ static int seal_out(const struct given *g)
         if (rc != 0)
             (void)err_wrap(&err, rc, "envelope %s", w.id);
     }
+    if (rc == 0)
+        rc = earlier_withdraw(shelf.remote, g->earlier, named, &err);
+    document_unref(named);
     loader_close(&shelf);
 
     int exit_code = EXIT_DONE;
@@ -381,6 +390,7 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct given, is_new, "new", "Add a secret with a random id."),
     OPTION_TEXT(struct given, replaces, "replaces", "FILE",
                 "Replace the secret in this envelope, using its id and the next generation."),
+    EARLIER_ROW(struct given, earlier),
     OPTION_TEXT(struct given, id, "id", "HEX",
                 "The envelope's id, 16 bytes. Without --new, --replaces or --id, it is the id of the entry in "
                 "client.yaml that has the operation's name, or else random for generation 1."),

@@ -141,11 +141,11 @@ static int from_envelope(const struct seal_request *r, const struct loader *docu
     return 0;
 }
 
-/* That file may be the only copy of the other secret. Scripts from before --new and --replaces reuse their file. */
+/* That file may be the only copy of the other secret. */
 static int check_out(const struct seal_request *r, const struct seal_target *t, struct err *err)
 {
     struct stat st;
-    if (r->out == NULL || (!r->is_new && r->replaces == NULL) || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
+    if (r->out == NULL || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
         return 0;
 
     char id[2 * ENVELOPE_ID_LEN + 1];
@@ -158,8 +158,10 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
     buf_done(&file);
 
     if (is_another)
-        return err_set(err, ERR_USAGE, "--out %s holds another secret, envelope %s: name another file", r->out,
-                       claim.name);
+        return err_set(
+            err, ERR_USAGE,
+            "--out %s holds another secret, envelope %s. Name another file, or replace that secret with --replaces",
+            r->out, claim.name);
     return 0;
 }
 
