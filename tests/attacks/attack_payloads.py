@@ -64,6 +64,7 @@ class Payloads(unittest.TestCase):
         """Returns the signed envelope and its payload."""
         w, id_ = self.w, walk.secret_name_id(self.w.domain, logins.public(self.owner), name).hex()
         (w.dir / "sealed").mkdir(exist_ok=True)
+        (w.dir / "sealed/envelope").unlink(missing_ok=True)
         w.seal("--payload", w.dir / "sealed", secret=value, id_=id_, generation=version, out=w.dir / "sealed/envelope", **how)
         text = (w.dir / "sealed/envelope").read_text().split("\n\n")[0].replace("\nissued: ", f"\n# secret-name: {name}\nissued: ") + "\n"
         return testnet.signer(w.owner_key, f"{w.domain}/owner/dba")(text), (w.dir / f"sealed/{id_}-{version}.payload").read_bytes()

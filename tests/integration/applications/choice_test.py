@@ -47,7 +47,7 @@ class Choice(unittest.TestCase):
     def step_4_a_holder_is_told_who_has_chosen_another_prefixs_policy(self):
         net = self.net
         net.put("shop/moved", "--policy mail")
-        self.assertIn("--policy mail (chosen by example.net/carol)", net.put("shop/moved", who="bob").err)
+        self.assertIn("--policy mail (chosen by example.net/carol)", net.put("shop/moved", who="bob", code=2).err)
         net.put("shop/usual", "--policy carol")
         self.assertEqual(net.put("shop/usual", who="bob").err, "")
 

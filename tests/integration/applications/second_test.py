@@ -72,7 +72,7 @@ class SameOwner(Case):
         net.do("carol", "secret rm mail/shared --yes")
         self.assert_refused("remove web-2 --for mail/", *words)
         net.do("carol", "secret restore mail/shared")
-        net.put("mail/shared", "--policy mail")
+        net.put("mail/shared", "--policy mail --earlier keep")
         self.assert_refused("remove web-2 --for mail/", *words)
 
         net.do("carol", "secret withdraw mail/shared --before 2")

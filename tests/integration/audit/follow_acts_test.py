@@ -65,7 +65,7 @@ class Acts(unittest.TestCase):
         return self.wait(action="put", secret=name, version=version)
 
     def test_a_put_names_its_policy_and_a_move_raises_an_alert(self):
-        puts = [self.put("shop/moved", version, "--policy", policy) for version, policy in enumerate(("approved", "approved", OWNER), 1)]
+        puts = [self.put("shop/moved", version, "--policy", policy, "--earlier", "keep") for version, policy in enumerate(("approved", "approved", OWNER), 1)]
         self.assertEqual([(one.get("policy"), one.get("previous_policy")) for one in puts],
                          [("approved", None), ("approved", "approved"), (OWNER, "approved")])
         self.assertEqual([alerts([one]) for one in puts], [set(), set(), {"moved"}])
@@ -73,7 +73,7 @@ class Acts(unittest.TestCase):
     def put_key(self, name, version, node):
         """Returns the event, and the SHA-256 of the key that workloads get."""
         line = self.w.node(node, "key", name, "--policy", "release").out.strip()
-        event = self.put(name, version, "--token-key", line)
+        event = self.put(name, version, "--token-key", line, "--if-version", version - 1)
         pem = self.w.on("web-1", "sign", name, "--public").out
         return event, hashlib.sha256(base64.b64decode("".join(pem.splitlines()[1:-1]))).hexdigest()
 

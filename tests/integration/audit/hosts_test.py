@@ -39,7 +39,10 @@ class Years:
         lines = [net[node].run(f"enfilade node key {KEY} --policy release --import -", stdin=self.private_key, seconds=90).out.strip()
                  for node in nodes if node not in self.seen]
         self.seen.update(zip([node for node in nodes if node not in self.seen], lines))
-        net.do("carol", f"secret put {KEY} --policy release --token-key '{' '.join(self.seen[node] for node in nodes)}'", seconds=90)
+        condition = ""
+        if self.seen["versions"] > 0:
+            condition = f"--if-version {json.loads(net.do('carol', f'secret history {KEY} --json', seconds=90).out)['versions'][0]['version']}"
+        net.do("carol", f"secret put {KEY} {condition} --policy release --token-key '{' '.join(self.seen[node] for node in nodes)}'", seconds=90)
         self.seen["versions"] += 1
         if self.seen["versions"] > 1:
             net.do("carol", f"secret withdraw {KEY} --before {self.seen['versions']}", seconds=90)

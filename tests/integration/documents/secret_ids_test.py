@@ -77,13 +77,13 @@ class SecretIds(unittest.TestCase):
         self.at_desk(0, *FIRST)
         self.assertIn("To keep both, seal it again with --new", self.publish(3).err)
 
-    def withdraw(self):
-        return self.at_desk(0, "document", "status", "--key", self.w.net / "keys/status.pem", "--name", "ids.example/status",
+    def withdraw(self, code):
+        return self.at_desk(code, "document", "status", "--key", self.w.net / "keys/status.pem", "--name", "ids.example/status",
                             "--out", "status.note", "--withdraw-older", "--halt-node", "n4").err
 
-    def step_4_withdrawing_nothing_warns_and_holds_nothing_back(self):
+    def step_4_withdrawing_nothing_fails_and_holds_nothing_back(self):
         shutil.copy(self.published, self.desk / "documents")
-        self.assertIn("warning: --withdraw-older withdraws nothing: no envelope", self.withdraw())
+        self.assertIn("--withdraw-older withdraws nothing: no envelope", self.withdraw(2))
         self.assertIn("node: n4", (self.desk / "status.note").read_text())
 
     def step_5_replacing_reaches_the_workload(self):
@@ -95,8 +95,8 @@ class SecretIds(unittest.TestCase):
         shutil.copy(self.published, self.desk / "documents")
         self.assertIn("add --generation 3", self.at_desk(2, *FIRST, "--replaces", "old.note").err)
         self.assertIn("--generation 3", self.at_desk(2, *REPLACE, config=self.w.config()).err)
-        self.assertIn(f"withdrawing envelope {self.id} (operation unlock) before version 2", self.withdraw())
-        self.assertIn("withdrawn already", self.withdraw())
+        self.assertIn(f"withdrawing envelope {self.id} (operation unlock) before version 2", self.withdraw(0))
+        self.assertIn("withdrawn already", self.withdraw(2))
         self.at_desk(0, "document", "key", "--name", "other", "other.pem")
         other = ["other.pem" if word.endswith(".pem") else word for word in FIRST]
         self.assertIn("another owner", self.at_desk(2, *other, "--replaces", "old.note").err)

@@ -172,7 +172,7 @@ class Plugin(unittest.TestCase):
     def test_a_version_of_the_key_can_be_chosen(self):
         store("rotated", "")
         first = self.ask("publicKey", key="rotated")
-        sh("enfilade secret put rotated --token-key $(enfilade node key rotated --policy default --dir demo/net/nodes/n4)")
+        sh("enfilade secret put rotated --if-version 1 --token-key $(enfilade node key rotated --policy default --dir demo/net/nodes/n4)")
         self.assertNotEqual(self.ask("publicKey", key="rotated"), first)
         self.assertEqual(self.ask("publicKey", {"publicKeyOptions": {"rpcOptions": {"keyVersion": "1"}}}, "rotated"), first)
 

@@ -24,6 +24,7 @@ seal() {
     enfilade seal --operation serve --policy net/config/policy-keys.note --owner-key net/keys/owner-dba.pem \
         --stage gate:1:n1,n2 --stage final:1:n3 --out envelope.note "$@"
     enfilade network publish net envelope.note
+    rm envelope.note
 }
 seal --id "$TLS_ID" --use sign --public-key tls.pem
 seal --id "$MAIL_ID" --use decrypt --public-key mail.pem

@@ -175,7 +175,7 @@ class Statuses(Case):
     def is_not_stopped(self, words):
         """Neither a revocation nor the timer waits for what lies in the folder."""
         w = self.w
-        self.assertIn(words, keys.sign_status(w, "--revoke-device", "lost", "--withdraw-older").err)
+        self.assertIn(words, keys.sign_status(w, "--revoke-device", "lost", "--withdraw-older", code=2).err)  # nothing is older
         self.assertIn("id: lost", self.status())
         before = self.status()
         w.jump(testnet.DAY // 2)

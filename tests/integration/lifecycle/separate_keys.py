@@ -48,10 +48,10 @@ def signed(w, name, text, *holders):
     return path
 
 
-def sign_status(w, *more, documents=None):
+def sign_status(w, *more, documents=None, code=0):
     documents = documents or w.served
     return w.run("document", "status", "--config", signer_config(w, documents), *w.key_options("status"),
-                 "--out", documents / "status.note", *more)
+                 "--out", documents / "status.note", *more, code=code)
 
 
 def renew(w):

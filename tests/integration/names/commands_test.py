@@ -175,7 +175,7 @@ class Commands(Case):
             return done["policy"], [(one["template"], one["name"], len(one["members"])) for one in done["stages"]]
         self.assertEqual(shape("--policy", "tiers"), ("tiers", [("routine", "gate", 3), ("guarded", "gate", 2), ("guarded", "vault", 2)]))
         guarded = ("tiers", [("guarded", "gate", 2), ("guarded", "vault", 2)])
-        self.assertEqual([shape("--weakest", "guarded", "--operation", "restore"), shape()], [guarded, guarded])
+        self.assertEqual([shape("--weakest", "guarded", "--operation", "restore", "--earlier", "keep"), shape()], [guarded, guarded])
         self.assertEqual(self.get("db/tiers"), b"x")
         self.assertIn("(operation restore, policy tiers)", self.w.run("list", "db/tiers", "--config", self.config).out)
 

@@ -58,7 +58,7 @@ class Consent(unittest.TestCase):
 
     def store(self, name, *options, policy=None, stage_lines=""):
         """Publishes a version that `secret put` cannot make here."""
-        w, path = self.w, self.w.dir / "sealed.note"
+        w, path = self.w, self.w.dir / f"sealed-{named_network.id_of(self.w, name)}.note"
         self.owner.run("secret", "list")  # fetches the documents
         self.owner.run("seal", "--operation", "unlock", "--id", named_network.id_of(w, name), "--policy", policy or w.policy,
                        "--stage", "gate:1:n3", "--owner-key", self.owner.key, "--offline", "--out", path, *options)

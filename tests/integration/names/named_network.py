@@ -16,6 +16,7 @@ def id_of(w, name):
 def sealed(w, name, version, value, role=None, id_=None, members=MEMBERS):
     """Returns the signed envelope. With `role`, another owner seals under the same id, and the envelope has no name."""
     out = w.dir / "sealed.note"
+    out.unlink(missing_ok=True)
     (w.dir / "value").write_text(value)
     stages = [word for stage in members for word in ("--stage", stage)]
     w.run("seal", "--operation", "unlock", "--id", id_ or id_of(w, name), "--generation", version, "--policy", w.policy, *stages,

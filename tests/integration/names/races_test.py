@@ -196,7 +196,7 @@ class NewNetwork(Races, unittest.TestCase):
 
     def test_restoring_weaker_rules_needs_the_policy_role(self):
         self.put(b"weak")
-        self.put(b"strong", "--weakest", "guarded")
+        self.put(b"strong", "--weakest", "guarded", "--earlier", "keep")
         self.secret("withdraw", "--before", 2)
         for words in (["restore"], ["rollback", 1, "--restore"]):
             said = json.loads(self.secret(*words, "--json", code=3).err)
@@ -204,14 +204,15 @@ class NewNetwork(Races, unittest.TestCase):
         signed = self.net.person("policy").run("change", "sign", said["change"])
         self.assertRegex(signed.out, r"Version 1 \(.*weakest template routine\) becomes readable again")
         self.assertEqual(self.get(), b"weak")
-        self.assertIn("a later one had others", self.secret("put", stdin=b"next").err)
+        self.assertIn("--weakest routine, and a later one had 'guarded'", self.secret("put", stdin=b"next", code=2).err)
 
-    def test_a_put_warns_if_the_rules_of_the_removed_version_are_gone(self):
+    def test_a_put_needs_the_template_if_the_rules_of_the_removed_version_are_gone(self):
         self.put(b"old", "--weakest", "guarded")
         self.secret("rm", "--yes")
         self.net.person("policy").run("change", "sign", json.loads(self.secret("destroy", "--yes", "--json", code=3).err)["change"])
         until(lambda: not self.history(), 30, "the nodes delete the version")
-        self.assertIn("opens under every template", self.secret("put", stdin=b"new").err)
+        self.assertIn("--weakest", self.secret("put", stdin=b"new", code=2).err)
+        self.put(b"new", "--weakest", "guarded")
 
     def test_exit_codes_tell_unknown_from_not_stored(self):
         self.put(b"first")

@@ -246,7 +246,7 @@ class Records(unittest.TestCase):
     def test_a_node_that_was_away_learns_what_the_policy_role_has_signed(self):
         weak, gone = "shop/weak", "shop/destroyed"
         self.put(weak, "weak", policy="tiers")
-        self.put(weak, "strong", "--weakest", "guarded", policy="tiers")
+        self.put(weak, "strong", "--weakest", "guarded", "--earlier", "keep", policy="tiers")
         self.put(gone, "x")
         self.assertEqual(self.publish(self.record(weak, 3, withdrawn_below=2)), "ok")
         self.assertEqual(self.publish(self.record(weak, 4)), "threshold", "the envelopes show that version 1 is weaker")

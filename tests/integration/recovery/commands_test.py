@@ -119,10 +119,10 @@ class Recovery(unittest.TestCase):
 
     # ---- one recovery
 
-    def request(self, *options, source="copies"):
+    def request(self, *options, source="copies", code=0):
         """Makes a request in a new directory, and returns its description."""
         self.dir = self.w.home("carol") / f"request-{os.urandom(4).hex()}"
-        made = json.loads(self.w.on("carol", "recover", "request", source, "--reason", "A drill", "--out", self.dir, "--json", *options).out)
+        made = json.loads(self.w.on("carol", "recover", "request", source, "--reason", "A drill", "--out", self.dir, "--json", *options, code=code).out)
         self.text, self.fingerprint = (self.dir / "request.txt").read_bytes(), made["fingerprint"]
         return made
 
@@ -191,7 +191,7 @@ class Recovery(unittest.TestCase):
     # ---- after it
 
     def test_all_secrets_at_once(self):
-        self.assertEqual([secret["name"] for secret in self.request()["secrets"]], sorted(VALUES))
+        self.assertEqual([secret["name"] for secret in self.request(code=2)["secrets"]], sorted(VALUES))  # it lacks shop/never
         first, out = self.contribute("rita"), self.dir / "values"
         self.assertIn("ask sam or tom", self.open(first, first, "--out", out, code=4).err)
         self.assertFalse(out.exists())

@@ -78,9 +78,9 @@ class Inheritance(unittest.TestCase):
         self.assert_refused("shop/tiered", asks_for=["--policy", "--operation", "--weakest"])
         self.assert_refused("shop/tiered", "--policy", "tiers", "--weakest", "guarded", asks_for=["--operation"])
         self.assert_refused("shop/tiered", "--policy", "tiers", "--operation", "open", asks_for=["--weakest"])
-        w.put("heidi", "shop/tiered", "real", "--policy", "tiers", "--operation", "open", "--weakest", "routine")
+        w.put("heidi", "shop/tiered", "real", "--policy", "tiers", "--operation", "open", "--weakest", "routine", "--earlier", "keep")
 
-        w.put("ci", "shop/tiered", "rotated", "--weakest", "guarded")
+        w.put("ci", "shop/tiered", "rotated", "--weakest", "guarded", "--earlier", "keep")
         self.assert_refused("shop/tiered", asks_for=["--weakest"])
         said = w.put("ci", "shop/tiered", "rotated").err
         self.assertEqual((said, self.current("shop/tiered", "policy", "operation", "weakest")), ("", ("tiers", "open", "guarded")))
@@ -109,7 +109,7 @@ class Inheritance(unittest.TestCase):
         w = self.w
         for name, policy in (("shop/moved", "staging"), ("shop/stayed", "frank")):
             w.put("heidi", name, "first", "--policy", "frank")
-            w.put("frank", name, "junk", "--policy", policy)
+            w.put("frank", name, "junk", "--policy", policy, "--earlier", "keep")
             w.put("ci", name, "rotated")
 
         self.addCleanup(setattr, w, "described", copy.deepcopy(w.described))
@@ -119,13 +119,15 @@ class Inheritance(unittest.TestCase):
         self.assertIn("frank has put version 2 of shop/moved. Later versions have kept the policy staging.", lines)
         self.assertIn("frank has put version 2 of shop/stayed. That is no longer current.", lines)
 
-    def test_another_holders_choice_is_inherited_with_one_warning(self):
+    def test_another_holders_choice_needs_the_option_once_and_warns_a_writer(self):
         w = self.w
         w.put("ci", "shop/db", "first", "--policy", "frank")
-        w.put("frank", "shop/db", "junk", "--policy", "staging")
+        w.put("frank", "shop/db", "junk", "--policy", "staging", "--earlier", "keep")
+        (warning,) = json.loads(w.put("ci", "shop/db", "rotated", "--json").err)["warnings"]
+        self.assertRegex(warning, r"--policy staging \(chosen by \S*frank\)\. It can be opened by stage-1\.")
+        self.assert_refused("shop/db", asks_for=["--policy"])
+        w.put("heidi", "shop/db", "rotated", "--policy", "staging")
         for who in ("ci", "heidi"):
-            (warning,) = json.loads(w.put(who, "shop/db", "rotated", "--json").err)["warnings"]
-            self.assertRegex(warning, r"--policy staging \(chosen by \S*frank\)\. It can be opened by stage-1\.")
             self.assertEqual(w.put(who, "shop/db", f"by {who}").err, "")
             self.assertEqual(w.get("shop/db", "stage-1"), f"by {who}")
 
@@ -141,15 +143,15 @@ class Inheritance(unittest.TestCase):
     def test_a_writer_follows_a_rollback_to_another_policy(self):
         w = self.w
         w.put("heidi", "shop/back", "first", "--policy", "staging")
-        w.put("heidi", "shop/back", "second", "--policy", "frank")
+        w.put("heidi", "shop/back", "second", "--policy", "frank", "--earlier", "keep")
         w.on("frank", "secret", "rollback", "shop/back", 1)
-        planned = w.on("heidi", "secret", "put", "shop/back", "--dry-run", code=None)
+        self.assert_refused("shop/back", asks_for=["--policy"])  # Heidi's last choice was another one
 
         w.put("ci", "shop/back", "third", "--policy", "frank", code=3)
         w.put("ci", "shop/back", "third")
         self.assertEqual(w.get("shop/back", "stage-1"), "third")
+        planned = w.on("ci", "secret", "put", "shop/back", "--dry-run")
         self.assertEqual(json.loads(planned.out), {"policy": "staging", "operation": "open", "weakest": ""})
-        self.assertIn("stage-1", planned.err, "Heidi's last choice was another one")
 
     def test_a_terminal_is_asked_again_if_the_rules_change_meanwhile(self):
         w = self.w
@@ -162,7 +164,7 @@ class Inheritance(unittest.TestCase):
         (w.home("heidi") / "value").write_text("by heidi")
         terminal = self.on_terminal("heidi", "enfilade", "secret", "put", "shop/asked", "--from", w.home("heidi") / "value")
         terminal.shows(r"web-1.*\n" + QUESTION)
-        w.put("frank", "shop/asked", "junk", "--policy", "staging")
+        w.put("frank", "shop/asked", "junk", "--policy", "staging", "--earlier", "keep")
         time.sleep(PLAN_FRESH_S)
         terminal.types("y\n")
         terminal.shows(r"stage-1.*\n" + QUESTION)
@@ -180,7 +182,7 @@ class Inheritance(unittest.TestCase):
         self.assertIn("--policy staging", w.on("heidi", "secret", "import", "shop/app/", file, "--replace", code=2).err)
         self.assertEqual(w.get("shop/app/a"), "first")
 
-        w.put("frank", "shop/app/c", "second", "--policy", "frank")
+        w.put("frank", "shop/app/c", "second", "--policy", "frank", "--earlier", "keep")
         terminal = self.on_terminal("heidi", "enfilade", "secret", "import", "shop/app/", file, "--replace")
         terminal.shows(QUESTION)
         terminal.types("y\n")
@@ -192,7 +194,8 @@ class Inheritance(unittest.TestCase):
 
         self.assertEqual(self.bridge_key("ci", "shop/vault", "--policy", "staging").code, 0)
         self.assertEqual((self.bridge_key("heidi", "shop/vault").code, policies()), (2, ["staging"] * 2))
-        self.assertEqual(self.bridge_key("frank", "shop/vault", "--policy", "frank").code, 0)
+        for options, code in (((), 2), (("--earlier", "withdraw"), 2), (("--earlier", "keep"), 0)):
+            self.assertEqual(self.bridge_key("frank", "shop/vault", "--policy", "frank", *options).code, code)
 
         terminal = self.on_terminal("heidi", "enfilade-bridge", "key", "shop/vault")
         terminal.shows(r"web-1.*\n" + QUESTION)
