@@ -65,7 +65,8 @@ class Acts(unittest.TestCase):
         return self.wait(action="put", secret=name, version=version)
 
     def test_a_put_names_its_policy_and_a_move_raises_an_alert(self):
-        puts = [self.put("shop/moved", version, "--policy", policy, "--earlier", "keep") for version, policy in enumerate(("approved", "approved", OWNER), 1)]
+        puts = [self.put("shop/moved", version, "--policy", policy, "--earlier", "keep")
+                for version, policy in enumerate(("approved", "approved", OWNER), 1)]
         self.assertEqual([(one.get("policy"), one.get("previous_policy")) for one in puts],
                          [("approved", None), ("approved", "approved"), (OWNER, "approved")])
         self.assertEqual([alerts([one]) for one in puts], [set(), set(), {"moved"}])

@@ -75,7 +75,7 @@ class Fitted(unittest.TestCase):
     def step_4_an_owner_with_a_fido2_key_moves_one_prefix_as_the_manual_says(self):
         net, [*_, block] = self.net, blocks_of("Fit a policy to the network", "guides/policies")
         net["carol"].run(f"{BINARY} | enfilade secret put {LARGE} --policy carol --earlier keep; "
-                     f"printf '{VALUE}' | enfilade secret put {NAME} --policy carol --earlier keep")
+                         f"printf '{VALUE}' | enfilade secret put {NAME} --policy carol --earlier keep")
         hardware_keys.move(net, "carol", ("alice", "bob"))
         key = net["carol"].run(f"mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/id_ed25519.pub; "
                                f"printf 'HostName {net['web-1'].address}\\nStrictHostKeyChecking no\\n' >.ssh/config").out

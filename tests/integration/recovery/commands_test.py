@@ -122,7 +122,8 @@ class Recovery(unittest.TestCase):
     def request(self, *options, source="copies", code=0):
         """Makes a request in a new directory, and returns its description."""
         self.dir = self.w.home("carol") / f"request-{os.urandom(4).hex()}"
-        made = json.loads(self.w.on("carol", "recover", "request", source, "--reason", "A drill", "--out", self.dir, "--json", *options, code=code).out)
+        done = self.w.on("carol", "recover", "request", source, "--reason", "A drill", "--out", self.dir, "--json", *options, code=code)
+        made = json.loads(done.out)
         self.text, self.fingerprint = (self.dir / "request.txt").read_bytes(), made["fingerprint"]
         return made
 
