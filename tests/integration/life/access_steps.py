@@ -7,7 +7,7 @@ import re
 import words
 from allowed import allow
 from people import ADMINISTRATORS, Request, require
-from record import NEEDED_NODES, NO_TPM
+from record import COPY, NEEDED_NODES, NO_TPM
 from world import until
 
 TARGETS_MAX, WORKLOADS_MAX, SECRETS_MAX = 4, 3, 6
@@ -153,14 +153,28 @@ def remove_approver(people, prefix, person):
     return change_approvers(people, prefix, f"remove approver/{person} --for {prefix}", approvers - {person})
 
 
+def replace_approver(people, prefix):
+    """Gina becomes a further approver. She then replaces her key, and a thief keeps the old one."""
+    record = people.record
+    require(record.policies[record.own(prefix)].approvers and not record.replaced_keys and not record.replacement)
+    people.net.new_person("gina")
+    people.agree("add_auditor gina", Request("add --auditors gina"))
+    people.agree(f"add_approvers {prefix} gina", Request(f"add --approvers {prefix}=gina"))
+    people.net["gina"].run("mv .config/enfilade stolen")
+    people.do("gina", "approve --config stolen/client.yaml")
+
+    people.do("gina", f"connect {people.invitation()}")
+    return Request("add --replace gina=gina", lambda _: record.replaced_keys.append(("gina", "stolen/client.yaml")))
+
+
 # ---- workloads
 
-def enroll(people, workload, has_tpm=True):
+def enroll(people, workload, has_tpm=True, options=""):
     """Leaves `enroll` running, unless it still runs for an earlier proposal."""
     net = people.net
     if workload not in people.enrolling or people.enrolling[workload].has_ended():
         machine = net.machines.get(workload) or net.add(workload, next(net.numbers))
-        net.enroll(machine, "env -u ENFILADE_TCTI " * (not has_tpm) + f"enfilade enroll {people.invitation()}")
+        net.enroll(machine, "env -u ENFILADE_TCTI " * (not has_tpm) + f"enfilade enroll {people.invitation()} {options}")
         people.enrolling[workload] = net.enrolling.pop()
 
 
@@ -178,11 +192,32 @@ def addition(people, workload, kernel, targets, source=""):
 
 
 def add_workload(people, new_workload, targets, device="tpm"):
+    """The device `file` is only a key, and `pcr7` a TPM of which the policy checks no kernel."""
     record = people.record
     require(len(record.kernels) < WORKLOADS_MAX and new_workload not in {*record.kernels, *record.revoked})
     require(set(targets.split(",")) <= set(record.targets()))
-    enroll(people, new_workload, device == "tpm")
+    enroll(people, new_workload, device != "file", "--pcrs 7" * (device == "pcr7"))
     return addition(people, new_workload, 0 if device == "tpm" else NO_TPM, targets.split(","))
+
+
+def enroll_strictly(people, workload):
+    """A workload that passes with any kernel gets its TPM and its kernel checked. A thief has copied its files before."""
+    record, machine = people.record, people.net[workload]
+    require(record.kernels[workload] == NO_TPM and record.targets(workload))
+    machine.run("mkdir -p copy; sed -E '/^attester:/d; s|^state: .*|state: /root/copy/state|' /etc/enfilade/client.yaml >/etc/enfilade/copy.yaml")
+    if "attester:" in machine.run("cat /etc/enfilade/client.yaml").out:
+        people.do(workload, f"enroll {people.invitation()} --pcrs 4,7,11,12,13")
+    else:
+        enroll(people, workload, options=f"--tcti {people.net.tpm_of(machine)}")
+        for secret in [secret for secret in record.current if workload in record.openers(secret)][:1]:
+            assert people.net.opens(workload, secret, COPY).code == 0, f"the copied key is of no use even before: {people.net.transcript[-1]}"
+
+    request = addition(people, workload, 0, record.targets(workload))
+
+    def effect(description):
+        request.effect(description)
+        record.copied_keys.add(workload)
+    return Request(request.command, effect)
 
 
 def retire(people, workload):
@@ -301,6 +336,22 @@ def put(people, secret):
     people.store(secret, record.current[secret].policy if is_further else record.own(prefix))
 
 
+def move(people, stored, earlier):
+    """An owner puts a value under another policy of its prefix, and must say what becomes of the earlier versions."""
+    record, rules = people.record, people.record.policy_of(stored)
+    others = [name for name in record.of_prefix(rules.prefix, *(["own"] if rules.kind == "further" else ["further"]))
+              if record.policies[name].tolerance and any(map(record.is_accepted, record.policies[name].kernels))]
+    require(others and not record.replacement)
+
+    before = record.current[stored]
+    people.net.do(record.staying(rules.prefix)[0], f"secret put {stored} --policy {others[0]}", stdin=b"never stored", code=2)
+    people.store(stored, others[0], f"--policy {others[0]} --earlier {earlier}")
+    if earlier == "withdraw":
+        record.withdraw(stored, before)
+    for workload in sorted(record.openers(stored, before))[:earlier == "keep"]:
+        assert people.net.opens(workload, stored, f"--version {before.number}").out == before.value, people.net.transcript[-1]
+
+
 def roll_back(people, stored):
     """The oldest other version becomes current."""
     record = people.record
@@ -316,15 +367,16 @@ def renew(people, stored):
     """The owner puts a new value, and withdraws the earlier ones."""
     record = people.record
     require(not record.replacement)
+    before = record.current[stored]
     put(people, stored)
     people.do(record.staying(record.policy_of(stored).prefix)[0], f"secret withdraw {stored} --before {record.current[stored].number}")
-    record.versions[stored] = [record.current[stored]]
+    record.withdraw(stored, before)
 
 
 # ---- emergencies
 
-def on_a_signers_host(people, command):
-    people.do(people.random.choice(sorted(people.record.signers)), command)
+def on_a_signers_host(people, command, code=0):
+    people.do(people.random.choice(sorted(people.record.signers)), command, code)
     people.record.outdate()
 
 
@@ -335,13 +387,16 @@ def revoke(people, workload):
 
 
 def halt(people, scope):
-    on_a_signers_host(people, f"halt {scope}")
+    """The halt of an old policy says that the prefix's new one stays open."""
+    policy = people.record.policies.get(scope.removeprefix("policy/"))
+    on_a_signers_host(people, f"halt {scope}", code=2 if policy and policy.kind == "old" else 0)
     people.record.halted = scope
 
 
 def lift_halt(people):
     require(people.record.halted)
-    return Request(f"plan --lift-halt {people.record.halted}", lambda _: setattr(people.record, "halted", None))
+    scopes = [f"policy/{name}" for name in people.record.halted_policies()] or [people.record.halted]
+    return Request("plan " + " ".join(f"--lift-halt {scope}" for scope in scopes), lambda _: setattr(people.record, "halted", None))
 
 
 def wait(people, hours):

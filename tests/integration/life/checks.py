@@ -4,7 +4,7 @@ import re
 
 from allowed import allow
 from finding_names import findings_named
-from record import ENDINGS
+from record import COPY, ENDINGS
 from words import FIT, names_in
 from world import until
 
@@ -33,6 +33,15 @@ def check_access(people):
     for workload in people.enrolling.keys() - record.kernels.keys():  # Its change waits, was cancelled or is lost.
         assert all(people.net.opens(workload, secret).code != 0 for secret in record.current), f"{workload} was never added, and opens a secret"
     return closed
+
+
+def check_closed(people):
+    """A copied key and a withdrawn version open nothing. Network.opens tries the replaced keys."""
+    record = people.record
+    for workload, secret in itertools.product(record.copied_keys, record.current):
+        assert people.net.opens(workload, secret, COPY).code != 0, f"a copy of the key of {workload} opens {secret}"
+    for workload, (secret, number) in itertools.product(record.kernels, record.withdrawn.items()):
+        assert people.net.opens(workload, secret, f"--version {number}").code != 0, f"{workload} opens the withdrawn version {number} of {secret}"
 
 
 def check_status(record, report, closed):
@@ -87,6 +96,7 @@ def check_changes(people, report):
 
 
 def check_all(people):
+    check_closed(people)
     closed = check_access(people)
     report = people.report()
     check_status(people.record, report, closed)

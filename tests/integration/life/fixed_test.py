@@ -33,6 +33,13 @@ LISTS = {
     "last_workload": ["add_workload web-2 shop/", "take_away web-1 shop/", "remove_workload web-2", "grant web-1 shop/", "take_away web-1 shop/"],
     "fit_is_done": [*FROM_FIRST_DAY, "put shop/db", "roll_back shop/db"],
 
+    # What was closed stays closed
+    "copied_key": ["add_workload web-2 shop/ file", *GROWN, "put shop/new", "enroll_strictly web-2", "halt policy/shop", "lift_halt"],
+    "other_kernel": ["add_workload web-2 shop/ pcr7", "enroll_strictly web-2", "boot_new_kernel web-2", "admit web-2"],
+    "other_rules": ["copy_policy shop/ further", "move shop/db keep", "move shop/db withdraw", "move shop/further keep", "roll_back shop/further",
+                    "put shop/further"],
+    "replaced_approver": ["add_prefix glass/ carol", "grant web-1 glass/", "add_approvers glass/", "without n3 replace_approver glass/"],
+
     # A network that shrinks
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
     "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],

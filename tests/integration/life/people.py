@@ -42,14 +42,14 @@ class Request:
 
 
 class Network(hardware_keys.Network, Applications):
-    approvers_of = None
+    approvers_of, replaced_keys = None, ()
 
-    def opens(self, workload="web-1", name=setup_page.NAME):
+    def opens(self, workload="web-1", name=setup_page.NAME, options=""):
         """If the record has approvers for the secret, the request must wait for two of them, and for nobody else."""
-        if not (approvers := self.approvers_of(name)):
-            return super().opens(workload, name)
+        if not (approvers := self.approvers_of(name, options)):
+            return super().opens(workload, f"{name} {options}")
 
-        job = self[workload].start(f"enfilade secret get {name}")
+        job = self[workload].start(f"enfilade secret get {name} {options}")
         answered = set()
 
         def approve():
@@ -57,6 +57,8 @@ class Network(hardware_keys.Network, Applications):
                 answered.add(request)
                 for who in set(ADMINISTRATORS) - approvers:
                     assert self.do(who, f"approve yes {request}", code=None).code != 0, f"{who} is no approver of {name}, and has approved"
+                for who, config in self.replaced_keys:
+                    assert self.do(who, f"approve yes {request} --config {config}", code=None).code != 0, f"the old key of {who} has approved"
                 for who in sorted(approvers)[:2]:
                     until(lambda who=who: request in self.do(who, "approve").out or job.has_ended(), 20, f"{who} sees the request")
                     self.do(who, f"approve yes {request}", code=None)
@@ -72,7 +74,7 @@ class People(Follower):
     def __init__(self, is_first_day):
         super().__init__(Network(grown.FIRST_DAY if is_first_day else setup_page.PAGE, carol=hardware_keys.fido2))
         self.record = Record({"n1": "alice"}, {"c1"}) if is_first_day else Record({"n1": "alice"} | grown.THREE_OPERATORS, {"c1", "n2"})
-        self.net.approvers_of = lambda name: name in self.record.current and self.record.policy_of(name).approvers
+        self.net.approvers_of, self.net.replaced_keys = self.approvers_of, self.record.replaced_keys
         self.random, self.numbers = random.Random(), itertools.count(1)
         self.off = set()  # for the present step
         self.enrolling = {}  # the running `enroll` of each workload
@@ -82,6 +84,12 @@ class People(Follower):
         done = self.run(who, f"enfilade {command}")
         assert code in (None, done.code), f"{who}: {command}\nexit code {done.code}, not {code}:\n{done.out}{done.err}"
         return done
+
+    def approvers_of(self, secret, options):
+        number = re.findall(r"--version (\d+)", options)
+        versions = [version for version in self.record.versions.get(secret, ()) if [str(version.number)] == number]
+        version = versions[0] if versions else self.record.current.get(secret)
+        return version and self.record.policies[version.policy].approvers
 
     def refusal(self, command):
         return self.do("alice", f"{command} --dry-run", code=None).err
@@ -126,16 +134,17 @@ class People(Follower):
 
     # ---- values
 
-    def store(self, secret, policy):
+    def store(self, secret, policy, options=""):
         """An owner puts a value, which must get this policy."""
         record, value = self.record, f"value {next(self.numbers)}"
         rules = record.policies[policy]
         who = self.random.choice(record.staying(rules.prefix))
-        command = f"secret put {secret}" + f" --policy {policy}" * (rules.kind == "further" and secret not in record.current)
+        command = f"secret put {secret} {options or f'--policy {policy}' * (rules.kind == 'further')}"
         done = self.net.do(who, command, stdin=value.encode(), code=None)
         if done.code == 2 and "--policy" in done.err:
             has_choice = any(other.kind in ("further", "ended") for other in record.policies.values())
-            allow("choice of a policy", secret not in record.current and has_choice, done)
+            was_rolled_back = secret in record.current and record.versions[secret][-1].policy != record.current[secret].policy
+            allow("choice of a policy", (secret not in record.current and has_choice) or was_rolled_back, done)
             done = self.net.do(who, f"{command} --policy {policy}", stdin=value.encode(), code=None)
         if done.code != 0:
             allow("too many failures", record.failed or (self.off and rules.tolerance == 0), done)
@@ -150,6 +159,7 @@ class People(Follower):
     def discard(self, secret):
         self.do(self.record.staying(self.record.policy_of(secret).prefix)[0], f"secret rm {secret}")
         del self.record.current[secret], self.record.versions[secret]
+        self.record.withdrawn.pop(secret, None)
 
     # ---- changes
 

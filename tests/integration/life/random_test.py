@@ -20,7 +20,8 @@ STEP_COUNT = int(os.environ.get("ENFILADE_STEPS", "12"))
 USUAL = {"add_prefix": 4, "end_prefix": 3, "copy_policy": 1, "fit": 16, "add_owner": 3, "remove_owner": 4, "add_auditor": 1, "remove_auditor": 2,
          "add_approvers": 1, "remove_approver": 8, "add_workload": 6, "remove_workload": 2, "drop_revoked": 4, "reuse_name": 8, "grant": 8,
          "take_away": 4, "admit": 4, "rebuild": 2, "put": 5, "roll_back": 5, "renew": 2, "revoke": 1, "halt": 1, "wait": 3, "add_node": 4,
-         "remove_node": 8, "move_signer": 1, "replace_node": 3, "stop_node": 0.5, "fail_successor": 4, "sign": 14, "cancel": 3}
+         "remove_node": 8, "move_signer": 1, "replace_node": 3, "stop_node": 0.5, "fail_successor": 4, "sign": 14, "cancel": 3,
+         "enroll_strictly": 12, "move": 8, "replace_approver": 12}
 WHILE_REPLACING = USUAL | {"repair": 10, "give_up": 4, "fail_successor": 8, "stop_node": 3, "recover": 2, "move_signer": 0}
 AFTER_FAILURE = {"recover": 6, "replace_node": 2, "give_up": 2, "fail_successor": 4, "add_auditor": 1, "remove_auditor": 1, "put": 1, "sign": 4,
                  "cancel": 1}
@@ -58,6 +59,7 @@ class Chooser:
                 "auditor": lambda: "erin",
                 "operator": lambda: pick(["dave", "dave", "alice", "bob"]),
                 "device": lambda: pick(["tpm", "tpm", "tpm", "file"]),
+                "earlier": lambda: pick(["keep", "withdraw"]),
                 "own_policy": lambda: pick(["remove", "remove", "keep"]),
                 "scope": lambda: pick(["network", f"policy/{pick(record.used())}"]),
                 "failure": lambda: pick(["lost", "reset", "revoked"]),

@@ -6,6 +6,7 @@ import dataclasses
 from setup_page import NAME, VALUE
 
 NO_TPM = "any kernel"
+COPY = "--config /etc/enfilade/copy.yaml"  # uses a workload's key without its TPM
 ENDINGS = {"applied", "cancelled", "outdated"}
 ANY_STATE = ENDINGS | {"waiting", "ready", "applying"}
 NEEDED_NODES = {1: 1, 4: 2, 5: 3}  # by a first policy, for each number of HSM nodes (guides/policies.md, "How many nodes")
@@ -53,6 +54,11 @@ class Record:
         self.versions = {NAME: [self.current[NAME]]}
         self.changes = {}  # by id
 
+        # These must be of no use.
+        self.copied_keys = set()  # of the workloads that have enrolled more strictly
+        self.replaced_keys = []  # of approvers, each as a machine and a configuration
+        self.withdrawn = {}  # the number of each secret's latest such version
+
     def first_policy(self, prefix, kernels, approvers=frozenset()):
         """setup.md promises that any one node may fail."""
         return Policy(prefix, "own", len(self.nodes), int(len(self.nodes) > 1), dict(kernels), approvers)
@@ -86,21 +92,33 @@ class Record:
     def policy_of(self, secret):
         return self.policies[self.current[secret].policy]
 
+    def halted_policies(self):
+        """The halt of a prefix's own policy includes its old ones."""
+        name = (self.halted or "").removeprefix("policy/")
+        if name not in self.policies:
+            return []
+        return [name, *(self.of_prefix(self.policies[name].prefix, "old") if self.policies[name].kind == "own" else ())]
+
     def admitted(self):
         """Descriptions name these pairs. They include a workload whose new kernel the policy does not accept yet."""
-        return {(workload, name) for name, policy in self.used().items() if self.halted != f"policy/{name}" for workload in policy.kernels}
+        return {(workload, name) for name, policy in self.used().items() if name not in self.halted_policies() for workload in policy.kernels}
 
     def is_accepted(self, workload):
         return all(policy.kernels.get(workload, self.kernels[workload]) == self.kernels[workload] for policy in self.used().values())
 
-    def openers(self, secret):
-        if self.halted in ("network", f"policy/{self.current[secret].policy}"):
+    def openers(self, secret, version=None):
+        policy = (version or self.current[secret]).policy
+        if self.halted == "network" or policy in self.halted_policies():
             return set()
-        return {workload for workload, kernel in self.policy_of(secret).kernels.items() if kernel == self.kernels[workload]}
+        return {workload for workload, kernel in self.policies[policy].kernels.items() if kernel == self.kernels[workload]}
+
+    def withdraw(self, secret, latest):
+        self.versions[secret], self.withdrawn[secret] = [self.current[secret]], latest.number
 
     def revoke(self, workload):
         del self.kernels[workload]
         self.revoked.add(workload)
+        self.copied_keys.discard(workload)
         for policy in self.policies.values():
             policy.kernels.pop(workload, None)
 
