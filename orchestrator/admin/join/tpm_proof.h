@@ -8,6 +8,10 @@
 #include "orchestrator/cli/cli.h"
 
 #define TPM_PROOF_FETCH_CERTIFICATE "with tpm2_getekcertificate, which needs tpm2-tools 5.6 for AMD, as in Debian 13"
+/* What to do after a new mainboard, and on a clone. A name never gets another TPM. */
+#define TPM_PROOF_NEW_MACHINE                                                                                          \
+    "Delete device.key and device.pem there, run `enfilade enroll --name NEW`, and have the signers `add` its line. "  \
+    "Unless the original machine still runs, they also `remove` the old name"
 /* Among a workload's documents: the hash of the attestation key in its row of the inventory, or zeros. */
 #define TPM_PROOF_ENROLLED_FILE "enrolled-tpm"
 

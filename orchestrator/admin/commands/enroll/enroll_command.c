@@ -60,6 +60,18 @@ static bool has_changed_files(const struct enrolment *e)
     return !hash_equal(files, e->files_before);
 }
 
+/* Says what a change with this line would do to a machine that is enrolled already, or returns "". */
+static const char *caution_of(const struct enrolment *e)
+{
+    if (!e->me.is_listed || e->fingerprint[0] == '\0' || e->me.workload.keys.ak.len == 0)
+        return "";
+    if (!enrollee_lists_tpm(&e->me))
+        return "After that change, running programs and an initramfs need the new client.yaml, which names the TPM. "
+               "When this command has ended, restart the programs, and rebuild the initramfs before the next boot.";
+    return "If the line adds PCRs, then after that change running programs and an initramfs pass only with the values "
+           "that those have now. PCR 11 has another value in an initramfs.";
+}
+
 /* The rows are for the JSON. People read `text`, unless that is NULL. */
 static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *text,
                       struct err *err)
@@ -73,6 +85,8 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
         json_open(&j, NULL, '{');
         for (size_t i = 0; i < count; i++)
             json_text(&j, rows[i][0], rows[i][1]);
+        if (caution_of(e)[0] != '\0')
+            json_text(&j, "caution", caution_of(e));
         json_flag(&j, "changed", has_changed_files(e));
         json_close(&j, '}');
         buf_str(&out, "\n");
@@ -158,6 +172,8 @@ static struct description text_of(const struct enrolment *e, const char *state, 
     struct description text = {""};
     description_add(&text, "", "Workload %s is %s. %c%.600s.\n", e->me.row.id, state, toupper((unsigned char)next[0]),
                     next + 1);
+    if (has_line && caution_of(e)[0] != '\0')
+        description_add(&text, "", "%s\n", caution_of(e));
     if (has_line)
         description_add(&text, "", "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, e->fingerprint);
     return text;
@@ -180,7 +196,8 @@ static int print_request(const struct enrolment *e, struct err *err)
                                    {"fingerprint", e->fingerprint},
                                    {"key", key},
                                    {"next", next}};
-    return print_rows(e, rows, COUNT_OF(rows), text_of(e, "pending", next, true).text, err);
+    const char *state = e->me.workload.keys.ak.len > 0 ? "pending" : "pending, without a TPM";
+    return print_rows(e, rows, COUNT_OF(rows), text_of(e, state, next, true).text, err);
 }
 
 static int put_request(struct enrolment *e, struct err *err)
@@ -347,7 +364,8 @@ static int post_if_due(struct enrolment *e, struct err *err)
     if (e->has_posted && !join_link_is_post_due(&e->link))
         return 0;
 
-    TRY(enrollee_read_configured_tpm(&e->me, err));
+    if (!e->me.is_listed || enrollee_lists_tpm(&e->me))
+        TRY(enrollee_read_default_tpm(&e->me, err));
     const int rc = post_request(e, &why);
     const bool may_pass = (rc == ERR_BUSY || rc == ERR_UNAVAILABLE) && was_busy(e) && may_retry_post(e);
     if (e->has_posted || may_pass)
@@ -409,19 +427,28 @@ static int await_enrolment(struct enrolment *e, bool *ret_is_enrolled, struct er
     }
 }
 
-/* `enfilade add` needs the present PCR values if no policy has any for this workload. The machine stays enrolled
- * whatever happens here, so a failure is only reported. */
-static void post_measurements(struct enrolment *e)
+/* `enfilade add` needs the present PCR values for further PCRs, and if no policy has any for this workload. */
+static bool wants_new_line(const struct enrolment *e)
 {
-    struct err why = {0};
-    int rc = enrollee_read_configured_tpm(&e->me, &why);
-    if (rc == 0 && e->options.tpm.tcti != NULL)
-        rc = put_request(e, &why);
-    if (rc == 0)
-        return;
+    const bool is_asked = e->invitation != NULL || e->options.pcrs != NULL;
+    return is_asked && e->me.config != NULL && !e->has_posted && enrollee_lists_tpm(&e->me);
+}
 
-    (void)err_wrap(&why, rc, "warning: there is no line for `enfilade add`");
-    report(e, why.text);
+static int post_measurements(struct enrolment *e, struct err *err)
+{
+    int rc = enrollee_read_default_tpm(&e->me, err);
+    if (rc == 0)
+        rc = put_request(e, err);
+    while ((rc == ERR_BUSY || rc == ERR_UNAVAILABLE) && was_busy(e) && may_retry_post(e)) {
+        pause_polling(e, true);
+        e->polled_ms = elapsed_ms(e);
+        rc = put_request(e, err);
+    }
+
+    if (rc != 0)
+        return err_wrap(err, rc, "%s is enrolled and up to date, but there is no line for `enfilade add`",
+                        e->me.row.id);
+    return 0;
 }
 
 static int print_result(const struct enrolment *e, struct err *err)
@@ -560,7 +587,14 @@ static int enrol(struct enrolment *e, struct err *err)
     TRY(await_enrolment(e, &is_enrolled, err));
     if (!is_enrolled)
         return 0;
-    TRY(enrollee_write_config(&e->me, e->link.remote, err));
+
+    /* The pins are updated even without the TPM, as after a restore. A wrong TPM never becomes the attester. */
+    struct err tpm_fault = {0};
+    const int tpm_rc = enrollee_check_tpm(&e->me, &tpm_fault);
+    if (tpm_rc != 0)
+        e->options.tpm.tcti = NULL;
+    if (tpm_rc == 0 || e->me.config != NULL)
+        TRY(enrollee_write_config(&e->me, e->link.remote, err));
 
     bool has_left_copy = false;
     if (may_leave_restore(e))
@@ -569,8 +603,12 @@ static int enrol(struct enrolment *e, struct err *err)
     if (has_left_copy)
         report(e, "this machine has forgotten a restored copy of the network: restart the programs that open secrets");
 
-    if (e->invitation != NULL && e->me.config != NULL && !e->has_posted)
-        post_measurements(e);
+    if (tpm_rc != 0)
+        return err_set(err, tpm_rc, "%s", tpm_fault.text);
+    if (e->options.is_key_only && enrollee_lists_tpm(&e->me))
+        return err_set(err, ERR_USAGE, "%s is enrolled with its TPM, which stays: leave out --key-only", e->me.row.id);
+    if (wants_new_line(e))
+        TRY(post_measurements(e, err));
     return print_result(e, err);
 }
 
@@ -604,8 +642,11 @@ static const struct command_option options[] = {
                 "The workload's name. The default is the host name up to its first dot."),
     OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
                 "Its TPM, such as device:/dev/tpmrm0. The default is the `tpm2` attester of an existing client.yaml. "
-                "A new workload uses $ENFILADE_TCTI or the kernel's TPM. If it has none, or you give --name without "
-                "any TPM option, only its key is enrolled."),
+                "Otherwise it is $ENFILADE_TCTI or the kernel's TPM. A machine that is enrolled without a TPM gets one "
+                "only with this option."),
+    OPTION_FLAG(struct enrolment, options.is_key_only, "key-only",
+                "Enrol only a key, although the machine has a TPM. A copy of that key then opens its secrets, so the "
+                "signers must give --weaker-evidence."),
     OPTION_TEXT(struct enrolment, options.pcrs, "pcrs", "LIST",
                 "The PCRs for the first policy. With Secure Boot on, the default is 7. Otherwise it is 4 and 7, those "
                 "of 8, 9 and 11 to 13 that hold a measurement, and always 12 and 13 together with 11. If the firmware "
@@ -650,11 +691,14 @@ const struct command command_enroll = {
         "command updates the root, the owners and the servers in client.yaml, and needs no arguments. It names each "
         "owner that changes, and on a terminal it asks before it replaces one. If client.yaml "
         "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
-        "documents of a restored copy of the network. If it has a TPM, it then posts its present measurements and "
-        "prints a new line, but does not wait.",
+        "documents of a restored copy of the network. If its TPM is enrolled, an INVITATION or --pcrs also makes it "
+        "post "
+        "its present measurements and print a new line, without waiting. The command fails if the machine has another "
+        "TPM than the enrolled one.",
     .notes = "With --json, the request and the result are one line each.",
     .example = "sudo enfilade enroll \"$INVITATION\"",
-    .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked or its TPM is refused, 4 "
+    .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked, or its TPM is refused or "
+                  "not the enrolled one, 4 "
                   "unavailable or --wait has run out, 5 integrity.",
     .locks_memory = true,
     .run = run,

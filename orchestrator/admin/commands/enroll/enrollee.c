@@ -188,20 +188,38 @@ static int read_pcrs(struct enrollee *e, struct err *err)
     return copy_pcrs(o->tpm.kept, required, &e->workload.pcrs, err);
 }
 
-static void use_configured_tpm(struct enrollee *e)
+static const char *const *find_attester(const struct enrollee *e, const char *kind)
+{
+    for (size_t i = 0; e->config != NULL && i < e->config->attester_count; i++) {
+        const char *const *settings = (const char *const *)e->config->attesters[i];
+        if (str_equal(settings_text(settings, "kind", ""), kind))
+            return settings;
+    }
+    return NULL;
+}
+
+/* A workload that was enrolled without an attester, or that names only other hardware, sends no quotes. */
+static bool does_without_tpm(const struct enrollee *e)
+{
+    if (e->config == NULL || enrollee_lists_tpm(e))
+        return false;
+    if (e->config->attester_count == 0)
+        return path_is_file(e->certificate.text);
+    return find_attester(e, "auto") == NULL;
+}
+
+static void find_tpm(struct enrollee *e)
 {
     struct tpm_proof_options *o = &e->options->tpm;
-    if (e->config == NULL)
+    const char *const *configured = find_attester(e, "tpm2");
+    if (o->tcti != NULL)
         return;
 
-    for (size_t i = 0; i < e->config->attester_count && o->tcti == NULL; i++) {
-        const char *const *settings = (const char *const *)e->config->attesters[i];
-        if (!str_equal(settings_text(settings, "kind", ""), "tpm2"))
-            continue;
-
-        o->tcti = settings_text(settings, "device", TPM_DEVICE_DEFAULT);
-        o->ak = o->ak != NULL ? o->ak : settings_at(settings, "key", 0);
-        e->has_configured_tpm = true;
+    if (configured != NULL) {
+        o->tcti = settings_text(configured, "device", TPM_DEVICE_DEFAULT);
+        o->ak = o->ak != NULL ? o->ak : settings_at(configured, "key", 0);
+    } else if (!does_without_tpm(e)) {
+        o->tcti = join_defaults_tcti();
     }
 }
 
@@ -211,43 +229,39 @@ static bool has_tpm_options(const struct enrollee_options *o)
     return tpm->ak != NULL || tpm->ek != NULL || tpm->ek_cert != NULL || tpm->software || o->pcrs != NULL;
 }
 
-/* Scripts give --name alone to enrol only a key, and do not stay to answer a challenge. */
-static int find_tpm(struct enrollee_options *o, struct err *err)
-{
-    const char *found = join_defaults_tcti();
-    if (o->name == NULL || has_tpm_options(o))
-        o->tpm.tcti = found;
-    else if (found != NULL)
-        (void)fprintf(stderr,
-                      "enfilade: warning: with --name alone, only a key is enrolled. To enrol this machine's TPM too, "
-                      "add --tcti %s\n",
-                      found);
-
-    if (o->name == NULL && found == NULL)
-        (void)fputs("enfilade: warning: no TPM was found, so only a key can be enrolled\n", stderr);
-    return check_tcti(o->tpm.tcti, err);
-}
-
 static int read_tpm(struct enrollee *e, struct err *err)
 {
     const struct tpm_proof_options *o = &e->options->tpm;
-    if (has_tpm_options(e->options))
-        use_configured_tpm(e);
-    if (o->tcti == NULL && has_tpm_options(e->options))
-        return err_set(err, ERR_USAGE, "the TPM options require --tcti");
-    if (o->tcti == NULL)
-        return 0;
+    TRY(check_tcti(o->tcti, err));
+    if (e->config != NULL && e->config->host != NULL && e->config->attester_count == 0)
+        return err_set(err, ERR_CONFIG,
+                       "the image's client.yaml has no attester, so its programs cannot use this TPM: make the image "
+                       "again with `enroll --for-image` and --tcti");
+
     TRY(read_pcrs(e, err));
-    return tpm_proof_request(o, &e->workload.keys, err);
+    TRY(tpm_proof_request(o, &e->workload.keys, err));
+    join_workload_row(&e->workload, &e->row);
+    return 0;
+}
+
+static int read_requested_tpm(struct enrollee *e, struct err *err)
+{
+    if (e->options->is_key_only)
+        return err_set(err, ERR_USAGE, "--key-only cannot be combined with --tcti or another TPM option");
+
+    find_tpm(e);
+    if (e->options->tpm.tcti == NULL)
+        return err_set(err, ERR_USAGE, "the TPM options require --tcti");
+    return read_tpm(e, err);
 }
 
 int enrollee_read_keys(struct enrollee *e, struct err *err)
 {
     void *key = NULL;
     TRY(choose_name(e, err));
-    if (e->config == NULL && e->options->tpm.tcti == NULL)
-        TRY(find_tpm(e->options, err));
-    TRY(read_tpm(e, err));
+    e->asks_for_tpm = e->options->tpm.tcti != NULL || has_tpm_options(e->options);
+    if (e->asks_for_tpm)
+        TRY(read_requested_tpm(e, err));
 
     TRY(enroll_load_or_make_key(e->key.text, &key, err));
     int rc = identity_spki(key, &e->workload.keys.spki);
@@ -259,18 +273,64 @@ int enrollee_read_keys(struct enrollee *e, struct err *err)
     return 0;
 }
 
-/* A machine that is enrolled already posts nothing, so it can update its client.yaml without its TPM. */
-int enrollee_read_configured_tpm(struct enrollee *e, struct err *err)
+int enrollee_read_default_tpm(struct enrollee *e, struct err *err)
 {
-    if (e->options->tpm.tcti != NULL)
+    if (e->workload.keys.ak.len > 0 || e->options->is_key_only)
         return 0;
 
-    use_configured_tpm(e);
-    const int rc = read_tpm(e, err);
+    find_tpm(e);
+    const int rc = e->options->tpm.tcti != NULL ? read_tpm(e, err) : 0;
+    if (rc != 0 && !e->is_listed)
+        return err_wrap(err, rc, "this machine's TPM cannot be enrolled (--key-only does without it)");
+    return rc;
+}
+
+bool enrollee_lists_tpm(const struct enrollee *e)
+{
+    return !bytes_is_zero(BYTES_OF(e->listed.ak_hash));
+}
+
+static int read_ak_hash(const struct tpm_proof_options *o, uint8_t ret[HASH_LEN], struct err *err)
+{
+    struct tpm *tpm = NULL;
+    CLEANUP(enroll_file_done) struct enroll_file keys;
+    enroll_file_init(&keys);
+    TRY(check_tcti(o->tcti, err));
+    TRY(tpm_open(o->tcti, o->ak, &tpm, err));
+    const int rc = tpm_ak(tpm, &keys.ak, err);
+    tpm_close(tpm);
+
+    sha256(buf_view(&keys.ak), ret);
+    return rc;
+}
+
+int enrollee_check_tpm(struct enrollee *e, struct err *err)
+{
+    struct tpm_proof_options *o = &e->options->tpm;
+    if (!enrollee_lists_tpm(e))
+        return 0;
+
+    find_tpm(e);
+    if (o->tcti == NULL)
+        return err_set(err, ERR_DEVICE,
+                       "%s is enrolled with a TPM, and none was found. Enable it, or name it with --tcti. If this is "
+                       "another machine: " TPM_PROOF_NEW_MACHINE,
+                       e->row.id);
+    const int rc = e->workload.keys.ak.len == 0 ? read_ak_hash(o, e->row.ak_hash, err) : 0;
     if (rc != 0)
-        return err_wrap(err, rc, "the `attester` of %s", e->config_path.text);
-    join_workload_row(&e->workload, &e->row);
-    return 0;
+        return err_wrap(err, rc, "%s is enrolled with a TPM, which cannot be checked", e->row.id);
+
+    if (hash_equal(e->listed.ak_hash, e->row.ak_hash)) {
+        o->software = true; /* whoever enrolled it has decided that */
+        return 0;
+    }
+    if (hash_equal(e->listed.ek_hash, e->row.ek_hash))
+        return err_set(err, ERR_DEVICE, "%s is enrolled with another attestation key of this TPM: give the same --ak",
+                       e->row.id);
+    return err_set(err, ERR_DEVICE,
+                   "%s is enrolled with another TPM or attestation key, so the nodes refuse this one. Its files are %s "
+                   "and %s. " TPM_PROOF_NEW_MACHINE,
+                   e->row.id, e->key.text, e->certificate.text);
 }
 
 /* ---- the certificate */

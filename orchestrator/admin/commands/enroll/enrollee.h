@@ -11,7 +11,7 @@
 struct enrollee_options { /* each may be NULL */
     const char *dir, *name, *pcrs, *for_image;
     struct tpm_proof_options tpm;
-    bool is_guest;
+    bool is_guest, is_key_only;
 };
 
 #define ENROLLEE_KEPT_MAX 4u
@@ -22,9 +22,10 @@ struct enrollee {
     struct path self_signed;      /* empty, or a certificate that waits until the inventory lists its key */
     struct client_config *config; /* of an earlier enrolment, or NULL */
     struct join_workload workload;
-    struct device row;       /* what the inventory must list */
-    struct device listed;    /* what it does list, after enrollee_check_enrolled */
-    bool has_configured_tpm; /* the TPM comes from the `attester` of client.yaml, and not from --tcti */
+    struct device row;    /* what the inventory must list */
+    struct device listed; /* what it does list, after enrollee_check_enrolled */
+    bool is_listed;       /* by its key, although perhaps without the TPM that the options ask for */
+    bool asks_for_tpm;    /* the options do. Otherwise a machine that is enrolled keeps its kind */
     int lock;
 
     struct document *kept[ENROLLEE_KEPT_MAX]; /* the last inventory and status, each after its baseline; or NULL */
@@ -37,8 +38,13 @@ MUST_CHECK int enrollee_open(struct enrollee_options *o, struct enrollee *ret, s
 void enrollee_close(struct enrollee *e);
 /* Generates the device key unless it exists, asks the TPM, and fills `workload` and `row`. */
 MUST_CHECK int enrollee_read_keys(struct enrollee *e, struct err *err);
-/* Call this before posting a request. Without --tcti, it asks the TPM that the `attester` of client.yaml names. */
-MUST_CHECK int enrollee_read_configured_tpm(struct enrollee *e, struct err *err);
+/* Call this before posting a request. Unless the options have named a TPM, it asks the one that the `attester` of
+ * client.yaml names, or else the one that this machine has. */
+MUST_CHECK int enrollee_read_default_tpm(struct enrollee *e, struct err *err);
+bool enrollee_lists_tpm(const struct enrollee *e); /* after enrollee_check_enrolled */
+/* Fails unless this machine has the TPM that the inventory lists, if that lists one. Errors: ERR_DEVICE for another TPM
+ * or none, and those of a TPM. */
+MUST_CHECK int enrollee_check_tpm(struct enrollee *e, struct err *err);
 
 /* Is this a currently valid certificate for the workload's name and key, from a device CA of this root? */
 bool enrollee_accepts_certificate(const struct enrollee *e, const struct document *root, struct bytes der);

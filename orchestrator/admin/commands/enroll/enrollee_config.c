@@ -64,11 +64,10 @@ static int check_listed(struct enrollee *e, const struct shelf *s, struct err *e
         devices_by_key(inventory, e->row.key_hash, &listed, err) != 0 || !str_equal(listed.id, e->row.id))
         return err_set(err, ERR_DEVICE, "the network does not list it yet");
 
-    /* An attester may also use a TPM that is not enrolled, with `ak_roots`. */
-    const bool may_lack_tpm = e->has_configured_tpm && bytes_is_zero(BYTES_OF(listed.ak_hash));
-    if (e->options->tpm.tcti != NULL && !may_lack_tpm && !hash_equal(listed.ak_hash, e->row.ak_hash))
-        return err_set(err, ERR_DEVICE, "the network does not list this TPM yet");
     e->listed = listed;
+    e->is_listed = true;
+    if (e->asks_for_tpm && !enrollee_lists_tpm(e))
+        return err_set(err, ERR_DEVICE, "the network does not list this TPM yet");
     return 0;
 }
 
@@ -298,7 +297,7 @@ static void set_attester(const struct enrollee *e, struct buf *text)
         return;
     if (e->options->is_guest)
         config_edit_set(text, "attester", "{kind: auto}");
-    else if (tpm->tcti != NULL)
+    else if (tpm->tcti != NULL && (e->options->for_image != NULL || enrollee_lists_tpm(e)))
         config_edit_set(text, "attester", "{kind: tpm2, device: \"%s\"%s%s}", tpm->tcti,
                         tpm->ak != NULL ? ", key: " : "", tpm->ak != NULL ? tpm->ak : "");
 }

@@ -124,7 +124,7 @@ static void check_enrolled(struct report *r, struct bytes ak)
         conclude(r, "enrolled", OK, "this is the TPM that was enrolled", NULL);
     else if (!bytes_is_zero(buf_view(&enrolled)))
         conclude(r, "enrolled", FAILED, "another TPM or attestation key was enrolled, so the nodes refuse this one",
-                 "Delete device.key and device.pem, enrol it under a new --name, and have the old name removed");
+                 TPM_PROOF_NEW_MACHINE);
 }
 
 /* Stops at the first check that fails, which *check then names. */

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_workload.h"
+#include "orchestrator/admin/join/tpm_proof.h"
 #include "orchestrator/admin/publish/next_inventory.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include <stdio.h>
@@ -56,20 +57,16 @@ static bool has_same_keys(const struct device *a, const struct device *b)
            hash_equal(a->ek_hash, b->ek_hash);
 }
 
-static bool is_same_hash(const uint8_t a[HASH_LEN], const uint8_t b[HASH_LEN])
-{
-    return !bytes_is_zero(BYTES(a, HASH_LEN)) && hash_equal(a, b);
-}
-
+/* A workload is its TPM, and one without a TPM is its key. */
 static int check_same_machine(const struct building *b, const struct device *listed, const struct device *asking)
 {
-    if (is_same_hash(listed->key_hash, asking->key_hash) || is_same_hash(listed->ak_hash, asking->ak_hash) ||
-        is_same_hash(listed->ek_hash, asking->ek_hash))
+    const bool has_tpm = !bytes_is_zero(BYTES_OF(listed->ak_hash));
+    if (has_tpm ? hash_equal(listed->ak_hash, asking->ak_hash) : hash_equal(listed->key_hash, asking->key_hash))
         return 0;
-    if (!plan_has_files(b->plan))
+    if (!plan_has_files(b->plan) || hash_equal(listed->key_hash, asking->key_hash))
         return err_set(b->err, ERR_CONFIG,
-                       "workload %s is enrolled with other keys and another TPM; enrol this machine under a new name",
-                       listed->id);
+                       "workload %s is enrolled with %s, so this machine needs a new name. " TPM_PROOF_NEW_MACHINE,
+                       listed->id, has_tpm ? "another TPM" : "other keys");
     return err_set(b->err, ERR_CONFIG,
                    "%s: workload %s is enrolled with other keys. A name is never reused, so that the inventory role "
                    "cannot take over a workload. If the machine was rebuilt, run `enfilade enroll` there with a new "

@@ -98,6 +98,8 @@ static const char *advice_for(struct bytes cause)
 {
     if (!bytes_contain(cause, REFUSAL_CAUSE_FACTOR "evidence:tpm2)"))
         return "";
+    if (bytes_contain(cause, err_advice_text(ERR_DEVICE)))
+        return ". If the machine has another TPM than the enrolled one, `enfilade enroll` there says how to go on";
     return ". If an update has changed the PCRs, run `enfilade plan --admit PATTERN` with a name or a pattern of names";
 }
 
