@@ -10,10 +10,13 @@
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
+#include "orchestrator/cli/cli.h"
 #include <stdio.h>
+#include <string.h>
 
 #define GROUPS_MAX (FACTOR_LEAVES_MAX / 2) /* each has names and evidence */
 #define NAMES_MAX 64u                      /* the patterns of device_name */
+#define NAMES_SHOWN_LEN 400u               /* what fits into an error */
 
 /* With a prefix, a policy that claims another one does not count. */
 static bool is_policy_of(const struct document *policy, const uint8_t *owner, const char *prefix)
@@ -169,6 +172,40 @@ static int find_groups(const struct planning *p, const struct file_owner *owner,
                    owner->parsed_prefix[0] != '\0' ? owner->prefix : owner->members[0]);
 }
 
+static bool may_be_weaker(const struct planning *p, const char *workload)
+{
+    if (!plan_has_files(p))
+        return json_object_get(p->options->access->weaker, workload) != NULL;
+
+    for (size_t i = 0; i < p->options->weaker->count; i++)
+        for (const char *at = p->options->weaker->at[i]; *at != '\0'; at += *at == ',') {
+            const struct bytes name = BYTES(at, strcspn(at, ","));
+            if (bytes_is(name, workload))
+                return true;
+            at += name.len;
+        }
+    return false;
+}
+
+static int check_evidence(const struct planning *p, const struct groups *groups, struct err *err)
+{
+    struct description names = {""};
+    for (const struct group *g = groups->at; g < groups->at + groups->count; g++)
+        for (size_t i = 0; g->evidence.len == 0 && i < g->count; i++) {
+            const char *name = p->file->workloads[g->workloads[i]].name;
+            if (!may_be_weaker(p, name) && strlen(names.text) < NAMES_SHOWN_LEN)
+                description_add(&names, ",", "%s", name);
+        }
+
+    if (names.text[0] == '\0')
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "a copy of the key would open the secrets of a workload that has enrolled without a TPM. If the "
+                   "machine has one, run `enfilade enroll` there again, with --tcti. To admit it as it is, add "
+                   "--weaker-evidence %s",
+                   names.text);
+}
+
 static json_t *make_alternative(const struct planning *p, const struct group *g)
 {
     json_t *names = json_array();
@@ -207,6 +244,7 @@ static bool asks_for_keys(const struct planning *p, const struct root_owner *o)
 static int write_policy(struct planning *p, const struct file_owner *wanted, const struct root_owner *o,
                         const struct groups *groups, struct err *err)
 {
+    TRY(check_evidence(p, groups, err));
     json_auto_t *factors = groups->count > 0 ? make_factors(p, groups) : NULL;
     if (groups->count > 0 && factors == NULL)
         return err_nomem(err);
