@@ -3,7 +3,9 @@ target_sources(enfilade-admin PRIVATE
   lint.c
   new.c
   new_approvers.c
+  new_checks.c
   new_defaults.c
+  new_quota.c
   object.c
   test.c
 )

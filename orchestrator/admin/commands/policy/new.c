@@ -11,11 +11,16 @@
 #include "common/base/prefix.h"
 #include "common/base/word_list.h"
 #include "common/evidence/format.h"
+#include "common/factors/approvals.h"
+#include "common/factors/leaves.h"
+#include "common/factors/quota.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
-#include "orchestrator/admin/commands/policy/new_defaults.h"
+#include "orchestrator/admin/commands/policy/new_checks.h"
+#include "orchestrator/admin/commands/policy/new_quota.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/warnings.h"
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -68,20 +73,23 @@ static const struct command_option options[] = {
            "How many nodes must agree in each stage. For a signing key, the last number must be 1. Default: what fits "
            "the roster, or else 1,2"),
     ANSWER(DEVICES, "workloads", "LIST",
-           "Names of workloads, or patterns like web-*. With none, every enrolled workload is allowed."),
+           "Names of workloads, or patterns like web-*. Default: those of the prefix's policy."),
     [EVIDENCE] =
         OPTION_LIST(struct arguments, evidence_files, "evidence", "FILE",
-                    "The output of `policy reference`. Can be repeated, and a workload must then meet every file."),
+                    "The output of `policy reference`. Can be repeated, and a workload must then meet every file. "
+                    "It replaces the checks that would be copied. With none, a workload's key is enough."),
     ANSWER(NETWORKS, "networks", "LIST", "The allowed source networks, like 10.1.0.0/16."),
     ANSWER(HOURS, "hours", "WINDOW", "The allowed hours, like 08:00-18:00."),
     ANSWER(DAYS, "days", "LIST", "With --hours, the allowed days, like mon,tue. Default: Monday to Friday."),
     ANSWER(ZONE, "zone", "NAME", "With --hours, the time zone, like Europe/Berlin. Default: UTC"),
     ANSWER(APPROVERS, "approvers", "LIST",
            "The people who approve in the last stage: their keys, or on a connected machine the names of people with a "
-           "role. Without --evidence and --network, the workloads then keep the TPM checks that the policy of the "
-           "owner's prefix has for them."),
+           "role."),
     ANSWER(APPROVALS, "approvals", "N", "How many of them must approve. Default: 1"),
-    ANSWER(PER_DAY, "per-day", "N", "The daily limit of releases to one workload, at each node of the first stage."),
+    ANSWER(
+        PER_DAY, "per-day", "N",
+        "The most openings by one workload in a day (UTC). The command divides N among today's HSM nodes, and says how "
+        "many openings are certain."),
     ANSWER(VOUCHERS, "vouchers", "LIST",
            "The keys of signers who confirm each workload's keys, or the word owners. Without vouchers, the person who "
            "enrols workloads can open the secrets. Requires level 3."),
@@ -112,15 +120,15 @@ static const struct question {
     [OPERATIONS] = {"Which operations may workloads request (like unlock-db)", NULL, NETWORK},
     [OWNERS] = {"Who puts secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
     [NEEDS] = {"How many nodes must agree in each stage", "1,2", NETWORK},
-    [DEVICES] = {"Only enrolled workloads with these ids (like web-*)", "none", NETWORK},
-    [EVIDENCE] = {"A file with the workload's reference values, from `enfilade policy reference`", "none", NETWORK},
+    [DEVICES] = {"Only the workloads with these names (like web-*), instead of those of the prefix", "none", NETWORK},
+    [EVIDENCE] = {"A file from `enfilade policy reference`, instead of the workloads' present checks", "none", NETWORK},
     [NETWORKS] = {"Only from these networks (like 10.1.0.0/16)", "none", NETWORK},
     [HOURS] = {"Only at these hours (like 08:00-18:00)", "none", NETWORK},
     [DAYS] = {"On these days", "mon,tue,wed,thu,fri", HOURS},
     [ZONE] = {"In this time zone (like Europe/Berlin)", "UTC", HOURS},
     [APPROVERS] = {"People who must approve (their names or keys)", "none", NETWORK},
     [APPROVALS] = {"How many of them", "1", APPROVERS},
-    [PER_DAY] = {"The most releases to one workload in a day", "none", NETWORK},
+    [PER_DAY] = {"The most openings by one workload in a day", "none", NETWORK},
     [VOUCHERS] = {"Who must confirm a workload's keys, so that enrolling one is not enough (keys, or: owners)", "none",
                   NETWORK},
     [VOUCHES] = {"How many of them", "1", VOUCHERS},
@@ -135,10 +143,10 @@ struct answers {
     struct new_defaults network;
     struct cli_list evidence_files; /* from the options, each once; empty if the question is asked */
     struct buf evidence;            /* their factors, as items of a stage's list */
-    const struct document *model;   /* the policy from which `checks` come */
-    json_t *checks;                 /* NULL, or those of new_approvers.h, which replace the workloads' names */
-    bool admits_guests;
-    bool keeps_checks; /* if it has approvers and no evidence */
+    struct new_checks checks;       /* they replace the workloads' names */
+    struct new_quota quota;
+    bool admits_guests, has_given_owners;
+    bool keeps_checks; /* unless the question about evidence is answered with a file */
     bool is_for_plan;  /* `plan` adds the version and the dates, which `document sign` needs in the text */
 };
 
@@ -162,6 +170,14 @@ static struct bytes next_word(const char **list)
     struct bytes word = BYTES(*list, strcspn(*list, ", "));
     *list += word.len;
     return word;
+}
+
+static json_t *split_list(const char *list)
+{
+    json_t *words = json_array();
+    for (struct bytes word = next_word(&list); word.len > 0; word = next_word(&list))
+        (void)json_array_append_new(words, json_stringn_nocheck((const char *)word.p, word.len));
+    return words;
 }
 
 static void write_list(const char *before, const char *list, const char *after, struct buf *out)
@@ -210,14 +226,14 @@ static const char *vouchers_of(const struct answers *a)
 }
 
 /* Every stage checks the device and its evidence, so that no stage relies on another. */
-static void write_factors(const struct answers *a, bool is_first, bool is_last, struct buf *out)
+static void write_factors(const struct answers *a, size_t stage, bool is_last, struct buf *out)
 {
     const char *hours = a->at[HOURS];
     size_t from_len = strcspn(hours, "-");
     buf_str(out, "    factors:\n      all:\n");
 
-    if (a->checks != NULL)
-        new_approvers_write_checks(a->checks, out);
+    if (a->checks.alternatives != NULL)
+        new_checks_write(&a->checks, out);
     else if (has(a, DEVICES))
         write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
     else if (!a->admits_guests || a->evidence.len == 0)
@@ -238,8 +254,9 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
         write_list("days: ", a->at[DAYS], "}", out);
     }
 
-    if (is_first && has(a, PER_DAY))
-        buf_printf(out, "        - quota: {count: %s, window_s: 86400, per: device}\n", a->at[PER_DAY]);
+    if (a->quota.count > 0 && stage == a->quota.stage)
+        buf_printf(out, "        - quota: {count: %" PRIu64 ", window_s: 86400, per: device} # at each of %zu nodes\n",
+                   a->quota.count, a->quota.node_count);
 
     const char *deed = str_equal(a->at[OPERATIONS], "sign") ? "Signs with a key" : "Opens a secret";
     if (is_last && has(a, APPROVERS))
@@ -253,7 +270,7 @@ static void write_fitted_stages(const struct answers *a, struct buf *out)
     policy_shape_write_head(shape, out);
     for (size_t i = 0; i < shape->stage_count; i++) {
         policy_shape_write_stage(shape, i, out);
-        write_factors(a, i == 0, i + 1 == shape->stage_count, out);
+        write_factors(a, i, i + 1 == shape->stage_count, out);
     }
 }
 
@@ -275,7 +292,7 @@ static void write_given_stages(const struct answers *a, struct buf *out)
         if (!bytes_is(need, "1"))
             buf_str(out, "    # min_operators: 2   # if the nodes have several operators\n");
         buf_str(out, "    audit: confirmed\n");
-        write_factors(a, i == 0, next.len == 0, out);
+        write_factors(a, i, next.len == 0, out);
         need = next;
     }
 }
@@ -378,37 +395,34 @@ static int strip_location(const struct err *why, struct err *err)
     return err_set(err, ERR_USAGE, "%s", text);
 }
 
-/* Another prefix's policy counts only for workloads that are named. */
-static void find_checks(struct answers *a)
+/* A further condition must not make a secret easier to get for a copied key, other software or another machine. */
+static int take_workloads(struct answers *a, struct err *err)
 {
-    const size_t count = has(a, DEVICES) ? a->network.model_count : a->network.has_own_model;
-    for (size_t i = 0; i < count && a->checks == NULL; i++) {
-        a->model = a->network.models[i];
-        a->checks = new_approvers_find_checks(a->model, has(a, DEVICES) ? a->at[DEVICES] : NULL);
-    }
+    json_auto_t *patterns = has(a, DEVICES) ? split_list(a->at[DEVICES]) : NULL;
+    const bool is_own = a->has_given_owners || str_equal(a->at[OWNERS], a->network.owner);
+    new_checks_done(&a->checks);
+    if (a->keeps_checks && !has(a, EVIDENCE))
+        TRY(new_checks_find(&a->network, is_own ? a->network.own_model : NULL, patterns, &a->checks, err));
+
+    if (patterns != NULL || a->admits_guests || a->checks.alternatives != NULL)
+        return 0;
+    const bool may_name_prefix = a->keeps_checks && a->network.model_count > 1 && !a->network.is_owner_named;
+    return err_set(err, ERR_USAGE,
+                   "the policy would admit every enrolled workload. Name yours with --workloads, or all with "
+                   "--workloads '*', or give --guests%s",
+                   may_name_prefix ? ". To keep the workloads of a prefix, give --owners PREFIX" : "");
 }
 
-/* Asking people must not make a secret easier to get for a host with other software. */
 static int take_approvers(struct answers *a, struct err *err)
 {
-    json_decref(a->checks);
-    a->checks = NULL;
-    if (!has(a, APPROVERS))
-        return 0;
-
+    json_auto_t *people = split_list(a->at[APPROVERS]);
     CLEANUP(buf_done) struct buf keys;
     buf_init(&keys, ANSWER_MAX - 1);
-    TRY(new_approvers_resolve(a->network.root, a->at[APPROVERS], &keys, err));
+    TRY(new_approvers_resolve(a->network.root, people, &keys, err));
     if (buf_cstr(&keys) == NULL)
         return err_set(err, ERR_USAGE, "these keys are too long together; add the others to the file");
-    words_copy(a->at[APPROVERS], ANSWER_MAX, buf_cstr(&keys));
 
-    if (a->keeps_checks && !has(a, EVIDENCE) && str_equal(a->at[OWNERS], a->network.owner))
-        find_checks(a);
-    if (json_array_size(a->checks) > FACTOR_CHILDREN_MAX)
-        return err_set(err, ERR_USAGE,
-                       "policy %s has too many different TPM checks to copy; name fewer workloads with --workloads",
-                       a->model->name);
+    words_copy(a->at[APPROVERS], ANSWER_MAX, buf_cstr(&keys));
     return 0;
 }
 
@@ -425,7 +439,9 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     words_copy(a->at[question], ANSWER_MAX, answer);
     if (question == EVIDENCE)
         TRY(read_evidence(a, err));
-    if (question == APPROVERS)
+    if (question == DEVICES || question == EVIDENCE)
+        TRY(take_workloads(a, err));
+    if (question == APPROVERS && has(a, APPROVERS))
         TRY(take_approvers(a, err));
 
     write_policy(a, true, &draft);
@@ -435,6 +451,8 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     if (rc == 0 && a->admits_guests && a->evidence.len > 0 && guest_check_policy(d, NULL) != 0)
         rc =
             err_set(&why, ERR_USAGE, "only an enrolled workload can meet this, so it cannot be combined with --guests");
+    if (rc == 0 && question == PER_DAY && has(a, PER_DAY))
+        rc = new_quota_divide(&a->network, d, answer, &a->quota, &why);
 
     document_unref(d);
     buf_done(&draft);
@@ -491,6 +509,25 @@ static void set_defaults(struct answers *a)
     }
 }
 
+/* The prefix's approvals and quota are not copied, so somebody must decide about them. */
+static int check_uncopied(struct answers *a, int question, bool takes_defaults, struct err *err)
+{
+    if (!a->checks.has_own || (question != APPROVERS && question != PER_DAY))
+        return 0;
+
+    const struct document *own = a->network.own_model;
+    const struct policy_template *t = own->policy.templates;
+    const struct factor_type *type = question == APPROVERS ? &approvals_factor : &quota_factor;
+    for (size_t i = 0; i < t->stage_count; i++)
+        if (factors_have_type(&t->stages[i].factors, type))
+            a->defaults[question] = NULL;
+
+    if (a->defaults[question] == NULL && takes_defaults)
+        return err_set(err, ERR_USAGE, "policy %s has the factor `%s`, which is not copied: give --%s, or --%s none",
+                       own->name, type->name, options[question].name, options[question].name);
+    return 0;
+}
+
 static int interview(struct answers *a, const char *const *given, bool takes_defaults, struct err *err)
 {
     set_defaults(a);
@@ -498,6 +535,9 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
     for (int i = 0; i < QUESTION_COUNT; i++) {
         const struct question *q = &questions[i];
         bool applies = q->with == NETWORK || has(a, q->with);
+        if (given[i] == NULL)
+            TRY(check_uncopied(a, i, takes_defaults, err));
+
         bool takes_default = a->defaults[i] != NULL && takes_defaults;
         bool is_asked = given[i] == NULL && applies && !takes_default && (i < VOUCHERS || has_person);
 
@@ -508,6 +548,8 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
             rc = err_set(err, ERR_USAGE, "this option requires --%s", options[q->with].name);
         else if (is_asked)
             rc = ask(a, i, err);
+        else if (i == DEVICES)
+            rc = take(a, i, a->defaults[i], err);
 
         has_person |= is_asked && isatty(STDIN_FILENO);
         if (rc != 0)
@@ -521,15 +563,15 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     struct buf text;
     if (has_fitted_stages(a))
         policy_shape_warn(&a->network.shape, a->at[NAME]);
-    if (a->checks != NULL)
+    if (a->checks.alternatives != NULL)
+        fprintf(stderr, "enfilade: policy %s keeps workloads and their checks from policy %s\n", a->at[NAME],
+                a->checks.policies.text);
+    if (a->quota.count > 0)
         fprintf(stderr,
-                "enfilade: policy %s has the TPM checks of policy %s, and admits only the workloads that it lists. To "
-                "leave the checks out, give --evidence none\n",
-                a->at[NAME], a->model->name);
-    else if (a->network.has_several_owners && !has(a, DEVICES) && !has(a, VOUCHERS) && !has(a, EVIDENCE))
-        fprintf(stderr,
-                "enfilade: warning: policy %s admits the workloads of all owners; name yours with --workloads\n",
-                a->at[NAME]);
+                "enfilade: with today's %zu HSM nodes, a workload gets at most %" PRIu64
+                " openings a day. If none of its "
+                "attempts fails, it is certain of %" PRIu64 ", and of %" PRIu64 " while one node is down\n",
+                a->quota.node_count, a->quota.most, a->quota.certain, a->quota.certain_down);
 
     write_policy(a, !a->is_for_plan, &text);
     if (path == NULL)
@@ -558,33 +600,40 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     if (a->out != NULL && stat(a->out, &st) == 0 && S_ISREG(st.st_mode))
         return err_set(err, ERR_USAGE, "--out: %s exists; name another file", a->out);
-    TRY(new_defaults_load(a->config, given[NETWORK], given[OWNERS], &answers.network, err));
+    const bool may_be_offline = given[NETWORK] && given[OWNERS] && given[NEEDS] && given[EVIDENCE];
+    TRY(new_defaults_load(a->config, given[NETWORK], given[OWNERS], may_be_offline, &answers.network, err));
     if (answers.network.is_owner_named)
         given[OWNERS] = answers.network.owner;
 
     /* Scripts for earlier releases had to give the network's name, and may sign the result with `document sign`. */
     answers.is_for_plan =
         answers.network.is_connected && given[NETWORK] == NULL && (a->takes_defaults || isatty(STDIN_FILENO));
-    answers.keeps_checks = answers.is_for_plan && given[EVIDENCE] == NULL;
+    answers.keeps_checks = given[EVIDENCE] == NULL;
+    answers.has_given_owners = given[OWNERS] != NULL;
 
     int result = interview(&answers, given, a->takes_defaults, err);
     if (result == 0)
         result = deliver(&answers, a->out, err);
     buf_done(&answers.evidence);
-    json_decref(answers.checks);
+    new_checks_done(&answers.checks);
     new_defaults_done(&answers.network);
     return result;
 }
 
 const struct command command_policy_new = {
     COMMAND_OPTIONS(struct arguments, options),
-    .description = "The command asks questions, and each option answers one of them in advance. Separate list items "
-                   "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
-                   "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
-                   "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
-                   "so that no operator can open a secret alone and any one node may fail. The command warns if the "
-                   "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
-                   "also has the version and dates that `enfilade document sign` needs.",
+    .description =
+        "The command asks questions, and each option answers one of them in advance. Separate list items "
+        "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
+        "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
+        "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
+        "so that no operator can open a secret alone and any one node may fail. The command warns if the "
+        "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
+        "also has the version and dates that `enfilade document sign` needs.\n\n"
+        "Without --evidence or --guests, the policy keeps the workloads of the prefix's policy, and all that "
+        "they must meet there except approvals and quotas. If you own several prefixes, name one with "
+        "--owners. A workload from --workloads that this policy lacks keeps the evidence that another "
+        "prefix asks of it. Where nothing is copied, give --workloads or --guests.",
     .example = "enfilade policy new --defaults --name shop --workloads 'web-*' --out shop.yaml",
     .run = run,
 };

@@ -21,18 +21,37 @@ static const struct note_key *owner_of_prefix(const struct root *root, const cha
     return owner != NULL ? &owner->key : NULL;
 }
 
+static bool is_holder(const struct root *root, const struct remote *remote, const struct note_key *owner)
+{
+    return remote != NULL && remote->key != NULL &&
+           team_has_member(root, owner->public, remote->key->signer.public, TEAM_HOLDER);
+}
+
 /* The owner for whom the user is a holder, or else the only owner. */
 static const struct note_key *default_owner(const struct root *root, const struct remote *remote)
 {
     bool is_only = root->owner_count > 0;
     for (size_t i = 0; i < root->owner_count; i++) {
         const struct note_key *key = &root->owners[i].key;
-        if (remote != NULL && remote->key != NULL &&
-            team_has_member(root, key->public, remote->key->signer.public, TEAM_HOLDER))
+        if (is_holder(root, remote, key))
             return key;
         is_only &= memcmp(key->public, root->owners[0].key.public, ED25519_PUBLIC_LEN) == 0;
     }
     return is_only ? &root->owners[0].key : NULL;
+}
+
+static const struct note_key *listed_owner(const struct root *root, const char *list)
+{
+    struct note_key key;
+    char first[1024];
+    (void)snprintf(first, sizeof(first), "%.*s", (int)strcspn(list, ", "), list);
+    if (note_key_parse(first, &key, &(struct err){0}) != 0)
+        return NULL;
+
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (memcmp(root->owners[i].key.public, key.public, ED25519_PUBLIC_LEN) == 0)
+            return &root->owners[i].key;
+    return NULL;
 }
 
 static void set_owner(const struct note_key *key, struct new_defaults *d)
@@ -65,27 +84,31 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
     buf_done(&text);
 }
 
-static void add_model(const struct prefix_policies *s, const struct root_owner *o, struct new_defaults *d)
-{
-    const struct document *own = prefix_policies_own(s, o);
-    if (own != NULL)
-        d->models[d->model_count++] = document_ref(shelf_find_hash(s->shelf, DOCUMENT_POLICY, own->hash));
-}
-
-static void find_models(const struct shelf *shelf, const struct note_key *owner, struct new_defaults *d)
+/* `owner` may be NULL. Whoever owns several prefixes must name one, or one application would get another's workloads.
+ */
+static void find_models(const struct loader *l, const struct note_key *owner, bool is_default, struct new_defaults *d)
 {
     CLEANUP(prefix_policies_done) struct prefix_policies s;
-    prefix_policies_open(&s, shelf);
-    const struct root_owner *first = s.root->owners;
-    while (&first->key != owner)
-        first++;
+    prefix_policies_open(&s, l->shelf);
+    d->models = alloc_zeroed(s.root->owner_count + 1, sizeof(*d->models));
 
-    d->models = alloc_zeroed(s.root->owner_count, sizeof(*d->models));
-    add_model(&s, first, d);
-    d->has_own_model = d->model_count > 0;
-    for (const struct root_owner *o = s.root->owners; o != NULL && o < s.root->owners + s.root->owner_count; o++)
-        if (o != first && prefix_policies_count_claims(&s, o) == 1)
-            add_model(&s, o, d);
+    size_t meant_count = 0;
+    for (size_t i = 0; i < s.root->owner_count; i++) {
+        const struct root_owner *o = &s.root->owners[i];
+        const bool has_same_key = owner != NULL && memcmp(o->key.public, owner->public, ED25519_PUBLIC_LEN) == 0;
+        const bool may_be_meant = has_same_key || (is_default && is_holder(s.root, l->remote, &o->key));
+        meant_count += may_be_meant;
+
+        const struct document *own = prefix_policies_own(&s, o);
+        if (own == NULL || (!may_be_meant && prefix_policies_count_claims(&s, o) != 1))
+            continue;
+        d->models[d->model_count++] = document_ref(shelf_find_hash(s.shelf, DOCUMENT_POLICY, own->hash));
+        if (&o->key == owner)
+            d->own_model = d->models[d->model_count - 1];
+    }
+
+    if (meant_count > 1 && !d->is_owner_named)
+        d->own_model = NULL;
 }
 
 static int read_network(const struct loader *l, const char *owners, struct new_defaults *ret, struct err *err)
@@ -105,21 +128,23 @@ static int read_network(const struct loader *l, const char *owners, struct new_d
 
     const struct note_key *owner = owner_of_prefix(&root->root, owners);
     d.is_owner_named = owner != NULL;
-    d.has_several_owners = root->root.owner_count > 0 && default_owner(&root->root, NULL) == NULL;
     if (owner == NULL)
-        owner = default_owner(&root->root, l->remote);
+        owner = owners != NULL ? listed_owner(&root->root, owners) : default_owner(&root->root, l->remote);
     if (owner != NULL) {
         set_owner(owner, &d);
         set_holders(&root->root, owner, &d);
-        find_models(l->shelf, owner, &d);
     }
+    find_models(l, owner, owners == NULL, &d);
+
     d.root = document_ref(shelf_root(l->shelf));
+    d.roster = document_ref(shelf_roster(l->shelf));
+    d.status = status != NULL ? document_ref((struct document *)status) : NULL;
     *ret = d;
     return 0;
 }
 
-int new_defaults_load(const char *config, const char *network, const char *owners, struct new_defaults *ret,
-                      struct err *err)
+int new_defaults_load(const char *config, const char *network, const char *owners, bool may_be_offline,
+                      struct new_defaults *ret, struct err *err)
 {
     const struct loader_source source = {.config = cli_config(config), .accepts_minority = true};
     struct loader l;
@@ -136,9 +161,10 @@ int new_defaults_load(const char *config, const char *network, const char *owner
         rc = read_network(&l, owners, ret, err);
     loader_close(&l);
 
-    if (rc == 0 || network == NULL || owners == NULL)
+    if (rc != 0 && !may_be_offline && network != NULL && owners != NULL)
+        return err_wrap(err, rc, "without the network, give --needs and --evidence");
+    if (rc == 0 || !may_be_offline)
         return rc;
-    (void)fprintf(stderr, "enfilade: warning: the policy is not fitted to the roster: %s\n", err->text);
     *err = (struct err){0};
     return 0;
 }
@@ -146,6 +172,8 @@ int new_defaults_load(const char *config, const char *network, const char *owner
 void new_defaults_done(struct new_defaults *d)
 {
     document_unref(d->root);
+    document_unref(d->roster);
+    document_unref(d->status);
     for (size_t i = 0; i < d->model_count; i++)
         document_unref(d->models[i]);
     free(d->models);

@@ -10,21 +10,20 @@ struct new_defaults {
     char owner[1024];    /* a key; empty if it is unclear whose policy this is */
     char holders[16384]; /* the keys of those who hold its prefix now, separated by spaces */
     bool is_owner_named; /* the option `owners` was the prefix of this owner */
-    bool has_several_owners;
-    bool has_checks; /* the network's level allows the key `checks` */
+    bool has_checks;     /* the network's level allows the key `checks` */
     struct policy_shape shape;
-    char needs[32];           /* of the shape, such as "1,2" */
-    struct document *root;    /* a reference */
-    struct document **models; /* references: the prefixes' own policies, whose TPM checks a new policy can copy */
+    char needs[32];                          /* of the shape, such as "1,2" */
+    struct document *root, *roster, *status; /* references; the status may be NULL */
+    struct document **models; /* references: the prefixes' own policies, whose checks a new policy can copy */
     size_t model_count;
-    bool has_own_model; /* the first is that of the owner's prefix */
+    const struct document *own_model; /* that of the owner's prefix; NULL if it is unclear which prefix is meant */
 };
 
 /* config, network and owners are the options, or NULL. A machine counts as not connected if it belongs to another
- * network. It also does if its documents cannot be loaded but both `network` and `owners` are given; that causes a
- * warning. Errors: ERR_USAGE if `config` is given and is not connected to the network, and those of loader_open. */
-MUST_CHECK int new_defaults_load(const char *config, const char *network, const char *owners, struct new_defaults *ret,
-                                 struct err *err);
+ * network. With `may_be_offline`, it also does if its documents cannot be loaded. Errors: ERR_USAGE if `config` is
+ * given and is not connected to the network, and those of loader_open. */
+MUST_CHECK int new_defaults_load(const char *config, const char *network, const char *owners, bool may_be_offline,
+                                 struct new_defaults *ret, struct err *err);
 void new_defaults_done(struct new_defaults *d);
 
 #endif
