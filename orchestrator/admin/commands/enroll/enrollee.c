@@ -312,25 +312,27 @@ int enrollee_check_tpm(struct enrollee *e, struct err *err)
 
     find_tpm(e);
     if (o->tcti == NULL)
-        return err_set(err, ERR_DEVICE,
-                       "%s is enrolled with a TPM, and none was found. Enable it, or name it with --tcti. If this is "
-                       "another machine: " TPM_PROOF_NEW_MACHINE,
-                       e->row.id);
+        return err_set(
+            err, ERR_DEVICE,
+            "the network lists %s with a TPM, and none was found. Enable it, or name it with --tcti. If this is "
+            "another machine: " TPM_PROOF_NEW_MACHINE,
+            e->row.id);
     const int rc = e->workload.keys.ak.len == 0 ? read_ak_hash(o, e->row.ak_hash, err) : 0;
     if (rc != 0)
-        return err_wrap(err, rc, "%s is enrolled with a TPM, which cannot be checked", e->row.id);
+        return err_wrap(err, rc, "the enrolled TPM of %s cannot be checked", e->row.id);
 
     if (hash_equal(e->listed.ak_hash, e->row.ak_hash)) {
         o->software = true; /* whoever enrolled it has decided that */
         return 0;
     }
     if (hash_equal(e->listed.ek_hash, e->row.ek_hash))
-        return err_set(err, ERR_DEVICE, "%s is enrolled with another attestation key of this TPM: give the same --ak",
-                       e->row.id);
-    return err_set(err, ERR_DEVICE,
-                   "%s is enrolled with another TPM or attestation key, so the nodes refuse this one. Its files are %s "
-                   "and %s. " TPM_PROOF_NEW_MACHINE,
-                   e->row.id, e->key.text, e->certificate.text);
+        return err_set(err, ERR_DEVICE,
+                       "the network lists %s with another attestation key of this TPM: give the same --ak", e->row.id);
+    return err_set(
+        err, ERR_DEVICE,
+        "the network lists %s with another TPM or attestation key, so the nodes refuse this one. Its files are %s "
+        "and %s. " TPM_PROOF_NEW_MACHINE,
+        e->row.id, e->key.text, e->certificate.text);
 }
 
 /* ---- the certificate */
