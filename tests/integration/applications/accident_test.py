@@ -165,7 +165,7 @@ class Accident(unittest.TestCase):
 
         net.export("carol")
         new = "policy new --defaults --name second --needs 1,1 --operations sign --workloads build-2 --approvers alice,bob,carol"
-        self.assertIn("has the TPM checks of policy release", net.do("carol", f"{new} >exported/policies/second.yaml").err)
+        self.assertIn("their checks from policy release", net.do("carol", f"{new} >exported/policies/second.yaml").err)
         self.assertNotIn("open shop/", net.do("carol", "plan exported/network.yaml --dry-run").out)
 
     def test_words(self):

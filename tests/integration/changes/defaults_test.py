@@ -114,11 +114,10 @@ class Defaults(Case):
             self.assertEqual([stage | {"factors": None} for stage in policy["stages"]], [stage | {"factors": None} for stage in first["stages"]])
         self.assertIn("--owners: no answer", self.w.on("alice", "policy", "new", "--defaults", "--name", "p", code=2).err)
         new = ("policy", "new", "--defaults", "--name", "p")
-        self.assertIn("admits the workloads of all owners", self.w.on("paula", *new).err)
-        self.assertNotIn("all owners", self.w.on("paula", *new, "--devices", "pay-1").err)
+        self.assertEqual(set(re.findall(r"patterns.*", self.w.on("paula", *new).out)), {'patterns": ["pay-1"]}'})
         chosen = self.new_policy("paula", "--needs", "1,1", "--repair", "none")
         self.assertEqual(([stage["need"] for stage in chosen["stages"]], "repair" in chosen), ([1, 1], False))
-        elsewhere = self.new_policy("paula", "--network", "other.net", "--owners", first["owners"][0], "--operations", "open")
+        elsewhere = self.new_policy("paula", "--network", "other.net", "--workloads", "*", "--owners", first["owners"][0], "--operations", "open")
         self.assertEqual(([stage["need"] for stage in elsewhere["stages"]], "repair" in elsewhere), ([1, 2], False))
 
     def step_6_a_roster_that_is_too_small_is_named(self):

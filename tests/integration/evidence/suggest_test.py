@@ -159,7 +159,7 @@ class Suggest(unittest.TestCase):
     def test_lint_warns_where_a_guest_passes_on_firmware_alone(self):
         def warns(factor, *options):
             new = run("policy", "new", "--defaults", "--network", "net", "--name", "p", "--operations", "open", "--owners", OWNER, "--evidence",
-                      file(factor), *options)
+                      file(factor), *(options or ("--workloads", "*")))
             self.assertEqual(new.returncode, 0, new.stderr)
             lint = run("policy", "lint", "--json", file(new.stdout))
             self.assertEqual(lint.returncode, 0, lint.stderr)

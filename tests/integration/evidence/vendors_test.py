@@ -29,7 +29,7 @@ def reference(place, *options):
 
 
 def policy(keys):
-    new = run("policy", "new", "--defaults", "--network", "net", "--name", "p", "--operations", "open", "--owners", OWNER,
+    new = run("policy", "new", "--defaults", "--network", "net", "--name", "p", "--operations", "open", "--owners", OWNER, "--workloads", "*",
               "--evidence", file(keys if "evidence:" in keys else f"evidence: {{format: {keys}}}\n"))
     assert new.returncode == 0, new.stderr
     return file(new.stdout)

@@ -119,7 +119,7 @@ class Enroll(unittest.TestCase):
         self.assertRegex(w.on("web-3", "device", "check", code=3).out, "failed +enrolled")
         (w.etc("web-3") / "client-documents/enrolled-tpm").unlink()
         self.assertRegex(w.on("web-3", "device", "check").out, "warning +enrolled")
-        self.enroll("web-3")
+        self.enroll("web-3", code=3)
         w.on("web-3", "device", "check", code=3)
 
         for name in ("device.key", "device.pem"):

@@ -50,7 +50,8 @@ class Defaults(unittest.TestCase):
         with_tpm, key_only = self.fingerprint(*enroll, "--name=web-1", "--tcti", tcti), self.fingerprint(*enroll)
         self.assertNotEqual(with_tpm, key_only)
         self.assertEqual(self.fingerprint(*enroll, ENFILADE_TCTI=tcti), with_tpm)
-        self.assertEqual(self.fingerprint(*enroll, "--name=web-1", ENFILADE_TCTI=tcti), key_only)
+        self.assertEqual(self.fingerprint(*enroll, "--name=web-1", ENFILADE_TCTI=tcti), with_tpm)
+        self.assertEqual(self.fingerprint(*enroll, "--key-only", ENFILADE_TCTI=tcti), key_only)
         self.assertIn("give --name", self.named("localhost", "enroll", w.invitation, code=2).err)
 
 

@@ -95,7 +95,7 @@ class IssuerKeys(TokenPageTest):
         pcrs = [{"index": index, "values": ["ab" * 32]} for index in (4, 11)]
         (self.machines / "carol/boot.yaml").write_text(f"evidence:\n  format: tpm2\n  pcrs: {json.dumps(pcrs)}\n")
         self.on("carol", "enfilade policy new --defaults --evidence boot.yaml --network example.net --owners OWNER --name boot "
-                         "--operations boot >policies/boot.yaml && enfilade plan network.yaml --sign")
+                         "--workloads '*' --operations boot >policies/boot.yaml && enfilade plan network.yaml --sign")
         self.sign_change()
         self.assertRegex(self.on("carol", "enfilade network status", code=before.code).out, rf"policy boot: {wording.PCR_11_WITHOUT_12}\s+12")
 

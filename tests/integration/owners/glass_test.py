@@ -63,13 +63,9 @@ class Glass(unittest.TestCase):
         self.net.do("carol", f"plan --admit {LAPTOP}", seconds=90)
         self.net.sign(*SIGNERS)
 
-    def step_3_a_name_alone_leaves_the_tpm_out_and_the_warning_names_the_option(self):
+    def step_3_a_laptop_with_a_name_enrols_its_tpm(self):
         laptop = self.net.add("laptop-erin", 202)
-        tcti = self.net.tpm_of(laptop)
-        command = f"enfilade enroll {self.net.do('alice', 'invite').out.strip()} --name laptop-erin"
-        self.assertIn(f"add --tcti {tcti}", laptop.run(f"{command} --wait 0", code=None).err)
-
-        self.net.enroll(laptop, f"{command} --tcti {tcti}")
+        self.net.enroll(laptop, f"enfilade enroll {self.net.do('alice', 'invite').out.strip()} --name laptop-erin")
         self.assertIn("with a TPM", self.net.agree("add --workloads laptop-erin --for glass/ --approvers glass/=erin:laptop-erin"))
 
     def step_4_one_approver_is_spare(self):

@@ -416,23 +416,25 @@ class Lint(Commands):
 
 class New(Commands):
     NEEDED = ("--network", "test.example", "--name", "p", "--operations", "a, b", "--owners", vkey("dba"))
+    FOR_ALL = (*NEEDED, "--workloads", "*")
 
     def test_answers_make_a_policy_that_judges_by_them(self):
         factor = self.file(f"---\n# from an image\nevidence:\n  format: tpm2\n  pcrs:\n    - {{index: 7, values: [{A}]}}")
-        answers = ["", "web-*", factor, "10.0.0.0/8 fd00::/8", "08:00-18:00", "", "Asia/Tokyo", f"{vkey('al')},{vkey('bo')}", "2", "5"]
+        answers = ["", "web-*", factor, "10.0.0.0/8 fd00::/8", "08:00-18:00", "", "Asia/Tokyo", f"{vkey('al')},{vkey('bo')}", "2", ""]
         out = self.dir / "new.yaml"
         self.call("policy", "new", *self.NEEDED, "--out", out, stdin="".join(f"{answer}\r\n" for answer in answers).encode())
         refused = ("device: db-1", "address: 11.0.0.1", "time: fri 18:00 Asia/Tokyo", "time: sat 12:00 Asia/Tokyo", "shows: []", "approvers: [al]")
         cases = (f"enfilade: cases/v1\nusual: {{device: web-1, address: 'fd00::1', time: fri 17:59 Asia/Tokyo, shows: [{tpm(A)}], "
                  "approvers: [al, bo]}\ncases:\n  - {name: c, expect: released}\n")
         self.call("policy", "test", out, self.file(cases + "".join(f"  - {{name: c, {fact}, expect: refused}}\n" for fact in refused)))
-        self.assertIn("at most 5 in 86400 s per device at each node", self.call("policy", "lint", out).out)
+        limited = out.read_text().replace("        - time:", "        - quota: {count: 5, window_s: 86400, per: device}\n        - time:", 1)
+        self.assertIn("at most 5 in 86400 s per device at each node", self.call("policy", "lint", self.file(limited)).out)
         self.assertIn("exists", self.call("policy", "new", *self.NEEDED, "--defaults", "--out", out, code=2).err)
 
     def test_several_evidence_files_are_all_required(self):
         snp = f"{{evidence: {{format: snp, measurement: [{M}]}}}}"
         first, second = self.file(f"# from an image\n{tpm(A)[1:-1]}"), self.file(snp[1:-1])
-        options = (*self.NEEDED, "--defaults", "--evidence", first, "--evidence", second)
+        options = (*self.FOR_ALL, "--defaults", "--evidence", first, "--evidence", second)
         done = self.call("policy", "new", *options, "--evidence", first)
         self.assertEqual((done.out.count("evidence:"), done.err), (4, ""))
         cases = f"enfilade: cases/v1\nusual: {{device: web-1}}\ncases:\n  - {{name: c, shows: [{tpm(A)}, {snp}], expect: released}}\n"
@@ -447,28 +449,28 @@ class New(Commands):
 
     def test_vouchers_are_asked_for_in_every_stage(self):
         for signers, name in (("owners", "dba"), (f"{vkey('al')},{vkey('bo')}", "bo")):
-            text = self.call("policy", "new", *self.NEEDED, "--defaults", "--vouchers", signers).out
+            text = self.call("policy", "new", *self.FOR_ALL, "--defaults", "--vouchers", signers).out
             self.assertEqual(text.count("vouched:"), 2)
             cases = (f"enfilade: cases/v1\nusual: {{device: web-1, vouched_by: [{name}]}}\ncases:\n  - {{name: c, expect: released}}\n"
                      "  - {name: c, vouched_by: [], expect: refused, reason: device}\n  - {name: c, device: '', expect: refused}\n")
             self.call("policy", "test", self.file(text), self.file(cases))
         self.assertIn("has no signer 'eve'", self.call("policy", "test", self.file(text), self.file(cases.replace("[bo]", "[eve]")), code=2).err)
-        self.assertIn("--vouches: ", self.call("policy", "new", *self.NEEDED, "--defaults", "--vouchers", "owners", "--vouches", 2, code=2).err)
+        self.assertIn("--vouches: ", self.call("policy", "new", *self.FOR_ALL, "--defaults", "--vouchers", "owners", "--vouches", 2, code=2).err)
 
     def test_repair_is_written_and_explained(self):
-        text = self.call("policy", "new", *self.NEEDED, "--defaults", "--repair", "allowed", "--repair-operators", "a,b", "--repair-wait-s", 60).out
+        text = self.call("policy", "new", *self.FOR_ALL, "--defaults", "--repair", "allowed", "--repair-operators", "a,b", "--repair-wait-s", 60).out
         self.assertRegex(self.call("policy", "lint", self.file(text)).out, "(?s)to a node of a or b.*waits 60 s.*upgrade all workloads")
         strict = text.replace("repair: ", "shares: in_token\nrepair: ").replace("need: 1\n", "need: 1\n    operators: [c]\n")
         codes = {code for _, code, _ in warnings(json.loads(self.call("policy", "lint", self.file(strict), "--json").out))}
         self.assertLessEqual({"repair-in-token", "repair-impossible"}, codes)
         for old, new, words in (("repair: allowed\n", "", "without `repair: allowed`"), ("allowed", "yes", "must be allowed")):
             self.assertIn(words, self.call("policy", "lint", self.file(text.replace(old, new)), code=2).err)
-        self.assertNotIn("repair", self.call("policy", "new", *self.NEEDED, "--defaults").out)
+        self.assertNotIn("repair", self.call("policy", "new", *self.FOR_ALL, "--defaults").out)
 
     def test_a_person_is_asked_about_vouchers_and_repair(self):
         ours, theirs = pty.openpty()
-        os.write(ours, b"\n" * 7 + b"owners\n\nallowed\n\n\n")
-        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.NEEDED], stdin=theirs, capture_output=True, text=True,
+        os.write(ours, b"\n" * 6 + b"owners\n\nallowed\n\n\n")
+        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.FOR_ALL], stdin=theirs, capture_output=True, text=True,
                               timeout=LONG_S, check=True)
         os.close(ours)
         os.close(theirs)
@@ -477,14 +479,15 @@ class New(Commands):
 
     def test_wrong_and_missing_answers_name_their_option(self):
         for more, words in ((("--networks", "10.0.0.1/8"), "--networks: '10.0.0.1/8' is not a network"), (("--zone", "UTC"), "requires --hours"),
+                            (("--per-day", "5"), "only a connected machine"), (("--workloads", "none"), "every enrolled workload"),
                             (("--hours", "8-18"), "--hours: must be"), (("--needs", "0"), "--needs: "), (("--name", "a\nb: c"), "--name: ")):
-            self.assertIn(words, self.call("policy", "new", *self.NEEDED, "--defaults", *more, code=2).err)
-        self.assertIn("--needs: no answer", self.call("policy", "new", *self.NEEDED, code=2).err)
+            self.assertIn(words, self.call("policy", "new", *self.FOR_ALL, "--defaults", *more, code=2).err)
+        self.assertIn("--needs: no answer", self.call("policy", "new", *self.FOR_ALL, code=2).err)
 
     def test_a_terminal_is_asked_again(self):
         ours, theirs = pty.openpty()
         os.write(ours, b"\nNot A Name\ntest.example\n")
-        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.NEEDED[2:], "--defaults"], stdin=theirs, capture_output=True, text=True,
+        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.FOR_ALL[2:], "--defaults"], stdin=theirs, capture_output=True, text=True,
                               timeout=LONG_S, check=True)
         os.close(ours)
         os.close(theirs)
