@@ -196,7 +196,8 @@ static int await_answers(struct remote *r, struct join_proof *proofs, size_t cou
         if (is_awaited(p))
             (void)err_set(&p->why, ERR_DEADLINE,
                           "the TPM of %s gave no correct answer within %u s: check that `enfilade enroll` is running "
-                          "there, and whether it reports that its TPM or the nodes have refused",
+                          "there, and whether it reports that its TPM or the nodes have refused. To enrol only its "
+                          "key, give it --key-only",
                           p->device.id, wait_ms / 1000);
     return 0;
 }

@@ -2,9 +2,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_NEW_CHECKS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_NEW_CHECKS_H
 
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/commands/policy/new_defaults.h"
 #include "orchestrator/cli/description.h"
-#include <jansson.h>
 
 struct new_checks {
     json_t *alternatives;        /* [[FACTOR]], of which a workload must meet one; NULL if nothing was copied */
