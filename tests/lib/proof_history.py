@@ -63,7 +63,8 @@ class History:
             list(pool.map(lambda host: w.node(host, "start"), hosts))
 
     def add_policy(self, name, *options, **stage_keys):
-        policy = yaml.safe_load(self.w.on("frank", "policy", "new", "--defaults", "--name", name, "--workloads", "*", "--evidence", "none", *options).out)
+        policy = yaml.safe_load(self.w.on("frank", "policy", "new", "--defaults", "--name", name, "--workloads", "*", "--evidence", "none",
+                                          *options).out)
         for stage in policy["stages"]:
             stage.update(stage_keys)
         (self.w.home("c1") / f"policies/{name}.yaml").write_text(yaml.safe_dump(policy, sort_keys=False, width=1000))

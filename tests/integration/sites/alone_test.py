@@ -262,7 +262,8 @@ class Sites(unittest.TestCase):
         self.assertEqual(net.opened, VALUE)
 
     def test_third_machine(self):
-        page = re.sub(r"(?m)^(?=enfilade (enroll|secret get) )", "# on laptop\n", SET_UP).replace(" --key-only", "").replace(" --weaker-evidence app", "")
+        page = re.sub(r"(?m)^(?=enfilade (enroll|secret get) )", "# on laptop\n", SET_UP)
+        page = page.replace(" --key-only", "").replace(" --weaker-evidence app", "")
         net = Alone(page)
         self.assertEqual(net.opened, VALUE)
         self.assertIn("kind: tpm2", net["laptop"].run("cat /etc/enfilade/client.yaml").out)
