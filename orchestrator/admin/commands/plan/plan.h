@@ -6,6 +6,7 @@
 #include "orchestrator/admin/loader/loader.h"
 
 struct change_pending;
+struct cli_list;
 struct json_t;
 struct plan_access {         /* what `add` and `remove` ask of the policies; each member may be NULL */
     struct json_t *targets;  /* {PREFIX or policy/NAME: true} */
@@ -30,6 +31,7 @@ struct plan_options {
      * the policies in force, except for those under `removed`, and no file is read or written. */
     struct bytes text;
     const struct plan_access *access; /* only with `text`, and NULL otherwise */
+    const struct cli_list *weaker;    /* with a file: lists of the workloads that a first policy admits by their keys */
     uint64_t now_ms;                  /* the date of the change, or 0 for now */
     const struct change
         *proposal; /* NULL, or a change whose lists of kept versions are copied; the caller checks them */
@@ -45,7 +47,6 @@ struct plan_options {
     bool allows_outage;      /* the network may outgrow the workloads of earlier releases */
     struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
     struct buf *requests;    /* NULL, or gets the fingerprints of the requests that were fetched */
-    bool *is_corrected;      /* only with `access`: see plan_note_correction */
 };
 
 /* `live` must have been opened with LOADER_WITH_EXPIRED. *ret is NULL if there is nothing to change. Notes for the user

@@ -64,12 +64,6 @@ MUST_CHECK int plan_fetch(const struct planning *p, enum join_kind kind, const c
  * The plan goes on, but it never says "no changes", and `plan --check` fails. Say what to do about it. */
 void plan_not_applied(const struct planning *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Release 0.9 plans a wrong result for these arguments, so its `add` will not match this change. */
-static inline void plan_note_correction(const struct planning *p)
-{
-    *p->options->is_corrected = true;
-}
-
 /* ---- plan_size.c */
 /* ERR_FULL if the planned documents leave no room for the change that removes an administrator. */
 MUST_CHECK int plan_size_check(const struct planning *p, struct err *err);

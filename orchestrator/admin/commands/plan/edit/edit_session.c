@@ -13,6 +13,7 @@
 #include "orchestrator/admin/commands/plan/edit/proposal.h"
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/cli/shell_word.h"
 #include <string.h>
 #include <unistd.h>
 
@@ -152,12 +153,11 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
                                          .now_ms = proposal != NULL ? proposal->created_ms : 0,
                                          .proposal = proposal,
                                          .pending = &e->session.pending,
+                                         .in_policies = e->in_policies,
                                          .allows_removals = true,
                                          .allows_outage = e->is_forced,
                                          .not_applied = &e->not_applied,
-                                         .requests = &e->requests,
-                                         .is_corrected = &e->is_corrected};
-    e->is_corrected = false;
+                                         .requests = &e->requests};
     e->requests.len = 0;
     TRY(plan_make(live, &options, ret, err));
     if (!buf_ok(&e->requests))
@@ -193,6 +193,16 @@ static int refuse(const struct edit_session *e, const struct change *proposal, c
                    reason, proposal->id);
 }
 
+/* A proposal does not say which release has drafted it. */
+static void name_other_release(const char *change, struct err *err)
+{
+    const struct err refusal = *err;
+    (void)err_set(err, refusal.code,
+                  "%s. People who type the same command also need the same release. If its author has another, check "
+                  "each key in the change with its holder, and sign with `enfilade change sign %s`",
+                  refusal.text, shell_word(change).text);
+}
+
 static int compare(struct edit_session *e, const struct change *proposal, bool is_quiet, struct err *err)
 {
     const struct loader *live = &e->session.loader;
@@ -213,9 +223,13 @@ static int compare(struct edit_session *e, const struct change *proposal, bool i
         proposal_print_differences(proposal, own, live);
     change_free(own);
 
-    if (reason != NULL)
-        return refuse(e, proposal, reason, err);
-    return rc;
+    if (reason == NULL)
+        return rc;
+
+    const int refusal = refuse(e, proposal, reason, err);
+    if (differs && order.text[0] == '\0')
+        name_other_release(e->path != NULL ? e->path : proposal->id, err);
+    return refusal;
 }
 
 static bool has_not_begun(const struct pending_change *p)
@@ -367,7 +381,13 @@ static int check_grants(const struct edit_session *e, struct err *err)
     return 0;
 }
 
-/* ---- what only --force allows */
+/* ---- what only an option allows */
+
+/* The nodes show no secrets to a newcomer, and the administrators must sign too. */
+static bool sees_secrets(const struct change_session *s, const uint8_t *key)
+{
+    return s->chosen == &s->own || role_keys_include(&s->chosen->change->base_root->root.role[ROLE_ROOT], key);
+}
 
 static int check_harm(const struct edit_session *e, const uint8_t *key, struct err *err)
 {
@@ -380,10 +400,7 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
                        "nothing was signed, because the root role would have no spare key. Name a successor with "
                        "`enfilade add --replace OLD=NEW`. If the key is stolen, give --force");
 
-    /* The nodes show no secrets to a newcomer, and the administrators must sign too. */
-    const bool is_administrator = role_keys_include(before, key);
-    const bool sees_secrets = is_administrator || s->chosen == &s->own;
-    if ((s->words.is_unchecked || s->words.has_unlisted_versions) && sees_secrets)
+    if ((s->words.is_unchecked || s->words.has_unlisted_versions) && sees_secrets(s, key))
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was signed, because the secrets could not be checked; try again, or give --force");
 
@@ -399,7 +416,7 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
             "lift the halt or revoke the node. Otherwise give a node a successor with `enfilade add "
             "--replace OLD=NEW`, or have the owners put the secrets on other nodes or under another policy, "
             "and withdraw the old versions. --force accepts the loss");
-    if (s->words.takes_names && e->adds_prefix && sees_secrets)
+    if (s->words.takes_names && e->adds_prefix && sees_secrets(s, key))
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because stored secrets would close for the workloads that learn the new "
                        "owner of their names. With --force, the new owner must put each of them again");
@@ -409,7 +426,7 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
                        "`enfilade add --team`, or remove the secrets. --force accepts the loss");
 
     TRY(change_signing_check_kept(s, err));
-    if (s->words.keeps_other_versions && is_administrator)
+    if (s->words.keeps_other_versions && role_keys_include(before, key))
         return err_set(err, ERR_INTEGRITY,
                        "nothing was signed, because the proposal does not keep exactly what the leaver has signed, or "
                        "that could not be checked. Cancel it with `enfilade change cancel %s`, and run this command "
@@ -450,22 +467,6 @@ static void cancel_duplicates(struct change_session *s)
     }
 }
 
-/* `change sign FILE` has no connection, so it cannot test a workload's TPM. */
-static void advise_earlier_releases(const struct edit_session *e)
-{
-    const struct pending_change *p = e->session.chosen;
-    if (!e->is_corrected || change_signatures_are_complete(&p->signatures))
-        return;
-
-    struct description sending = {""};
-    if (e->path != NULL)
-        description_add(&sending, "", " first runs `enfilade change send %s`, and", e->path);
-    (void)fprintf(stderr,
-                  "enfilade: whoever has release 0.9 or earlier%s signs with `enfilade change sign %s`, because their "
-                  "`add` would plan another change\n",
-                  sending.text, p->change->id);
-}
-
 static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
 {
     struct change_session *s = &e->session;
@@ -477,7 +478,6 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
                                ? ""
                                : " Each further signer runs the same command with that file.");
         change_signing_say_last_step(s, e->path);
-        advise_earlier_releases(e);
         return 0;
     }
 
@@ -488,7 +488,6 @@ static int pass_on(struct edit_session *e, struct bytes record, struct err *err)
         if (!change_signatures_are_complete(&s->own.signatures))
             TRY(check_alone(e, err));
         change_session_say(s, "The change is proposed. The others who must sign run the same command.");
-        advise_earlier_releases(e);
     }
 
     TRY(change_signing_await(s, &e->signing, err));
@@ -543,6 +542,8 @@ int edit_session_run(struct edit_session *e, struct err *err)
     TRY(check_grants(e, err));
     if (!e->is_forced)
         TRY(check_harm(e, key->public, err));
+    if (sees_secrets(s, key->public))
+        TRY(plan_leaving_keys_check(&s->words, e->in_policies, err));
     if (e->is_dry_run) {
         change_signing_say_missing(s);
         return 0;

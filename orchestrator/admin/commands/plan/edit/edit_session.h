@@ -46,7 +46,6 @@ struct edit_session { /* zeroed at first */
     bool adds_prefix;     /* the same, for the names below a new prefix */
 
     struct buf text, requests, not_applied;
-    bool is_corrected; /* see plan_note_correction */
 };
 
 #define EDIT_SESSION_APPROVER "approver/"
