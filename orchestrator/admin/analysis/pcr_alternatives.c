@@ -376,6 +376,7 @@ struct entry {
     struct edit edit;
     const struct pcr_newcomer *newcomer;
     bool adds_evidence; /* to the copy of an alternative that has none */
+    bool is_key_enough; /* neither the policy nor the workload has any evidence */
 };
 
 static bool has_tpm_factor(json_t *factor)
@@ -541,6 +542,11 @@ static int enter_list(struct entry *n, json_t *any, struct err *err)
         return err_set(err, ERR_CONFIG,
                        "its alternatives are nested, or differ in more than names and PCRs, so it has no clear place");
 
+    if (n->is_key_enough && fit != FIT_ADMITS && !n->newcomer->may_be_weaker)
+        return err_set(err, ERR_EVIDENCE,
+                       "it has enrolled without a TPM, so a copy of its key would open the secrets. If it has a TPM, "
+                       "run `enfilade enroll` there again, with --tcti");
+
     const bool is_too_weak = fit == FIT_LACKS_PCR && !n->newcomer->may_be_weaker;
     if (is_too_weak && json_object_size(e->values) == 0)
         return err_set(err, ERR_EVIDENCE,
@@ -612,6 +618,7 @@ int pcr_alternatives_enter(json_t *policy, const struct pcr_newcomer *newcomer, 
     struct entry n = {.edit = {.workload = newcomer->workload, .values = newcomer->values}, .newcomer = newcomer};
     json_auto_t *stages = list_stages(&n.edit, policy);
     const bool has_evidence = mentions(stages, "evidence");
+    n.is_key_enough = !has_evidence && json_object_size(newcomer->values) == 0 && newcomer->source == NULL;
     for (size_t i = 0; i < json_array_size(stages); i++) {
         json_t *stage = json_array_get(stages, i), *factors = json_object_get(stage, "factors");
         n.adds_evidence = !has_evidence || has_tpm_factor(factors);

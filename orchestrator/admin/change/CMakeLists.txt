@@ -42,6 +42,7 @@ target_sources(enf_admin PRIVATE
   describe_in_force.c
   describe_key.c
   describe_leaver.c
+  describe_leaving_keys.c
   describe_lint.c
   describe_new_values.c
   describe_old_policies.c
@@ -56,6 +57,7 @@ target_sources(enf_admin PRIVATE
   describe_stricter.c
   describe_teams.c
   describe_workloads.c
+  key_impact.c
   own_removal.c
   restore_losses.c
   restore_merge.c

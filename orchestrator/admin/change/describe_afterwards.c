@@ -4,6 +4,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/cli/shell_word.h"
 
 static bool has_holder(const struct document *root, enum role role, const char *name)
 {
@@ -68,7 +69,7 @@ static void describe_standby(const struct change *c, const struct document *root
                              "--address %s --region %s --operator %s`, "
                              "with any further options of its first join. The administrators then give its lines to "
                              "`enfilade add --signers %s`.",
-                             n->name, n->name, n->addresses[0], n->region, n->operator_, n->name);
+                             n->name, n->name, shell_word(n->addresses[0]).text, n->region, n->operator_, n->name);
     }
 }
 

@@ -15,8 +15,12 @@ void describe_root(const struct document *before, const struct document *next, s
                    struct change_words *w);
 void describe_owners(const struct document *before, const struct document *next, struct remote *r,
                      struct change_words *w);
-void describe_teams(const struct change *c, const struct change_document *root, const struct shelf *live,
-                    struct remote *r, struct change_words *w);
+void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
+                    struct change_words *w);
+void describe_leaving_keys(const struct change *c, const struct change_document *root, const struct shelf *live,
+                           struct change_words *w);
+struct loader;
+void describe_revoked_keys(const struct change *c, const struct loader *live, struct change_words *w);
 void describe_signers(const struct change *c, struct change_words *w);
 void describe_hardware_marks(const struct document *before, const struct document *next, struct change_words *w);
 void describe_hardware(const struct change *c, struct change_words *w);

@@ -49,9 +49,8 @@ static void describe_replaced(struct compared_policy *p, json_t *stricter, struc
     if (with_tpm.count > 0 && !policy_prefix_of(policy).is_old)
         change_words_add(
             w, WORDS_WARNINGS,
-            "Running programs and an initramfs of %s are refused until they have the client.yaml with the "
-            "TPM, which `enfilade enroll` writes. Restart those programs, and rebuild the initramfs before "
-            "the next boot.",
+            "Running programs and an initramfs of %s are refused until they have the client.yaml with the TPM, which "
+            "`enfilade enroll` writes. Restart those programs, and rebuild the initramfs before the next boot.",
             access_names_describe(&with_tpm).text);
 }
 

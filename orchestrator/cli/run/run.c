@@ -120,8 +120,8 @@ const struct command command_run = {
     .description =
         "All names are looked up, and then all secrets are opened. If one fails, the command is not started. SECRET is "
         "a name, or NAME#FIELD for one field of a JSON or dotenv secret. A following |json or |url escapes the value, "
-        "which for |json must be UTF-8. "
-        "A secret may have up to 256 KiB, and a variable up to 128 KiB and no zero byte.\n"
+        "which for |json must be UTF-8. A secret may have up to 256 KiB, and a variable up to 128 KiB and no zero "
+        "byte.\n"
         "\n"
         "With NAME in place of --file, --template and --env, the command reads that one secret from a pipe on its "
         "descriptor 3. --fd, --version, --chain and --report apply only to this form.",

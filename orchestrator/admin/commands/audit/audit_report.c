@@ -11,6 +11,7 @@
 #include "orchestrator/admin/commands/audit/html.h"
 #include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/proof.h"
+#include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -44,7 +45,7 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     if (g->operation != NULL && strchr(g->operation, '/') != NULL)
         return err_set(err, ERR_USAGE,
                        "--operation: '%s' is not an operation; for a secret, use `audit report --secret %s`",
-                       g->operation, g->operation);
+                       g->operation, shell_word(g->operation).text);
     if (g->use != NULL && !str_equal(g->use, "open") && !str_equal(g->use, "sign") && !str_equal(g->use, "decrypt"))
         return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
 

@@ -419,8 +419,7 @@ const struct command command_audit_verify = {
     .example = "enfilade audit verify\n"
                "enfilade audit verify export/n1 --policy n1.policy",
     .exit_codes = "0 verified, 2 usage, or the run cannot be remembered, 4 a log is missing, a node does not answer, "
-                  "or the network was restored since "
-                  "the last run, or a proof has a gap or other hashes, policy or period than you gave, 5 a log or a "
-                  "proof was altered or rolled back.",
+                  "or the network was restored since the last run, or a proof has a gap or other hashes, policy or "
+                  "period than you gave, 5 a log or a proof was altered or rolled back.",
     .run = run,
 };

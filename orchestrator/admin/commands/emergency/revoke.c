@@ -138,12 +138,11 @@ const struct command command_revoke = {
     .operands_max = RENEW_CHANGES_MAX,
     COMMAND_OPTIONS(struct arguments, options),
     .description =
-        "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs "
-        "the status key, and can be repeated. It finds out what NAME is, unless that is a hash or has several "
-        "meanings.\n\n"
+        "The nodes refuse what is revoked at once, even if secrets then no longer open. The command needs the status "
+        "key, and can be repeated. It finds out what NAME is, unless that is a hash or has several meanings.\n\n"
         "The administrators can undo the revocation of a workload, a node or a member with `enfilade plan "
-        "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back "
-        "a secret that was already opened, so replace those.",
+        "--lift-revocation`. Other revocations cannot be lifted one by one. A revocation does not take back a secret "
+        "that was already opened, so replace those.",
     .example = "enfilade revoke web-1",
     .exit_codes = EMERGENCY_EXIT_CODES,
     .locks_memory = true,

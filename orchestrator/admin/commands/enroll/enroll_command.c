@@ -13,6 +13,7 @@
 #include "orchestrator/admin/remote/remote_busy.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include "orchestrator/documents/restored_copy.h"
 #include <ctype.h>
 #include <stdlib.h>
@@ -456,7 +457,8 @@ static int print_result(const struct enrolment *e, struct err *err)
     char hash[2 * HASH_LEN + 1], next[PATH_MAX + 64] = "run `enfilade secret get NAME`";
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
     if (e->options.dir != NULL)
-        (void)snprintf(next, sizeof(next), "run `enfilade secret get NAME --config %s`", e->me.config_path.text);
+        (void)snprintf(next, sizeof(next), "run `enfilade secret get NAME --config %.4096s`",
+                       shell_word(e->me.config_path.text).text);
 
     const char *const rows[][2] = {
         {"workload", e->me.row.id}, {"state", "enrolled"}, {"config", e->me.config_path.text},
@@ -687,19 +689,16 @@ const struct command command_enroll = {
         "run it again with the same options. While the nodes are busy, it tries for ten minutes to post its request, "
         "and polls less often, down to once in two minutes.\n"
         "\n"
-        "The first run needs the INVITATION that `enfilade invite` prints. On an enrolled machine the "
-        "command updates the root, the owners and the servers in client.yaml, and needs no arguments. It names each "
-        "owner that changes, and on a terminal it asks before it replaces one. If client.yaml "
-        "has `host`, it belongs to an image and stays as it is. With an INVITATION, the machine also forgets the "
-        "documents of a restored copy of the network. If its TPM is enrolled, an INVITATION or --pcrs also makes it "
-        "post "
-        "its present measurements and print a new line, without waiting. The command fails if the machine has another "
-        "TPM than the enrolled one.",
+        "The first run needs the INVITATION that `enfilade invite` prints. On an enrolled machine the command updates "
+        "the root, the owners and the servers in client.yaml, and needs no arguments. It names each owner that "
+        "changes, and on a terminal it asks before it replaces one. If client.yaml has `host`, it belongs to an image "
+        "and stays as it is. With an INVITATION, the machine also forgets the documents of a restored copy of the "
+        "network. If its TPM is enrolled, an INVITATION or --pcrs also makes it post its present measurements and "
+        "print a new line, without waiting. The command fails if the machine has another TPM than the enrolled one.",
     .notes = "With --json, the request and the result are one line each.",
     .example = "sudo enfilade enroll \"$INVITATION\"",
     .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked, or its TPM is refused or "
-                  "not the enrolled one, 4 "
-                  "unavailable or --wait has run out, 5 integrity.",
+                  "not the enrolled one, 4 unavailable or --wait has run out, 5 integrity.",
     .locks_memory = true,
     .run = run,
 };

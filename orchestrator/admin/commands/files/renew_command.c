@@ -135,10 +135,9 @@ const struct command command_renew = {
     .description = "A document is due after half of its lifetime, and the status after an eighth of it. With a "
                    "connected configuration, a version of a secret is also due if an earlier release gave it 3,650 "
                    "days by default, and it loses that date. The command names each secret that it extends, and never "
-                   "reopens one that has expired. The envelopes "
-                   "in the directory `envelopes` are renewed last. With a connected configuration the new versions are "
-                   "published to the nodes. Otherwise they are written to its documents directory, from which a "
-                   "configuration server hands them to nodes and workloads.",
+                   "reopens one that has expired. The envelopes in the directory `envelopes` are renewed last. With a "
+                   "connected configuration the new versions are published to the nodes. Otherwise they are written to "
+                   "its documents directory, from which a configuration server hands them to nodes and workloads.",
     .notes = "A document is written only with all its signatures. If a key is not on this host, the command names the "
              "document and the command that the key's holder must run. The exit code is 4 if such a document expires "
              "soon.\n\n"

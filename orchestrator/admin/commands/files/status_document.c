@@ -231,8 +231,7 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
         return 0;
     return err_set(err, ERR_NOT_FOUND,
                    "the status is signed, but withdraws no further version. If a secret was replaced, its old value "
-                   "still opens: put the new "
-                   "envelope into the local documents directory, and run this command again");
+                   "still opens: put the new envelope into the local documents directory, and run this command again");
 }
 
 static int sign_for_nodes(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)

@@ -5,6 +5,7 @@
 #include "common/crypto/key_type.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/commands/host/backup.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
@@ -13,6 +14,7 @@
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include <string.h>
 #include <unistd.h>
 
@@ -106,16 +108,15 @@ static void warn_of_former_owners(const struct host *h, const struct key_command
 
         uint8_t id[ENVELOPE_ID_LEN];
         secret_name_id(h->network, later->public, o->host.word, id);
-        CLEANUP(buf_done) struct buf words;
-        buf_init(&words, OUTPUT_MAX);
-        note_key_text(later, &words);
-        buf_str(&words, "' --id ");
-        buf_hex(&words, BYTES_OF(id));
+        char hex[2 * ENVELOPE_ID_LEN + 1];
+        hex_encode(BYTES_OF(id), hex);
+        json_auto_t *whole = policy_body_key(later);
         (void)fprintf(stderr,
                       "enfilade: warning: if the former owner %s had a key of this name here, it still exists. To "
                       "destroy it, run this as tokend's user: enfilade-tokend key --remove --config %s/tokend.yaml "
-                      "--policy %s --use %s --owner '%.*s\n",
-                      later->name, h->etc.text, o->policy, o->use, PRINTF_BYTES(words));
+                      "--policy %s --use %s --owner %s --id %s\n",
+                      later->name, shell_word(h->etc.text).text, o->policy, o->use,
+                      shell_word(whole != NULL ? json_string_value(whole) : "KEY").text, hex);
     }
 }
 

@@ -35,7 +35,7 @@ struct invocation {
     struct change_signing signing;
     struct plan_options plan;
     struct restore_plan_options restore;
-    struct cli_list lifts, returning, reopened, dropped;
+    struct cli_list lifts, returning, reopened, dropped, weaker;
     struct buf not_applied, requests;
     const char *out, *expires;
     bool checks, signs, exports, may_lose_log, is_offline, resets_clock, has_default_file;
@@ -518,6 +518,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (o->has_default_file)
         o->plan.path = "network.yaml";
     o->plan.is_dry_run |= o->checks;
+    o->plan.weaker = &o->weaker;
     o->plan.not_applied = &o->not_applied;
     buf_init(&o->not_applied, DIAGNOSTICS_OUTPUT_MAX);
     o->plan.requests = &o->requests;
@@ -541,6 +542,8 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct invocation, plan.allows_undo, "allow-undo",
                 "Change a document even though others have changed it since FILE was last exported or planned, as "
                 "FILE.record shows."),
+    OPTION_LIST(struct invocation, weaker, "weaker-evidence", "NAME,...",
+                "Let an owner's first policy admit these workloads, although they have enrolled without a TPM."),
     OPTION_TEXT(struct invocation, out, "out", "FILE",
                 "Write the change to FILE instead of posting it, for holders without a network."),
     OPTION_FLAG(struct invocation, plan.allows_outage, GUARD_OPTION,

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/cli/description.h"
+#include "orchestrator/cli/shell_word.h"
 #include <string.h>
 
 /* The owner signs whatever the plan makes of such a policy. */
@@ -134,7 +135,7 @@ int plan_targets_explain_absence(const struct planning *p, const struct prefix_p
     return err_set(err, ERR_CONFIG,
                    "the names %s* have no policy of their own that is in force. To give "
                    "them one, add --team %s=%s%s%.300s",
-                   o->prefix, o->prefix, change_key_name(s->network, holders[0]),
+                   o->prefix, o->prefix, shell_word(change_key_name(s->network, holders[0])).text,
                    others[0] != '\0' ? ". To use an existing policy, give " : "", others);
 }
 

@@ -19,6 +19,7 @@
 #include "orchestrator/admin/commands/policy/new_checks.h"
 #include "orchestrator/admin/commands/policy/new_quota.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/shell_word.h"
 #include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -569,8 +570,8 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     if (a->quota.count > 0)
         fprintf(stderr,
                 "enfilade: with today's %zu HSM nodes, a workload gets at most %" PRIu64
-                " openings a day. If none of its "
-                "attempts fails, it is certain of %" PRIu64 ", and of %" PRIu64 " while one node is down\n",
+                " openings a day. If none of its attempts fails, it is certain of %" PRIu64 ", and of %" PRIu64
+                " while one node is down\n",
                 a->quota.node_count, a->quota.most, a->quota.certain, a->quota.certain_down);
 
     write_policy(a, !a->is_for_plan, &text);
@@ -579,7 +580,7 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     int rc = file_write(path, buf_view(&text), 0644, err);
     buf_done(&text);
     if (rc == 0)
-        fprintf(stderr, "enfilade: wrote %s; next: enfilade policy lint %s\n", path, path);
+        fprintf(stderr, "enfilade: wrote %s; next: enfilade policy lint %s\n", path, shell_word(path).text);
     return rc;
 }
 
@@ -622,18 +623,17 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 const struct command command_policy_new = {
     COMMAND_OPTIONS(struct arguments, options),
-    .description =
-        "The command asks questions, and each option answers one of them in advance. Separate list items "
-        "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
-        "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
-        "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
-        "so that no operator can open a secret alone and any one node may fail. The command warns if the "
-        "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
-        "also has the version and dates that `enfilade document sign` needs.\n\n"
-        "Without --evidence or --guests, the policy keeps the workloads of the prefix's policy, and all that "
-        "they must meet there except approvals and quotas. If you own several prefixes, name one with "
-        "--owners. A workload from --workloads that this policy lacks keeps the evidence that another "
-        "prefix asks of it. Where nothing is copied, give --workloads or --guests.",
+    .description = "The command asks questions, and each option answers one of them in advance. Separate list items "
+                   "with commas or spaces. Answer \"none\" to omit a condition.\n\n"
+                   "On a connected machine, the defaults come from the network: its name, your key if you are an owner "
+                   "or else that of the only owner, the operation open, and `repair: allowed`. The stages are chosen "
+                   "so that no operator can open a secret alone and any one node may fail. The command warns if the "
+                   "roster is too small for that. The policy is then a file for `enfilade plan`. With --network, it "
+                   "also has the version and dates that `enfilade document sign` needs.\n\n"
+                   "Without --evidence or --guests, the policy keeps the workloads of the prefix's policy, and all "
+                   "that they must meet there except approvals and quotas. If you own several prefixes, name one with "
+                   "--owners. A workload from --workloads that this policy lacks keeps the evidence that another "
+                   "prefix asks of it. Where nothing is copied, give --workloads or --guests.",
     .example = "enfilade policy new --defaults --name shop --workloads 'web-*' --out shop.yaml",
     .run = run,
 };

@@ -204,8 +204,8 @@ int inherited_check(struct remote *r, const struct put_plan *plan, struct inheri
 
     if (refused.text[0] != '\0')
         return err_set(err, ERR_USAGE,
-                       "'%s' has %s. Your value does not inherit that unasked, so give your own "
-                       "choice on the command line. With these rules, it can be opened by %s",
+                       "'%s' has %s. Your value does not inherit that unasked, so give your own choice on the command "
+                       "line. With these rules, it can be opened by %s",
                        n->name, refused.text, describe_readers(r, plan).text);
     if (foreign.text[0] != '\0')
         warn(r, plan, foreign.text, notice);

@@ -359,13 +359,13 @@ static const struct command_option options[] = {
 };
 
 static const char description[] =
-    "The value is read from stdin byte for byte, including any final newline. The command warns if a short text "
-    "ends with a newline, begins with a byte order mark or is only white space. If stdin is a terminal, the command "
-    "asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and returns when "
-    "they have the new version. Older versions stay readable until you withdraw them. A new version keeps the policy, "
-    "operation and weakest template of the previous one, unless you give others. An owner's version moves from an old "
-    "policy to the fitted one. The command asks for the option "
-    "if it is unclear whether you mean that rule: after `rm` or a rollback, or if another member has chosen it.\n"
+    "The value is read from stdin byte for byte, including any final newline. The command warns if a short text ends "
+    "with a newline or begins with a byte order mark. Only white space needs --from. If stdin is a terminal, the "
+    "command asks for one line and does not show it. It chooses nodes that satisfy the policy, with spares, and "
+    "returns when they have the new version. Older versions stay readable until you withdraw them. A new version keeps "
+    "the policy, operation and weakest template of the previous one, unless you give others. An owner's version moves "
+    "from an old policy to the fitted one. The command asks for the option if it is unclear whether you mean that "
+    "rule: after `rm` or a rollback, or if another member has chosen it.\n"
     "\n"
     "Two commands that run at once get different version numbers, and the higher one is current. A policy is used only "
     "if you or another holder of the prefix has signed its current version. A writer can store no version with weaker "
@@ -380,8 +380,7 @@ static const char exit_codes[] =
     "workloads or a pending removal of your key need --allow-outage, no workload could open it under its new rules, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
     "stored, but too few nodes are up to open it, a change removes nodes that it needs, or the earlier versions are "
-    "not withdrawn. 7 unknown: too few nodes "
-    "confirmed it, but it may take effect.";
+    "not withdrawn. 7 unknown: too few nodes confirmed it, but it may take effect.";
 
 const struct command command_secret_put = {
     .operands = "NAME",

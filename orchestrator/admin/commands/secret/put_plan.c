@@ -12,6 +12,7 @@
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/remote/remote_early.h"
+#include "orchestrator/cli/shell_word.h"
 #include "proto/status_get.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -90,7 +91,8 @@ static int choose_policy(const struct remote *r, const char *name, struct put_pl
                        "you have not signed the policy of your new prefix yet. Run `enfilade add --team %s=%s`, and "
                        "then this command again. If the nodes have changed since the prefix was added, two "
                        "administrators must run that command too",
-                       policy_prefix_of(policy).text, change_key_name(r->network, policy->policy.owners));
+                       policy_prefix_of(policy).text,
+                       shell_word(change_key_name(r->network, policy->policy.owners)).text);
     if (consent == CONSENT_MISSING)
         return err_set(err, ERR_POLICY,
                        "you have not signed version %llu of policy %s, so nothing is put under it. Review it with "

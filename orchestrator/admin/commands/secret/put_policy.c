@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/cli/description.h"
+#include "orchestrator/cli/shell_word.h"
 
 struct candidates {
     const struct document *found; /* a signed one if there is any */
@@ -98,7 +99,7 @@ static int refuse_prefix(const struct prefix_policies *s, const struct root_owne
     return err_set(err, ERR_USAGE,
                    "the names %s* have no policy of their own. `enfilade add --team %s=%s` gives them one. Or choose "
                    "another with --policy, whose workloads can then open the secret: %s",
-                   o->prefix, o->prefix, names.text, others);
+                   o->prefix, o->prefix, shell_word(names.text).text, others);
 }
 
 int put_policy_default(const struct remote *r, const struct named *n, const char **ret_name, struct err *err)

@@ -276,6 +276,9 @@
       "Run `enfilade enroll` there, and then `enfilade device certify NAME`.")                                         \
     X(WORKLOAD_CERTIFICATE_EXPIRY, WARNING, WARNING, "A workload's certificate expires soon, or has expired.",         \
       "Run `enfilade device renew`.")                                                                                  \
+    X(WORKLOAD_WITHOUT_EVIDENCE, OK, WARNING,                                                                          \
+      "A workload passes a policy without the evidence that others need. It is a warning if its TPM is enrolled.",     \
+      "[Enrol it with its TPM](network.md#a-stricter-enrolment), and add it again.")                                   \
     X(WORKLOAD_PERSON_LEFT, WARNING, WARNING, "The laptop of somebody who has left can still ask for secrets.",        \
       "Remove that workload.")                                                                                         \
     X(WORKLOAD_OPENS_FORMER_VALUES, WARNING, WARNING, "Workloads still open the values of a prefix's former owner.",   \

@@ -154,9 +154,8 @@ static void check_key(void *search, const struct note_key *key)
             findings_add_with(
                 s->survey,
                 (struct finding){.name = FINDING_POLICY_KEY_REMOVED, .policy = policy->name, .cause = k.name},
-                "policy %s still %s key of %s that was removed from the network or replaced, for "
-                "example for vouchers. Replace it in the policy's file (manual: A key in a policy must be "
-                "replaced)",
+                "policy %s still %s key of %s that was removed from the network or replaced, for example for vouchers. "
+                "Replace it in the policy's file (manual: A key in a policy must be replaced)",
                 policy->name, is_revoked ? "lists a revoked" : "trusts a", k.name);
     }
 }

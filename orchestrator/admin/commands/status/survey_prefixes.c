@@ -9,6 +9,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/survey_fitting.h"
+#include "orchestrator/cli/shell_word.h"
 #include <jansson.h>
 
 #define SEPARATING "see \"Separate two prefixes\" in the manual's reference/earlier-releases.md"
@@ -176,13 +177,13 @@ static void note_unsigned(struct survey *s, const struct prefix_policies *polici
         findings_add(s, FINDING_POLICY_UNSIGNED, NULL,
                      "nothing can be put under %s* until its owner has signed its first policy; %s runs `enfilade add "
                      "--team %s=%s`",
-                     o->prefix, name, o->prefix, name);
+                     o->prefix, name, o->prefix, shell_word(name).text);
     else
         findings_add(
             s, FINDING_POLICY_UNSIGNED, NULL,
             "nothing can be put under %s*, because its owner has not signed its first policy. That no longer fits "
             "the nodes, so two administrators and %s each run `enfilade add --team %s=%s`",
-            o->prefix, name, o->prefix, name);
+            o->prefix, name, o->prefix, shell_word(name).text);
 }
 
 void survey_prefixes_find(struct survey *s)

@@ -10,9 +10,8 @@
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/status/findings.h"
 
-#define NAMED_MAX                                                                                                      \
-    64u /* workloads of one policy that get their own finding, so that a pattern leaves room for others                \
-         */
+/* So many workloads of one policy get their own finding, so that a pattern leaves room for other findings. */
+#define NAMED_MAX 64u
 
 struct search {
     struct survey *survey;

@@ -13,6 +13,7 @@
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/shell_word.h"
 #include <ctype.h>
 #include <errno.h>
 #include <pwd.h>
@@ -369,7 +370,7 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
         (void)fprintf(stderr,
                       "enfilade: the configuration now names the new key. Until a change has replaced your old one, "
                       "keep it, and use it with --key %s\n",
-                      config.earlier_key);
+                      shell_word(config.earlier_key).text);
 
     if (c->makes_ca)
         TRY(post_ca(c, err));

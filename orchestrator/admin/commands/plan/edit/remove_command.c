@@ -199,10 +199,8 @@ const struct command command_remove = {
         "workload/NAME. A person loses all roles, and a node its status key. Removed nodes and workloads are revoked. "
         "You can also remove one member of a team (member/shop/frank), a whole team (team/shop/), a status key "
         "(signer/n2), a policy (policy/NAME), or an approver from the policies (approver/bob). Removing a person "
-        "revokes "
-        "their key if a policy lists it. Removing an approver never lowers the number of approvals. While a "
-        "replacement waits for its "
-        "repair, removing the new node ends it, and keeps the old one.\n\n" EDIT_SESSION_HELP,
+        "revokes their key if a policy lists it. Removing an approver never lowers the number of approvals. While a "
+        "replacement waits for its repair, removing the new node ends it, and keeps the old one.\n\n" EDIT_SESSION_HELP,
     .notes = USER_KEY_HELP,
     .example = "enfilade remove frank\n"
                "enfilade remove web-2 web-3\n"

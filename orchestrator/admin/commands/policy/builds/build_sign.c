@@ -9,6 +9,7 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -161,7 +162,7 @@ static int report(const struct signing *s)
         if (s->remote != NULL)
             buf_printf(&o.out, ", and all %zu nodes have it\n", s->stored_count);
         else
-            buf_printf(&o.out, "; publish it with `enfilade collateral import %s`\n", s->out);
+            buf_printf(&o.out, "; publish it with `enfilade collateral import %s`\n", shell_word(s->out).text);
     }
     return diagnostics_output_print(&o);
 }

@@ -119,9 +119,8 @@ static const struct value_rule {
                          "keep the $ with single quotes, as in KEY='a$b'"},
     {has_disputed_escape, "has an escape other than \\n and \\r, on which Compose, python-dotenv and npm's dotenv "
                           "disagree: write the characters themselves in single quotes, as in KEY='a\"b\\c'"},
-    {has_escape_in_single_quotes,
-     "has \\\\ or \\' in single quotes, which python-dotenv or Compose reads as an escape: "
-     "write the value without quotes or escapes, as in KEY=a\\b"},
+    {has_escape_in_single_quotes, "has \\\\ or \\' in single quotes, which python-dotenv or Compose reads as an "
+                                  "escape: write the value without quotes or escapes, as in KEY=a\\b"},
     {has_unquoted_hash,
      "has # outside quotes, where npm's dotenv ends the value: put the value in single quotes, as in "
      "KEY='a#b', or a space before a comment"},

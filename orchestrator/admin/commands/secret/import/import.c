@@ -284,6 +284,7 @@ static const struct command_option options[] = {
                 "The policy's operation that opens the secrets (default: its first)."),
     OPTION_TEXT(struct import_command, import.settings.choices.weakest, "weakest", "TEMPLATE",
                 "Only this template of the policy and the stronger ones open them (default: all)."),
+    EARLIER_ROW(struct import_command, import.settings.choices.earlier),
     OPTION_TEXT(struct import_command, expires, "expires", "SPAN",
                 "How long the versions can be opened, such as 90d (default: they never expire)."),
     NAMED_OUTAGE_ROW(struct import_command, import.settings.allows_outage),
@@ -291,23 +292,20 @@ static const struct command_option options[] = {
 };
 
 static const char description[] =
-    "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case and "
-    "without a leading dot, underscore or hyphen. Without FILE, or with -, it reads stdin. Nested keys and the indexes "
-    "of lists are joined with slashes. Numbers keep their digits, and variables are not expanded. It shows names, and "
-    "never values. It refuses a dotenv file from which Docker Compose, python-dotenv or npm's dotenv "
-    "would give a program other values, and says how to write them.\n"
+    "Stores each entry of a dotenv, JSON or YAML file as the secret PREFIX/KEY, with the key in lower case and without "
+    "a leading dot, underscore or hyphen. Without FILE, or with -, it reads stdin. Nested keys and the indexes of "
+    "lists are joined with slashes. Numbers keep their digits, and variables are not expanded. It shows names, and "
+    "never values. It refuses a dotenv file from which Docker Compose, python-dotenv or npm's dotenv would give a "
+    "program other values, and says how to write them.\n"
     "\n"
     "Of the output of `vault kv get -format=json` and `kubectl get secret -o json`, it stores only the data, and "
     "decodes that of Kubernetes from base64. A list of Kubernetes Secrets becomes PREFIX/SECRET/KEY. Decrypt a file "
     "of SOPS with `sops -d --output-type json` first.\n"
     "\n"
     "A bad entry or two equal names stop the command before it stores anything. So does a secret that exists, unless "
-    "you "
-    "give --replace or --if-absent. With --if-absent, it must have the --policy, --operation and --weakest that you "
-    "give. "
-    "An entry that is empty or null is skipped, and is an empty variable for --write-env-file. It is refused if a "
-    "secret "
-    "of that name exists.\n"
+    "you give --replace or --if-absent. With --if-absent, it must have the --policy, --operation and --weakest that "
+    "you give. An entry that is empty or null is skipped, and is an empty variable for --write-env-file. It is refused "
+    "if a secret of that name exists.\n"
     "\n"
     "The JSON has dry_run, format, source, stored (a count) and secrets. Each of those has name, line, action (create, "
     "replace, keep or skip) and, if there is one, version. Unless it is skipped, it also has key, which is its "
@@ -315,8 +313,7 @@ static const char description[] =
 static const char exit_codes[] =
     "0 every entry is stored, kept or skipped. Nothing was stored: 1 internal, 2 usage or a bad entry, 3 a name or the "
     "policy is not yours, your key is being removed, or a secret exists, was removed, is set aside or has other rules, "
-    "4 too "
-    "few nodes answer, 5 integrity. 6 it stopped after it may have stored some entries.";
+    "4 too few nodes answer, 5 integrity. 6 it stopped after it may have stored some entries.";
 
 const struct command command_secret_import = {
     .operands = "PREFIX [FILE]",

@@ -13,6 +13,7 @@
 #include "orchestrator/admin/commands/secret/seal/stage_options.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/seal/payload_file.h"
 #include "proto/level.h"
@@ -113,7 +114,7 @@ static int fill_order(const struct given *g, struct loader *shelf, struct seal_o
     memcpy(o->id, w->target.id, sizeof(o->id));
 
     uint64_t span_ms;
-    TRY(cli_span(g->expires != NULL ? g->expires : "365d", "expires", &span_ms, err));
+    TRY(lifetimes_parse_span(g->expires != NULL ? g->expires : "365d", &span_ms, err));
     o->issued_ms = cli_now_s_ms();
     o->expires_ms = o->issued_ms + span_ms;
 
