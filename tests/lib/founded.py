@@ -32,6 +32,7 @@ FIRST_SIGNERS = ("alice", "bob", "dave", "erin", "grace", OWNER)
 ADMINS = ("alice", "bob", "carol")
 OPERATORS = {"c1": "alice", "n1": "alice", "n2": "bob", "n3": "carol", "n4": OWNER}
 RENEWAL = "update the root, update the roster, update the inventory"
+WITHOUT_TPM = r"a copy of \w+ key would open .* add --weaker-evidence ([\w.,-]+)"
 PROGRAMS = ("join", "signer", "node", "tokend")
 BOOT = {4: "44" * 32, 7: "77" * 32}  # what a workload's software TPM has measured
 
@@ -103,6 +104,9 @@ class Founded(world.World):
         if arguments[0] == "connect" and not {"--key", "--no-passphrase", "--replace"} & set(arguments):
             arguments += ("--no-passphrase",)  # There is no terminal on which a person could type one.
         done = execute([BIN / "enfilade", *arguments], self.env_of(who), seconds, stdin, self.home(who))
+        advice = re.search(WITHOUT_TPM, done.out + done.err)  # A `plan` or `add` that must succeed follows it.
+        if code == 0 and done.code == 2 and advice and arguments[-2:] != ("--weaker-evidence", advice[1]):
+            return self.on(who, *arguments, "--weaker-evidence", advice[1], stdin=stdin, seconds=seconds)
         assert code in (None, done.code), f"{who}: enfilade {' '.join(map(str, arguments))[:400]}: exit {done.code}: {done.out[-2000:]}{done.err}"
         return done
 

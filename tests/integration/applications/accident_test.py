@@ -59,6 +59,8 @@ class Accident(unittest.TestCase):
         self.assertEqual(net.opens(name="mail/typed").out, "typed")
 
         self.assertRegex(self.people.advice("current value of mail/typed"), "^ *warning .*opens for web-1")
+        net.new_workload("mail-1")  # a put moves no secret to a policy under which nobody could open it
+        net.agree("add --workloads mail-1 --for mail/")
         self.people.placeholders["NAME"] = "mail/typed"
         self.people.typed_for = lambda _: b"changed"
         self.people.clear("current value of mail/typed")
@@ -160,7 +162,7 @@ class Accident(unittest.TestCase):
         net.learn_owners("web-1")
         for name in ("build-1", "web-1"):
             net.do(name, "sign release/app --in /etc/passwd", code=3)
-        self.assertIn("is for signing keys", net.put("release/notes").err)
+        self.assertIn("is for signing keys", net.put("release/notes", code=2).err)
         self.assertIn("not for signing keys", self.refused("add --team shop/=carol --signing-keys"))
 
         net.export("carol")

@@ -77,7 +77,7 @@ class Growth(Fitting):
     def step_4_a_later_workload_opens_the_older_versions_too(self):
         net = self.net
         net.new_workload("web-3")
-        self.assertIn("release 0.9 or earlier signs with `enfilade change sign", net.attempt("add --workloads web-3 --for shop/").err)
+        self.assertEqual(net.attempt("add --workloads web-3 --for shop/").code, 0)
         read = net.agree("add --workloads web-3 --for shop/", ["carol"])[0]
         self.assertRegex(read, "Older versions open for web-3 too, under the old policy carol: .*shop/db up to version 1")
         self.assertEqual((net.can_open("web-3", "shop/new"), net.can_open("web-3", NAME)), (True, True))
@@ -195,9 +195,9 @@ class Skipped(Fitting):
         net.put("mail/stray", "--policy carol")
 
         self.assertIn("web-2 cannot open what is still under the old policy carol", self.add("web-2"))
-        net.put("mail/stray", "--policy mail")
+        net.put("mail/stray", "--policy mail --earlier keep")
         self.assertIn("under policy carol, which can be weaker than policy mail", net.do("carol", "secret rollback mail/stray 1").err)
-        net.put("mail/stray", "--policy mail")
+        net.put("mail/stray", "--policy mail --earlier keep")
         net.do("carol", f"secret withdraw mail/stray --before {self.shown('mail/stray')['version']}")
         self.follow(net.opens("web-2").err)
         self.assertTrue(net.can_open("web-2", NAME))

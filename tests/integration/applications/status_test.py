@@ -131,13 +131,15 @@ class Workload(Case):
         net.agree("add --workloads web-1 --for shop/")
         self.assertTrue(net.can_open("web-1", "shop/db"))
 
-    def step_3_enroll_still_succeeds_without_its_tpm(self):
+    def step_3_enroll_updates_the_configuration_and_fails_without_its_tpm(self):
         net = self.net
         net["web-1"].run(r"""sed -i -E 's|(device: *)"?swtpm[^,}]*|\1"device:/nonexistent"|' /etc/enfilade/client.yaml; """
                          "grep -q nonexistent /etc/enfilade/client.yaml")
-        done = net.do("web-1", f"enroll {net.do('alice', 'invite').out.strip()}")
-        self.assertIn("there is no line", done.err)
-        self.assertRegex(done.out, "web-1 is enrolled")
+        net["web-1"].run("sed -i '/node: n1,/d' /etc/enfilade/client.yaml")
+        done = net.do("web-1", f"enroll {net.do('alice', 'invite').out.strip()}", code=2)
+        self.assertIn("cannot be checked", done.err)
+        self.assertEqual(done.out, "")
+        self.assertIn("node: n1,", net["web-1"].run("cat /etc/enfilade/client.yaml").out)
 
 
 if __name__ == "__main__":

@@ -152,9 +152,10 @@ class Successors(WithApprovers):
         self.net.export("carol")
         new = "policy new --defaults --name backups --approvals 2"
         self.assertIn("no person erin", self.refusal(f"{new} --approvers alice,erin", who="carol"))
-        self.assertNotIn("tpm2", self.net.do("carol", f"{new} --approvers alice,bob --evidence none").out)
-        self.assertRegex(self.net.do("carol", f"{new} --approvers alice,bob --workloads 'web-*,db-1'").out,
-                         r'(?s)\["web-1"\]\}\s+- evidence: .*\["db-1"\]\}\s+- approvals')
+        self.assertNotIn("tpm2", self.net.do("carol", f"{new} --approvers alice,bob --workloads web-1 --evidence none").out)
+        self.assertRegex(self.net.do("carol", f"{new} --approvers alice,bob --workloads 'web-*'").out,
+                         r'\["web-1"\]\}\s+- evidence: .*\s+- approvals')
+        self.assertIn("no policy has evidence for db-1", self.refusal(f"{new} --approvers alice,bob --workloads 'web-*,db-1'", who="carol"))
 
         self.net.do("carol", f"{new} --approvers alice,bob,{erin} --out exported/policies/backups.yaml")
         self.assertNotIn("without evidence", self.net.do("carol", "plan exported/network.yaml --sign", seconds=90).out)

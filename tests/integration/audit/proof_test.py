@@ -89,7 +89,8 @@ class Proof(unittest.TestCase):
         self.kept["first root"] = proofs.root_of(w.invitation)
         proofs.hurry(w, *self.nodes)
         keys = ",".join(row["key"] for row in w.described["holders"] if row["name"] in ("bob", "carol"))
-        asked = yaml.safe_load(w.on("frank", "policy", "new", "--defaults", "--name", "asked", "--evidence", "none", "--approvers", keys).out)
+        asked = yaml.safe_load(w.on("frank", "policy", "new", "--defaults", "--name", "asked", "--workloads", "*", "--evidence", "none",
+                                    "--approvers", keys).out)
         for stage in asked["stages"]:
             stage["audit"] = "majority"
         (w.home("c1") / "policies/asked.yaml").write_text(yaml.safe_dump(asked, sort_keys=False, width=1000))

@@ -76,7 +76,7 @@ class NamedKeys(unittest.TestCase):
         sh(f"enfilade secret put logged --token-key {generate('logged')}; enfilade sign logged --in message >first.sig")
         self.assertIn(sh("sha256sum message").out[:64], sh("enfilade audit report --secret logged").out)
         self.assertIn("of the whole file were compared", sh("enfilade audit lookup first.sig", code=3).err)
-        sh(f"enfilade secret put logged --token-key {generate('logged', 'n4')}")
+        sh(f"enfilade secret put logged --if-version 1 --token-key {generate('logged', 'n4')}")
         self.assertIn("Verify the signed file too", sh("enfilade audit lookup --secret logged --signature first.sig").err)
 
     def test_another_public_key_needs_consent_and_is_printed_even_without_the_configuration_server(self):
@@ -90,7 +90,8 @@ class NamedKeys(unittest.TestCase):
 
         sh("enfilade node stop --dir demo/net/nodes/c1")
         self.addCleanup(sh, "enfilade dev start demo")
-        self.assertIn("version 2", sh(f"enfilade secret put moved --token-key {second}").out)
+        self.assertIn("add --if-version 1", sh(f"enfilade secret put moved --token-key {second}", code=3).err)
+        self.assertIn("version 2", sh(f"enfilade secret put moved --if-version 1 --token-key {second}").out)
         self.assertNotEqual(sh("enfilade sign moved --public").out, before)
 
     def test_plan_names_the_keys_that_would_become_unusable(self):
@@ -124,7 +125,7 @@ class NamedKeys(unittest.TestCase):
         self.assertNotEqual(n3, n4)
         sh(f"""new='enfilade policy new --defaults --needs 1,1'; cd odd
             $new --name elsewhere | sed 's/- name: vault/&\\n    operators: [{n4}]/' >policies/elsewhere.yaml
-            $new --name foreign --owners "$(enfilade document key --name erin erin.pem)" >policies/foreign.yaml
+            $new --name foreign --workloads '*' --owners "$(enfilade document key --name erin erin.pem)" >policies/foreign.yaml
             enfilade plan network.yaml --sign --yes
             for key in erin.pem ../demo/net/keys/policy.pem; do enfilade change sign --yes --key $key; done""")
 

@@ -216,14 +216,13 @@ class Import(unittest.TestCase):
                 said = json.loads(shop.run("secret", *words, *options, "--json", stdin=b"A=1\nB=2\n", code=3).err)
                 self.assertEqual((said["error"], said["stored"]), ("stale", "no"), said)
                 self.assertIn(options[-2], said["text"])
-            self.assertRegex(shop.run("secret", "put", "shop/rules/b", "--if-absent", *options, stdin=b"2").err, f"warning: .*{options[-2]}")
+            self.assertIn(options[-2], shop.run("secret", "put", "shop/rules/b", "--if-absent", *options, stdin=b"2", code=3).err)
 
         shop.run("secret", "import", "shop/rules", "--policy", "plain", stdin=b"B=2\n")
         assert_refused(*tiers)
         self.assertEqual(policies(), ["plain"])
 
-        moved = shop.run("secret", "import", "shop/rules", *tiers, "--replace", stdin=b"A=1\nB=2\n")
-        self.assertEqual(re.findall(r"warning: (\S+): the earlier versions", moved.err), ["shop/rules/b"])
+        shop.run("secret", "import", "shop/rules", *tiers, "--replace", "--earlier", "keep", stdin=b"A=1\nB=2\n")
         self.assertEqual(policies(), ["tiers", "tiers"])
         assert_refused(*tiers, "--weakest", "guarded")
         assert_refused(*tiers, "--operation", "restore")

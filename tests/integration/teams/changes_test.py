@@ -121,8 +121,8 @@ class Membership(unittest.TestCase):
         w.change("alice", "bob", "ivan", planner="c1")
 
     def step_7_members_stay_when_the_holder_who_added_them_leaves(self):
-        warnings = " ".join(json.loads(self.w.plan_removal("heidi").out)["warnings"])
-        self.assertEqual(re.findall(r"Policy (\w+) still trusts the key of heidi", warnings), ["vouched"])
+        afterwards = " ".join(json.loads(self.w.plan_removal("heidi").out)["afterwards"])
+        self.assertEqual(re.findall(r"Policy (\w+) still lists the revoked key of heidi", afterwards), ["vouched"])
         self.w.sign("alice", "bob")
         self.w.settle()
         self.w.put("ivan", "shop/frank", "by ivan")

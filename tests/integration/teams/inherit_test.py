@@ -178,7 +178,7 @@ class Inheritance(unittest.TestCase):
         w.put("frank", "shop/app/a", "first", "--policy", "frank")
         w.put("frank", "shop/app/b", "first", "--policy", "frank")
         w.put("ci", "shop/app/c", "placeholder", "--policy", "staging")
-        w.on("heidi", "secret", "import", "shop/app/", file)
+        w.on("heidi", "secret", "import", "shop/app/", file, "--if-absent")
         self.assertIn("--policy staging", w.on("heidi", "secret", "import", "shop/app/", file, "--replace", code=2).err)
         self.assertEqual(w.get("shop/app/a"), "first")
 
