@@ -5,8 +5,6 @@
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/key/terminal.h"
-#include <stdio.h>
 #include <stdlib.h>
 
 /* The owner may leave out every template but the last. Only `put` verifies the nodes' key attestations. */
@@ -33,15 +31,18 @@ static int check_members(const struct host *h, const struct shelf *shelf, const 
     return rc != 0 ? err_wrap(err, rc, "a key at %s could not be used", h->name) : 0;
 }
 
-static int check(const struct host *h, const struct key_policy *wanted, struct err *err)
+int key_policy_check(const struct host *h, const struct key_policy *wanted, struct err *err)
 {
     const struct path config = path_in(h->etc.text, "operator.yaml");
     CLEANUP(loader_close) struct loader live = {.shelf = NULL};
     int rc = loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = config.text}, &live, err);
     if (rc == 0 && (shelf_roster(live.shelf) == NULL || shelf_last_status(live.shelf) == NULL))
         rc = err_set(err, ERR_DOCUMENTS, "this host has no roster or no status");
+    if (rc != 0 && !h->is_connected) /* Such a host may have no policies. The owner's put then checks the key's. */
+        return 0;
     if (rc != 0)
-        return err_wrap(err, rc, "policy %s cannot be checked", wanted->name);
+        return err_wrap(err, rc, "policy %s cannot be checked, so run `enfilade node start` and try again",
+                        wanted->name);
 
     const struct document *policy = shelf_policy_in_force(live.shelf, bytes_str(wanted->name));
     if (policy == NULL)
@@ -58,17 +59,4 @@ static int check(const struct host *h, const struct key_policy *wanted, struct e
         return err_set(err, ERR_POLICY, "policy %s has no template %s, so every use would be refused. Check --weakest",
                        wanted->name, wanted->weakest);
     return check_members(h, live.shelf, policy, err);
-}
-
-int key_policy_confirm(const struct host *h, const struct key_policy *wanted, struct err *err)
-{
-    struct err why = {0};
-    if (check(h, wanted, &why) == 0)
-        return 0;
-
-    (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
-    (void)fputs("enfilade: a key cannot move to another policy, so test it before you rely on it\n", stderr);
-    if ((wanted->reads_stdin ? terminal_declines_with_data : terminal_declines)("Continue anyway? [y/N] "))
-        return err_set(err, ERR_USAGE, "you have not confirmed it, so nothing was changed");
-    return 0;
 }

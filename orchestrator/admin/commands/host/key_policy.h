@@ -8,11 +8,9 @@ struct key_policy {
     const char *name;
     const char *weakest; /* the template of --weakest, or NULL */
     const struct root_owner *owner;
-    bool reads_stdin; /* for the key */
 };
 
-/* Warns on stderr if the policy is missing, could never use the key, or cannot be fetched. On a terminal it then asks,
- * and returns ERR_USAGE if the user declines. A script continues, because it may create the key before the policy. */
-MUST_CHECK int key_policy_confirm(const struct host *h, const struct key_policy *wanted, struct err *err);
+/* Fails if the policy is missing, could never use the key, or cannot be fetched. */
+MUST_CHECK int key_policy_check(const struct host *h, const struct key_policy *wanted, struct err *err);
 
 #endif
