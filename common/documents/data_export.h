@@ -25,7 +25,8 @@ enum data_export_kind {
     "all of softhsm\n" /* follows that line, if the backup lacks no key that is in SoftHSM */
 /* It asks the node to fetch damaged and missing documents again. The node deletes it. */
 #define DATA_EXPORT_REFETCH_FILE "fetch-again"
-/* The others hold one decimal number. This one is 1 if the data is backed up on the store's own file system. */
+/* The others hold one decimal number. Release 0.10 wrote 1 into this one if the last backup of the data was on the
+ * store's own file system, where it does not count. */
 #define DATA_EXPORT_LOCAL_FILE "backup-is-local"
 /* These two are about the backup of the data, in ms since the epoch. */
 #define DATA_EXPORT_BACKUP_FILE "last-backup" /* the time of the last complete run */

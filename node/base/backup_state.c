@@ -12,9 +12,9 @@
 
 void backup_state_read(const struct node_config *config, struct backup_state *ret)
 {
-    *ret = (struct backup_state){.data_ms = state_file_number(config, DATA_EXPORT_BACKUP_FILE),
-                                 .fault_ms = state_file_number(config, DATA_EXPORT_FAULT_FILE),
-                                 .is_local = state_file_number(config, DATA_EXPORT_LOCAL_FILE) != 0};
+    const bool is_local = state_file_number(config, DATA_EXPORT_LOCAL_FILE) != 0;
+    *ret = (struct backup_state){.data_ms = is_local ? 0 : state_file_number(config, DATA_EXPORT_BACKUP_FILE),
+                                 .fault_ms = state_file_number(config, DATA_EXPORT_FAULT_FILE)};
 
     char path[PATH_MAX];
     if (config->state == NULL || file_join(config->state, DATA_EXPORT_KEYS_FILE, path, sizeof(path), NULL) != 0)

@@ -7,7 +7,6 @@
 
 struct backup_state {
     uint64_t data_ms, fault_ms; /* see data_export.h; 0 if there is none */
-    bool is_local;
     uint8_t keys[BACKUP_KEYS_MAX];
     size_t keys_len;
 };

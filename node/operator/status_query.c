@@ -72,7 +72,6 @@ static void finish(struct query *q)
         {bytes_str("backup_fault_ms"), backups.fault_ms},
         {bytes_str("keys_unsaved"), backup_state_keys(&backups, n) == BACKUP_KEYS_UNSAVED},
         {bytes_str("keys_left_to_vendor"), backup_state_lacks_token(&backups)},
-        {bytes_str("backup_is_local"), backups.is_local},
         {bytes_str("counts_fault"), n->counts_fault},
         {bytes_str("store_fault"), health_store_fault(n, &q->disk, NULL) != 0},
     };

@@ -11,6 +11,8 @@ struct node_command {
     const char *role, *address, *listen, *gossip, *region, *operator_, *vendor;
     const char *config, *keys, *network, *replace, *succeeds;
     struct cli_list down, files; /* files: all arguments */
+    struct cli_list recipients;  /* age's public keys for a backup */
+    const char *identity;        /* the file with age's private key */
     struct {
         const char *successor, *days, *withdraw;
         struct cli_list helpers, in_memory;

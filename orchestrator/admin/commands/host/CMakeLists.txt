@@ -2,6 +2,8 @@ target_sources(enfilade-admin PRIVATE
   attest.c
   backup.c
   backup_drill.c
+  backup_file.c
+  backup_marks.c
   backup_places.c
   certify_command.c
   consent.c

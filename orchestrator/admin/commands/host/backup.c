@@ -2,15 +2,15 @@
  *
  * Only a move includes the store and tokend's counts, because any other copy of them is outdated by the next release.
  */
-#include "orchestrator/admin/commands/host/backup.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/backup_keys.h"
-#include "common/documents/data_export.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/commands/host/backup_drill.h"
+#include "orchestrator/admin/commands/host/backup_file.h"
+#include "orchestrator/admin/commands/host/backup_marks.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/data_import.h"
@@ -144,15 +144,16 @@ static int save_token(const struct host *h, struct bytes places, const char *to,
     return rc;
 }
 
-/* The keys are worth saving even if the documents or the store are damaged, so this only warns. */
-static void save_data(struct host *h, const char *config, const char *to)
+/* The keys are worth saving even if the documents or the store are damaged, so the caller goes on after an error. The
+ * data's directory may be a link. */
+static int save_data(struct host *h, const char *config, const char *to, struct err *err)
 {
     struct data_saved saved;
-    struct err why = {0};
-    if (host_read_documents(h, &why) == 0 && data_save(h, config, path_in(to, BACKUP_DATA).text, &saved, &why) == 0)
-        why = saved.incomplete;
-    if (why.code != 0)
-        (void)fprintf(stderr, "enfilade: warning: the backup has the keys, but may lack secrets: %s\n", why.text);
+    const struct path data = path_in(to, path_exists(to, BACKUP_DATA) ? BACKUP_DATA "/." : BACKUP_DATA);
+    TRY(host_read_documents(h, err));
+    TRY(data_save(h, config, data.text, &saved, err));
+    *err = saved.incomplete;
+    return err->code;
 }
 
 /* During a rotation, the token has keys that the roster does not list yet. A node that no roster lists has no entry. */
@@ -168,30 +169,6 @@ static int save_public_keys(struct host *h, const char *to, struct err *err)
     return file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
 }
 
-/* The node reports what these files say. The backup itself is complete without them, so a failure only warns. */
-static void tell_node(const struct host *h, const char *file, struct bytes text)
-{
-    struct err why = {0};
-    if (user_write(&h->node_user, path_in(h->state.text, file).text, text, &why) != 0)
-        (void)fprintf(stderr, "enfilade: warning: the node will not report this backup: %s\n", why.text);
-}
-
-static void tell_node_number(const struct host *h, const char *file, uint64_t number)
-{
-    char digits[24];
-    (void)snprintf(digits, sizeof(digits), "%" PRIu64, number);
-    tell_node(h, file, bytes_str(digits));
-}
-
-void backup_record_keys(const struct host *h, struct bytes text)
-{
-    tell_node(h, DATA_EXPORT_KEYS_FILE, text);
-
-    char copy[sizeof(h->identity.text) + sizeof(DATA_EXPORT_KEYS_SUFFIX)];
-    (void)snprintf(copy, sizeof(copy), "%s" DATA_EXPORT_KEYS_SUFFIX, h->identity.text);
-    (void)!file_write(copy, text, 0644, NULL); /* a container may have its configuration read-only */
-}
-
 static void warn_of_vendor_keys(const struct host *h, struct bytes places)
 {
     if (backup_places_has(places, KEY_PLACE_HSM))
@@ -202,26 +179,16 @@ static void warn_of_vendor_keys(const struct host *h, struct bytes places)
                       h->name);
 }
 
-static void tell_node_keys(const struct host *h, struct bytes places, const char *backup)
+/* *ret_missing says why the data is incomplete, or has the code 0. */
+static int save(struct host *h, const char *config, struct bytes places, const char *to, struct err *ret_missing,
+                struct err *err)
 {
-    static const char vendor_lines[] = DATA_EXPORT_NO_TOKEN DATA_EXPORT_ALL_SOFTHSM;
-    CLEANUP(buf_done) struct buf saved = {0};
-    if (file_read(path_in(backup, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &saved, NULL) != 0)
-        return;
-
-    char text[BACKUP_KEYS_MAX + sizeof(vendor_lines)];
-    (void)snprintf(text, sizeof(text), "%.*s%s", PRINTF_BYTES(buf_view(&saved)),
-                   backup_places_has(places, KEY_PLACE_HSM) ? vendor_lines : "");
-    backup_record_keys(h, bytes_str(text));
-}
-
-static int save(struct host *h, const char *config, struct bytes places, const char *to, struct err *err)
-{
-    node_command_progress(h->command, "copying %s to %s", h->name, to);
+    node_command_progress(h->command, "copying %s to %s", h->name, h->command->word);
     TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
     TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
-    save_data(h, config, to);
+    if (save_data(h, config, to, ret_missing) != 0)
+        (void)err_wrap(ret_missing, ERR_UNAVAILABLE, "it may lack secrets");
     TRY(save_public_keys(h, to, err));
 
     if (host_has(h, HOST_LOCAL_NAMES))
@@ -258,10 +225,12 @@ static int save_data_only(struct host *h, const char *to, struct data_saved *ret
     return 0;
 }
 
+/* A development network is on one disk by design. */
 static bool is_beside_store(const struct host *h, const char *to)
 {
     struct stat target, store;
-    if (stat(path_in(h->state.text, "store").text, &store) != 0 || stat(to, &target) != 0)
+    if (h->dev_network.text[0] != '\0' || stat(path_in(h->state.text, "store").text, &store) != 0 ||
+        stat(to, &target) != 0)
         return false;
     return target.st_dev == store.st_dev;
 }
@@ -275,18 +244,21 @@ static int backup_data_only(struct host *h, struct err *err)
         (void)fprintf(stderr, "enfilade: warning: damaged files in %s were replaced: %zu; check that storage\n",
                       to.text, saved.repaired_count);
 
-    const uint64_t time_ms = data_save_time_ms(h);
-    tell_node_number(h, DATA_EXPORT_FAULT_FILE, rc != 0 || saved.lacks_payload ? time_ms : 0);
-    TRY(rc);
-    tell_node_number(h, DATA_EXPORT_BACKUP_FILE, time_ms);
-
+    /* A copy beside the store says nothing about the backup that the timer keeps elsewhere. */
     const bool is_local = is_beside_store(h, to.text);
-    tell_node_number(h, DATA_EXPORT_LOCAL_FILE, is_local);
+    if (!is_local)
+        backup_marks_set_data(h, rc == 0, rc != 0 || saved.lost_payload.code != 0);
+    TRY(rc);
+
     if (is_local)
-        (void)fprintf(stderr,
-                      "enfilade: warning: %s is on the same file system as the store of %s, so both would be lost "
-                      "together; mount other storage there\n",
-                      h->command->word, h->name);
+        return err_set(err, ERR_CONFIG,
+                       "the data was saved in %s, but that does not count as a backup, because it would be lost with "
+                       "the store of %s on the same file system. Mount other storage at %s, and run this command again",
+                       to.text, h->name, h->command->word);
+    if (saved.lost_payload.code != 0)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the other data was saved, but %.700s. `enfilade network status` names the remedy",
+                       saved.lost_payload.text);
 
     const struct node_command_result result = {
         .node = h->name, .state = "saved", .file = to.text, .add_json = add_counts, .arg = &saved};
@@ -309,8 +281,11 @@ static int backup_import(struct host *h, struct err *err)
     struct data_imported imported;
     TRY(host_config_read(h, "node.yaml", err));
     TRY(host_read_documents(h, err));
-    TRY(backup_check_require(h->command->word, BACKUP_FOR_IMPORT, h->command->allow_incomplete, err));
-    TRY(data_import(h, h->command->word, &imported, err));
+
+    CLEANUP(backup_file_close) struct backup_file from = {.cleaner = 0};
+    TRY(backup_file_open(&from, h->command->word, h->command->identity, err));
+    TRY(backup_check_require(from.directory.text, BACKUP_FOR_IMPORT, h->command->allow_incomplete, err));
+    TRY(data_import(h, from.directory.text, &imported, err));
     if (imported.envelope_count == 0)
         return err_set(err, ERR_NOT_FOUND, "%s has no envelope that %s accepts: name the directory of its backups",
                        h->command->word, h->name);
@@ -339,9 +314,66 @@ static int check_token_files(const struct host *h, struct buf *ret_places, struc
     return 0;
 }
 
+/* Fills a directory that `begin` or backup_file_create has made. *ret_missing says what the backup lacks. */
+static int save_keys(struct host *h, struct bytes places, const char *to, struct err *ret_missing, struct err *err)
+{
+    if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
+        TRY(host_network_import(h, err));
+    TRY(save(h, "node.yaml", places, to, ret_missing, err));
+    TRY(finish(to, err));
+
+    warn_of_vendor_keys(h, places);
+    if (h->is_hsm && backup_drill_print_faults(h->command, to) && ret_missing->code == 0)
+        (void)err_set(ret_missing, ERR_INTEGRITY, "it lacks what is named above");
+    return 0;
+}
+
+static int report_keys(const struct host *h, const char *to, const struct err *missing, const char *next,
+                       struct err *err)
+{
+    if (missing->code != 0)
+        return err_set(err, missing->code,
+                       "the node's present keys were saved in %s, but %.600s. Keep it and all earlier backups", to,
+                       missing->text);
+    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
+                               err, "%s", next);
+}
+
+static int backup_to_directory(struct host *h, struct bytes places, const char *to, struct err *err)
+{
+    struct err missing = {0};
+    TRY(begin(to, err));
+    TRY(save_keys(h, places, to, &missing, err));
+    return report_keys(h, to, &missing,
+                       "the directory holds the node's secrets, so encrypt it and keep it off this host. Status counts "
+                       "it once `enfilade node backup --check` has passed here on a decrypted copy",
+                       err);
+}
+
+static int backup_to_file(struct host *h, struct bytes places, const char *to, struct err *err)
+{
+    struct err missing = {0};
+    CLEANUP(backup_file_close) struct backup_file file = {.cleaner = 0};
+    TRY(backup_file_create(&file, to, err));
+    TRY(save_keys(h, places, file.directory.text, &missing, err));
+
+    /* The earlier file may have the only copy of what this one lacks. Whoever collects that file does not get this one,
+     * so status does not count it. */
+    if (missing.code != 0 && path_is_file(to)) {
+        char beside[PATH_MAX + 32];
+        (void)snprintf(beside, sizeof(beside), "%s.%" PRIu64, to, now_ms());
+        TRY(backup_file_write(&file, &h->command->recipients, beside, err));
+        const int rc = report_keys(h, beside, &missing, NULL, err);
+        return err_wrap(err, rc, "%s was not replaced, so status counts no new backup until you name a new file", to);
+    }
+
+    TRY(backup_file_write(&file, &h->command->recipients, to, err));
+    backup_marks_set_keys(h, file.directory.text, places);
+    return report_keys(h, to, &missing, "keep the file off this host", err);
+}
+
 static int backup_run(struct host *h, struct err *err)
 {
-    const char *to = h->command->word;
     TRY(host_config_read(h, "node.yaml", err));
     if (h->command->is_data_only)
         return backup_data_only(h, err);
@@ -349,18 +381,9 @@ static int backup_run(struct host *h, struct err *err)
     CLEANUP(buf_done) struct buf places = {0};
     if (h->is_hsm)
         TRY(check_token_files(h, &places, err));
-    TRY(begin(to, err));
-    if (h->is_connected) /* a restore finds the other nodes by the roster in the backup */
-        TRY(host_network_import(h, err));
-    TRY(save(h, "node.yaml", buf_view(&places), to, err));
-    TRY(finish(to, err));
-
-    warn_of_vendor_keys(h, buf_view(&places));
-    if (h->is_hsm)
-        backup_drill_warn(h->command, to);
-    tell_node_keys(h, buf_view(&places), to);
-    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "saved", .file = to},
-                               err, "encrypt the directory and keep it off this host: it holds the node's secrets");
+    if (h->command->recipients.count > 0)
+        return backup_to_file(h, buf_view(&places), h->command->word, err);
+    return backup_to_directory(h, buf_view(&places), h->command->word, err);
 }
 
 /* Without node.yaml the node cannot start here again, so the saved store has the log's last entry. */
@@ -397,7 +420,7 @@ static int backup_move(struct host *h, struct err *err)
         TRY(host_network_import(h, err));
 
     TRY(host_units_stop_all(h, err));
-    TRY(save(h, config, buf_view(&places), to, err));
+    TRY(save(h, config, buf_view(&places), to, &(struct err){0}, err)); /* The store has the data too. */
     if (path_exists(h->state.text, "store"))
         TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
     if (h->is_hsm)
@@ -415,48 +438,73 @@ static int backup_move(struct host *h, struct err *err)
 
 /* ---- the commands */
 
+static int check(const struct node_command *o, const char *path, struct err *err)
+{
+    CLEANUP(backup_file_close) struct backup_file from = {.cleaner = 0};
+    TRY(backup_file_open(&from, path, o->identity, err));
+    return backup_drill(o, from.directory.text, err);
+}
+
 static int run_backup(void *arguments, struct operands operands, struct err *err)
 {
     const struct node_command *o = arguments;
     if (o->checks && o->is_data_only)
         return err_set(err, ERR_USAGE, "--check recognises both kinds of backup, so omit --data-only");
+    if (o->recipients.count > 0 && (o->checks || o->is_data_only))
+        return err_set(err, ERR_USAGE, "--recipient is only for saving the keys, so omit it");
+    if (o->identity != NULL && !o->checks)
+        return err_set(err, ERR_USAGE, "--identity needs --check. To save the keys, give --recipient");
     if (o->checks)
-        return backup_drill(o, operands.at[0], err);
+        return check(o, operands.at[0], err);
+
+    const char *suffix = strrchr(operands.at[0], '.');
+    if (o->recipients.count == 0 && suffix != NULL && str_equal(suffix, ".age"))
+        return err_set(err, ERR_USAGE, "add --recipient with age's public key, or %s would not be encrypted",
+                       operands.at[0]);
     return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_run, err);
 }
 
 static const struct command_option backup_options[] = {
+    OPTION_LIST(struct node_command, recipients, "recipient", "KEY",
+                "Encrypt FILE to this public key of age. Can be repeated."),
     OPTION_FLAG(struct node_command, is_data_only, "data-only",
                 "Save only the data, and no key or PIN, in DIR/NAME. DIR may be shared with other nodes. Each run adds "
                 "what is new, and repairs what is damaged. The exit code is 4 if the backup may lack something: "
                 "if the node's store is damaged, cannot be written or lacks what the other nodes have, or if no "
-                "majority of them answers. Such a run deletes nothing."),
-    OPTION_FLAG(
-        struct node_command, checks, "check",
-        "Save nothing, and check DIR, which is a backup of either form or a directory of backups. This works on "
-        "any machine, without root or a network, and changes nothing. It counts the secrets that would come "
-        "back if all nodes had their keys, and names the others. A signing key that a node's key backup lacks does not "
-        "count. Saved keys are compared with the node's "
-        "present ones, as far as this machine knows them, and on the node's host so is the PIN. A data backup that is "
-        "older than a day gets a notice. It names each key that only the HSM vendor's backup can have. The exit code "
-        "is 5 if the keys are outdated, if one in SoftHSM was not saved, if no backup "
-        "in DIR has an intact copy of some file, or if the last run failed and no other backup is recent."),
+                "majority of them answers. Such a run deletes nothing. The exit code is 2 if DIR is on the store's "
+                "file system, where the backup is written but does not count."),
+    OPTION_FLAG(struct node_command, checks, "check",
+                "Save nothing, and check a backup of any form, or a directory of backups. This works on any machine, "
+                "without root or a network. It counts the secrets that would come back if all nodes had their keys, "
+                "and names the others. A signing key that a node's key backup lacks does not count. Saved keys are "
+                "compared with the node's present ones, as far as this machine knows them, and on the node's host so "
+                "is the PIN. There, status then counts a backup of the present keys that has passed. A data backup "
+                "that is older than a day gets a notice. It names each key that only the HSM vendor's backup can have. "
+                "The exit code is 5 if the keys are outdated, if one in SoftHSM was not saved, if no backup in DIR has "
+                "an intact copy of some file, or if the last run failed and no other backup is recent."),
+    HOST_IDENTITY_ROW,
     HOST_ROWS,
 };
 
 const struct command command_node_backup = {
-    .operands = "DIR",
+    .operands = "FILE|DIR",
     .operands_min = 1,
     .operands_max = 1,
     HOST_COMMAND(backup_options),
-    .description = "The backup has the configuration, the PIN, SoftHSM's tokens and the network's data, which is all "
-                   "documents, envelopes, large values and collateral. It does not include the log, which the mirrors "
-                   "have. DIR must be new, and is not encrypted. The node keeps running. The command saves nothing if "
-                   "SoftHSM's files lack a key, or are not where softhsm_conf in tokend.yaml says.\n\n"
-                   "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, "
-                   "settings and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a "
-                   "week later.",
-    .example = "enfilade node backup --data-only /mnt/enfilade",
+    .description =
+        "The backup has the configuration, the PIN, SoftHSM's tokens and the network's data, which is all documents, "
+        "envelopes, large values and collateral. It does not include the log, which the mirrors have. The node keeps "
+        "running. The command saves nothing if SoftHSM's files lack a key, or are not where softhsm_conf in "
+        "tokend.yaml says.\n\n"
+        "With --recipient, FILE is a tar archive that age has encrypted. Meanwhile the keys are in /dev/shm, and the "
+        "data is in $TMPDIR or /var/tmp. A backup that lacks data or a signing key ends with an error. It is still "
+        "written, but beside an earlier FILE and not over it.\n\n"
+        "Without --recipient, the backup is a new directory that is not encrypted, for other tools of encryption. "
+        "Status counts it only once --check has passed on it.\n\n"
+        "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, settings "
+        "and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a week later.",
+    .example = "enfilade node backup keys.age --recipient age1...\n"
+               "enfilade node backup --data-only /mnt/enfilade",
     .run = run_backup,
 };
 
@@ -472,21 +520,21 @@ static const struct command_option common_options[] = {
 static const struct command_option import_options[] = {
     OPTION_FLAG(struct node_command, allow_incomplete, BACKUP_CHECK_OPTION,
                 "Import a backup that lacks files, although the secrets that it names may get an older value."),
+    HOST_IDENTITY_ROW,
     HOST_ROWS,
 };
 
 const struct command command_node_import = {
-    .operands = "DIR",
+    .operands = "DIR|FILE",
     .operands_min = 1,
     .operands_max = 1,
     HOST_COMMAND(import_options),
     .description =
-        "DIR is a backup of either form, or a directory of backups. The node verifies its secrets, large "
-        "values and collateral, and the other nodes copy what they lack from it. An import never undoes a "
-        "removal or replaces a newer version. Versions whose recovery window has passed return as removed, unless "
-        "they were destroyed. It takes no root, roster or policy that is newer than the node's, and "
-        "nothing from a restore that this network has not been through. It names each version that the node lacked, "
-        "and each file that it refuses.",
+        "Give a backup of any form, or a directory of backups. The node verifies its secrets, large values and "
+        "collateral, and the other nodes copy what they lack from it. An import never undoes a removal or replaces a "
+        "newer version. Versions whose recovery window has passed return as removed, unless they were destroyed. It "
+        "takes no root, roster or policy that is newer than the node's, and nothing from a restore that this network "
+        "has not been through. It names each version that the node lacked, and each file that it refuses.",
     .example = "enfilade node import /mnt/enfilade",
     .run = run_import,
 };

@@ -6,6 +6,7 @@
 #include "common/base/file.h"
 #include "common/documents/backup_keys.h"
 #include "orchestrator/admin/change/backup_check.h"
+#include "orchestrator/admin/commands/host/backup_marks.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -89,8 +90,13 @@ static bool lacks_token_key(const struct host *here, const char *directory, stru
                             struct buf *notices)
 {
     CLEANUP(buf_done) struct buf places = {0};
-    if (!here->is_hsm || !path_exists(directory, BACKUP_PLACES) || host_tokens_list(here, &places, NULL) != 0)
+    if (!here->is_hsm)
         return false;
+    if (!path_exists(directory, BACKUP_PLACES) || host_tokens_list(here, &places, NULL) != 0) {
+        buf_printf(notices, "the backup could not be compared with the keys in the token of %s\n", here->name);
+        return false;
+    }
+
     if (backup_places_has_new(buf_view(&places), KEY_PLACE_CONFIGURED, saved_places))
         return true;
 
@@ -105,9 +111,19 @@ static bool lacks_token_key(const struct host *here, const char *directory, stru
     return false;
 }
 
-static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct bytes places,
-                         struct backup_damage *d)
+static bool has_passed(const struct backup_check *c)
 {
+    return c->damage.faults.len == 0 && c->lost_count == 0;
+}
+
+/* This is the last check. Each of its notices means that the backup may be outdated, so status does not count it then.
+ */
+static void compare_keys(const struct host *saved, const char *directory, struct bytes keys, struct bytes places,
+                         struct backup_check *c)
+{
+    struct backup_damage *d = &c->damage;
+    const size_t notices_len = d->notices.len;
+
     struct host here;
     struct loader cache = {.shelf = NULL};
     const struct roster_node *present = &here.me.node;
@@ -125,6 +141,9 @@ static void compare_keys(const struct host *saved, const char *directory, struct
     const bool lacks_node_key = present != NULL && !backup_keys_cover(keys, present);
     if (lacks_node_key || (is_on_host && lacks_token_key(&here, directory, places, &d->notices)))
         buf_printf(&d->faults, "the backup lacks keys that %s has now: " MAKE_NEW, saved->name);
+
+    if (is_on_host && has_passed(c) && d->notices.len == notices_len)
+        backup_marks_set_keys(&here, directory, places);
     loader_close(&cache);
     host_close(&here);
 }
@@ -142,8 +161,9 @@ static void name_absent_keys(struct bytes places, struct backup_damage *d)
         buf_str(&d->faults, "the backup lacks the node's keys that are in SoftHSM, so a restore would fail: " MAKE_NEW);
 }
 
-static void check_keys(struct host *saved, const char *directory, struct backup_damage *d)
+static void check_keys(struct host *saved, const char *directory, struct backup_check *c)
 {
+    struct backup_damage *d = &c->damage;
     const struct user_command sums = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
                                       .directory = directory};
     const bool is_intact = path_exists(directory, BACKUP_SUMS) && user_run(USER_SELF, &sums, NULL) == 0 &&
@@ -162,7 +182,7 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
 
     struct buf keys;
     if (file_read(path_in(directory, BACKUP_KEYS).text, BACKUP_KEYS_MAX, &keys, NULL) == 0)
-        compare_keys(saved, directory, buf_view(&keys), buf_view(&places), d);
+        compare_keys(saved, directory, buf_view(&keys), buf_view(&places), c);
     else
         buf_str(&d->notices, "the backup does not say which keys it holds, so they may be outdated\n");
     buf_done(&keys);
@@ -260,12 +280,18 @@ static int check_data_with_keys(const struct node_command *o, const char *direct
     return rc;
 }
 
-void backup_drill_warn(const struct node_command *o, const char *directory)
+bool backup_drill_print_faults(const struct node_command *o, const char *directory)
 {
-    struct backup_check c = {.secret_count = 0};
-    if (check_data_with_keys(o, directory, &c, &(struct err){0}) == 0 && c.damage.faults.len > 0)
+    CLEANUP(backup_check_done) struct backup_check c = {.secret_count = 0};
+    struct err why = {0};
+    if (check_data_with_keys(o, directory, &c, &why) != 0) {
+        (void)fprintf(stderr, "enfilade: the backup has no data that can be checked: %s\n", why.text);
+        return true;
+    }
+
+    if (c.damage.faults.len > 0)
         backup_check_print(&c);
-    backup_check_done(&c);
+    return c.damage.faults.len > 0;
 }
 
 /* ---- the date */
@@ -324,7 +350,7 @@ static void write_text(const struct backup_check *c, const char *state, struct b
 
 static int report(const struct backup_check *c, bool as_json)
 {
-    const bool is_complete = c->damage.faults.len == 0 && c->lost_count == 0;
+    const bool is_complete = has_passed(c);
     const char *state = is_complete ? "ok" : "incomplete";
 
     struct buf out;
@@ -361,7 +387,7 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
     }
 
     if (rc == 0 && has_keys)
-        check_keys(&(struct host){.command = o}, directory, &c.damage);
+        check_keys(&(struct host){.command = o}, directory, &c);
     if (rc == 0 && !has_keys)
         rc = backup_directory_each_backup(directory, notice_key_backup, &c.damage.notices, err);
 

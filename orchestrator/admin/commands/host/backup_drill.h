@@ -4,9 +4,10 @@
 
 #include "orchestrator/admin/join/node_command.h"
 
-/* Prints the result, and returns the exit code. It needs no host, and locks and changes nothing. */
+/* Prints the result, and returns the exit code. It needs no host, and takes no lock. On the node's host, it marks a
+ * backup of the present keys that has passed. */
 MUST_CHECK int backup_drill(const struct node_command *o, const char *directory, struct err *err);
-/* Warns on stderr if a new key backup lacks something, so that it does not replace a complete one unnoticed. */
-void backup_drill_warn(const struct node_command *o, const char *directory);
+/* Prints on stderr what a new key backup lacks. Returns false if it is complete. */
+bool backup_drill_print_faults(const struct node_command *o, const char *directory);
 
 #endif

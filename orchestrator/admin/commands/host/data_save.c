@@ -205,9 +205,8 @@ static void save_payload(struct saving *s, const struct document *d, struct back
         return;
     }
 
-    s->result->lacks_payload = true;
     if (rc == ERR_NOT_FOUND)
-        (void)fprintf(stderr, "enfilade: warning: no node serves the large value of %s, version %" PRIu64 "\n",
+        (void)err_set(&s->result->lost_payload, rc, "no node serves the large value of %s, version %" PRIu64,
                       e->secret_name, d->version);
     else
         (void)err_set(&s->result->incomplete, ERR_UNAVAILABLE,
@@ -396,8 +395,7 @@ static int save_and_check_store(struct saving *s, const char *config, struct err
     s->is_damaged = s->is_catching_up = false;
     s->write_error = s->doubt = (struct err){0};
     s->result->envelope_count = s->result->payload_count = 0;
-    s->result->lacks_payload = false;
-    s->result->incomplete = (struct err){0};
+    s->result->incomplete = s->result->lost_payload = (struct err){0};
 
     const bool has_caught_up = host_command_has_caught_up(s->host);
     const bool compares = s->host->is_connected && (has_caught_up || s->host->command->is_data_only);

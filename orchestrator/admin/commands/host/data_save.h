@@ -10,7 +10,7 @@ struct data_saved {
     size_t envelope_count, payload_count; /* in the backup */
     size_t written_count, deleted_count;  /* files, in this run */
     size_t repaired_count;                /* of the written ones, those that were damaged */
-    bool lacks_payload;                   /* also set if no node has that payload, which does not set `incomplete` */
+    struct err lost_payload;              /* names a large value that no node has, which does not set `incomplete` */
     struct err incomplete;                /* why the backup may lack something; code 0 if it is complete */
 };
 

@@ -7,6 +7,8 @@
 
 #define HOST_JOINED "joined" /* in `etc`: the hash of the roster that was in force when `node join` first ran */
 
+#define HOST_BACK_UP_KEYS "`enfilade node backup keys.age --recipient RECIPIENT`"
+
 /* Rows for their tables of options. */
 #define HOST_ROWS                                                                                                      \
     OPTION_TEXT(struct node_command, dir, "dir", "DIR",                                                                \
@@ -23,6 +25,10 @@
                     "Import a new root or roster even if it closes secrets or breaks a quorum.")
 #define HOST_GIVE_UP_ROW                                                                                               \
     OPTION_TEXT(struct node_command, wait, "wait", "SPAN", "Give up after SPAN, such as 1h, with exit code 4.")
+#define HOST_IDENTITY_ROW                                                                                              \
+    OPTION_TEXT(                                                                                                       \
+        struct node_command, identity, "identity", "FILE|-",                                                           \
+        "The private key of age that decrypts a backup of keys. The backup's keys are unpacked only in memory.")
 #define HOST_OUT_ROW                                                                                                   \
     OPTION_TEXT(struct node_command, out, "out", "FILE", "Where to write the entry. The default is NAME.entry.")
 #define HOST_ADDRESS_ROWS                                                                                              \

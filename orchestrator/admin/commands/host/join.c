@@ -1,6 +1,6 @@
 /* join: `node join` turns an empty host into a node that waits to be added to the roster. */
 #include "common/base/file.h"
-#include "orchestrator/admin/commands/host/backup.h"
+#include "orchestrator/admin/commands/host/backup_marks.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
@@ -111,7 +111,7 @@ static int add_status_key(const struct host *h, struct err *err)
     if (!host_has(h, HOST_STATUS_KEY)) {
         TRY(host_units_stop_signer(h, err));
         if (host_has(h, "node.yaml"))
-            backup_record_keys(h, bytes_str("\n")); /* no backup has the new key */
+            backup_marks_clear_keys(h); /* no backup has the new key */
     } else if (host_keys_was_removed(h, path.text)) {
         (void)fprintf(stderr,
                       "enfilade: warning: the network has removed this status key, so do not add it again. Delete %s, "

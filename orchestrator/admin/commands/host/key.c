@@ -6,7 +6,9 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/commands/host/backup.h"
+== == == =
+#include "orchestrator/admin/commands/host/backup_marks.h"
+                              : encrypt a key backup, and count only backups that outlive the host)
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/key_policy.h"
@@ -21,7 +23,7 @@
 #define PEM_MAX 2048
 #define OUTPUT_MAX 8192
 
-struct key_command {
+                         struct key_command {
     struct node_command host; /* first, because the host points to it */
     const char *policy, *use, *type, *weakest, *import;
     bool change, unprotect, remove;
@@ -136,7 +138,7 @@ static int run_tokend_and_note_key(const struct host *h, const struct key_comman
     TRY(run_tokend(h, o, owner, ret_public, err));
 
     if (!o->remove && has_new_key(h, buf_view(&places)))
-        backup_record_keys(h, bytes_str("\n"));
+        backup_marks_clear_keys(h);
     return 0;
 }
 
@@ -157,9 +159,8 @@ static int key_run(struct host *h, struct err *err)
     if (owner == NULL)
         return err_set(err, ERR_USAGE, "the name '%s' has no owner: begin it with the prefix of one", o->host.word);
 
-    const bool reads_stdin = o->import != NULL && str_equal(o->import, "/dev/stdin");
     if (!o->remove && !o->unprotect)
-        TRY(key_policy_confirm(h, &(struct key_policy){o->policy, o->weakest, owner, reads_stdin}, err));
+        TRY(key_policy_check(h, &(struct key_policy){o->policy, o->weakest, owner}, err));
 
     TRY(host_keys_prepare(h, err));
     CLEANUP(buf_done) struct buf reference;
@@ -229,8 +230,8 @@ const struct command command_node_key = {
         "The owner of NAME stores that line with `enfilade secret put NAME --token-key LINE`. The node keeps serving "
         "meanwhile. No other name, owner or policy can reach the key. An HSM that performs ECDH only together with a "
         "KDF cannot hold a decryption key.\n\n"
-        "If the network lacks the policy, or the policy could not use the key at this node, the command warns first. "
-        "On a terminal, it then asks whether to continue, unless its messages are redirected.\n\n"
+        "A key cannot move to another policy, so the command refuses one that the network lacks, or that could not use "
+        "the key at this node.\n\n"
         "A key is at several nodes if you import it at each, or if their HSMs replicate it with its label and id. The "
         "owner then gives the lines of all those nodes as one LINE, separated by spaces.\n\n"
         "If the policy lacks the template that --weakest names, every use is refused. "

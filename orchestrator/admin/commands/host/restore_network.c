@@ -8,6 +8,7 @@
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/admin/change/restore_merge.h"
+#include "orchestrator/admin/commands/host/backup_file.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -150,6 +151,15 @@ static int print_invitation(const struct host *h, const struct change *c, struct
                                restore_losses_include_signer(c) ? "; " START_SIGNER : "");
 }
 
+/* What was unpacked is deleted before the command waits for the change. */
+static int prepare(const struct restoring *r, const char *keys, struct err *err)
+{
+    CLEANUP(backup_file_close) struct backup_file backup = {.cleaner = 0};
+    if (keys != NULL)
+        TRY(backup_file_open(&backup, keys, r->host->command->identity, err));
+    return restore_host_prepare(r->host, r->backups.text, keys != NULL ? backup.directory.text : NULL, err);
+}
+
 static int restore(struct restoring *r, const char *keys, struct err *err)
 {
     struct host *h = r->host;
@@ -167,7 +177,7 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
                        h->name, r->backups.text);
 
     if (!is_applied) {
-        TRY(restore_host_prepare(h, r->backups.text, keys, err));
+        TRY(prepare(r, keys, err));
         TRY(print_entry(h, err));
         TRY(await(r, check_change, err));
     }
@@ -210,6 +220,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_TEXT(struct node_command, keys, "keys", "BACKUP",
                 "On an empty host: the backup with the node's keys, from `enfilade node backup`."),
+    HOST_IDENTITY_ROW,
     HOST_ADDRESS_ROWS,
     HOST_GOSSIP_ROW,
     OPTION_LIST(struct node_command, down, "down", "NAME",
@@ -229,6 +240,6 @@ const struct command command_network_restore = {
                    "hosts share it. The command writes the node's entry there, and waits for DIR/" RESTORE_CHANGE_FILE
                    ". `enfilade plan --restore DIR` writes that change, and the holders sign it. The command then "
                    "starts the node, and imports all backups. Give the addresses only if they have changed.",
-    .example = "enfilade network restore /mnt/enfilade --keys backup-n1 --address 10.0.0.21:7600",
+    .example = "enfilade network restore /mnt/enfilade --keys keys.age --identity /dev/shm/backup.key",
     .run = run,
 };

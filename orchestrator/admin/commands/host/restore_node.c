@@ -10,6 +10,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/net/certificate.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/host/backup_file.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
@@ -436,9 +437,13 @@ int restore_check_backup(const struct host *h, const char *from, struct err *err
     return check_empty(h, err);
 }
 
-static int restore_node(struct host *h, struct err *err)
+/* What was unpacked is deleted before the command waits for the node's admission. */
+static int restore_from_backup(struct host *h, struct err *err)
 {
-    const char *from = h->command->word;
+    CLEANUP(backup_file_close) struct backup_file backup = {.cleaner = 0};
+    TRY(backup_file_open(&backup, h->command->word, h->command->identity, err));
+
+    const char *from = backup.directory.text;
     bool is_in_place = host_has(h, "node.yaml");
     if (h->command->documents == NULL && h->command->invitation == NULL && !path_exists(from, BACKUP_CONNECTED))
         return err_set(
@@ -455,7 +460,12 @@ static int restore_node(struct host *h, struct err *err)
 
     /* The configuration is written last, because the node can start once it exists. */
     TRY(host_save_entry(h, err));
-    TRY(host_config_write(h, is_in_place ? h->etc.text : from, err));
+    return host_config_write(h, is_in_place ? h->etc.text : from, err);
+}
+
+static int restore_node(struct host *h, struct err *err)
+{
+    TRY(restore_from_backup(h, err));
     post_quantum_check_token(h);
 
     if (host_network_is_used(h))
@@ -471,6 +481,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
+    HOST_IDENTITY_ROW,
     HOST_ADDRESS_ROWS,
     HOST_GOSSIP_ROW,
     HOST_LABEL_ROWS,
@@ -486,7 +497,7 @@ static const struct command_option options[] = {
 };
 
 const struct command command_node_restore = {
-    .operands = "DIR [INVITATION]",
+    .operands = "FILE|DIR [INVITATION]",
     .operands_min = 1,
     .operands_max = 2,
     HOST_COMMAND(options),
@@ -498,6 +509,6 @@ const struct command command_node_restore = {
         "mirror must be up to return the log. The node gets its names back from them, and counts each lost grant "
         "against "
         "every quota. The store from `node move` can be used only until a restore of it has been admitted.",
-    .example = "enfilade node restore /root/n1.backup --address 10.0.0.21:7600",
+    .example = "enfilade node restore keys.age --identity /dev/shm/backup.key --address 10.0.0.21:7600",
     .run = run,
 };

@@ -1,6 +1,6 @@
 /* rotate: `node rotate` replaces the PIN, or a key that is not tied to the node's name. */
 #include "common/base/macros.h"
-#include "orchestrator/admin/commands/host/backup.h"
+#include "orchestrator/admin/commands/host/backup_marks.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
@@ -64,9 +64,9 @@ static int rotate_run(struct host *h, struct err *err)
     TRY(check_key(h, key, err));
     if (str_equal(key, "pin")) {
         TRY(host_keys_change_pin(h, err));
-        backup_record_keys(h, bytes_str("\n"));
+        backup_marks_clear_keys(h);
         return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "rotated"}, err,
-                                   "run `enfilade node backup`, and destroy older backups: they have the old PIN");
+                                   "run " HOST_BACK_UP_KEYS ", and destroy older backups: they have the old PIN");
     }
 
     TRY(host_network_import(h, err));

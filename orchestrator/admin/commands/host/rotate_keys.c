@@ -66,7 +66,7 @@ int rotate_keys_begin(struct host *h, struct err *err)
     roster_keys_set(n, token.oldest, &token.newest);
     drop_outdated_attestation(h);
 
-    node_command_progress(h->command, "run `enfilade node backup` now, because older backups lack the new keys");
+    node_command_progress(h->command, "run " HOST_BACK_UP_KEYS " now, because older backups lack the new keys");
     return entry_hand_out(
         h, (struct node_command_result){.node = h->name, .state = "rotated"},
         "run `enfilade repair`, have the owners reseal the other secrets and withdraw their older versions, then run "
@@ -169,9 +169,9 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
     }
 
     result.state = "destroyed";
-    return node_command_finish(
-        h->command, result, err,
-        "run `enfilade node backup`, and destroy all older backups of the node and its HSM: they hold the old keys");
+    return node_command_finish(h->command, result, err,
+                               "run " HOST_BACK_UP_KEYS
+                               ", and destroy all older backups of the node and its HSM: they hold the old keys");
 }
 
 static int rotate_keys_destroy(struct host *h, struct err *err)

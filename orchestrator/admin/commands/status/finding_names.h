@@ -283,7 +283,7 @@
       "Remove that workload.")                                                                                         \
     X(WORKLOAD_OPENS_FORMER_VALUES, WARNING, WARNING, "Workloads still open the values of a prefix's former owner.",   \
       "Once the new owner has put every secret, run `enfilade enroll` on them.")                                       \
-    X(DATA_BACKUP_MISSING, WARNING, WARNING, "No node that answers has backed up the data.",                           \
+    X(DATA_BACKUP_MISSING, WARNING, WARNING, "No node that answers has backed up the data to other storage.",          \
       "[Schedule the backups](../setup.md#7-schedule-the-backups).")                                                   \
     X(DATA_BACKUP_OLD, WARNING, WARNING, "The newest backup of the data is older than a day.",                         \
       "Check `enfilade-backup.timer` and its journal.")                                                                \
@@ -292,8 +292,6 @@
     X(DATA_BACKUP_DATED_AHEAD, WARNING, WARNING, "A backup of the data is dated in the future, and does not count.",   \
       "Correct the clocks, and run `systemctl start enfilade-backup` there.")                                          \
     X(DATA_BACKUP_SINGLE_HOST, OK, OK, "Only one host saves the data.", "Start the timer on a second host.")           \
-    X(DATA_BACKUP_SAME_FILE_SYSTEM, OK, OK, "A backup of the data is on the same file system as the store.",           \
-      "Mount other storage at `/mnt/enfilade`.")                                                                       \
     X(KEY_BACKUP_MISSING, WARNING, WARNING, "A node's present keys were never backed up.",                             \
       "[Back them up](../nodes.md#back-up).")                                                                          \
     X(KEY_BACKUP_WITHOUT_HSM, OK, OK, "A backup of a node's keys holds none of the HSM's keys.",                       \

@@ -10,7 +10,8 @@
 
 #define NAMES_SHOWN 12u
 #define LINE_MAX_LEN 2048u
-#define START_TIMER "mount storage at /mnt/enfilade and run `systemctl enable --now enfilade-backup.timer`"
+#define START_TIMER                                                                                                    \
+    "mount other storage than the host's disk at /mnt/enfilade and run `systemctl enable --now enfilade-backup.timer`"
 
 uint64_t survey_backups_newest(const struct survey *s, const char **ret_node)
 {
@@ -54,12 +55,6 @@ static bool is_dated_ahead(const struct survey *s, const struct survey_node *n)
     return health_report_backup_ms(&n->status->status) > s->now_ms + CLOCK_SKEW_MS;
 }
 
-static bool is_local(const struct survey *s, const struct survey_node *n)
-{
-    return health_report_counter(&n->status->status, "backup_is_local") != 0 &&
-           health_report_backup_ms(&n->status->status) + DAY_MS > s->now_ms;
-}
-
 static bool lacks_token(const struct survey *s, const struct survey_node *n)
 {
     (void)s;
@@ -77,13 +72,11 @@ static const struct {
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
     {FINDING_KEY_BACKUP_MISSING, needs_new_backup, "the present keys of ",
-     " were never backed up; run `enfilade node backup DIR` there. DIR then holds keys and the PIN, so encrypt it and "
-     "move it off the host (manual: Back up)"},
+     " were never backed up; run `enfilade node backup keys.age --recipient RECIPIENT` there, with the operator's "
+     "public key of age, and keep that file off the host (manual: Back up)"},
     {FINDING_KEY_BACKUP_MISSING, needs_further_backup, "the present keys of ",
-     " were never backed up; run `enfilade node backup DIR` there, and keep all earlier backups, because one may have "
-     "the missing key. Encrypt DIR, and move it off the host under a new name (manual: Back up)"},
-    {FINDING_DATA_BACKUP_SAME_FILE_SYSTEM, is_local, "the data backup of ",
-     " is on the same file system as the store, so both would be lost together"},
+     " were never backed up; run `enfilade node backup FILE --recipient RECIPIENT` there with a new FILE, and keep all "
+     "earlier backups, because one may have the missing key (manual: Back up)"},
     {FINDING_KEY_BACKUP_WITHOUT_HSM, lacks_token, "the key backup of ",
      " holds none of the HSM's keys, which only the vendor's tool can save"},
 };
