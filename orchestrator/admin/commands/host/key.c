@@ -6,9 +6,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_body.h"
-== == == =
 #include "orchestrator/admin/commands/host/backup_marks.h"
-                              : encrypt a key backup, and count only backups that outlive the host)
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/key_policy.h"
@@ -23,7 +21,7 @@
 #define PEM_MAX 2048
 #define OUTPUT_MAX 8192
 
-                         struct key_command {
+struct key_command {
     struct node_command host; /* first, because the host points to it */
     const char *policy, *use, *type, *weakest, *import;
     bool change, unprotect, remove;
