@@ -40,6 +40,7 @@ services:
       - run:/run/enfilade
       - ./hsm:/opt/hsm:ro
       - ./backup:/backup
+      - scratch:/var/tmp   # for the data in a backup of the keys, which are in /dev/shm meanwhile
   tokend:
     <<: *confined
     command: [tokend]
@@ -58,6 +59,16 @@ services:
     command: [signer]
     user: "0:0"   # root owns the status key
     volumes: ["config:/etc/enfilade:ro", "cache:/var/cache/enfilade"]
+  backup:
+    <<: *confined
+    command: [backup]
+    user: "0:0"
+    cap_add: [DAC_OVERRIDE, SETGID, SETUID]   # to read the store as the node's user
+    volumes:
+      - config:/etc/enfilade:ro
+      - cache:/var/cache/enfilade
+      - state:/var/lib/enfilade-node
+      - ${ENFILADE_BACKUP:-/mnt/enfilade}:/mnt/enfilade
   collateral:
     <<: *confined
     profiles: [collateral]
@@ -78,6 +89,7 @@ volumes:
   collateral: {}
   config: {}
   cache: {}
+  scratch: {}
   state: {}
   token: {}
   run:   # in memory: tokend's socket and its private copies of the token

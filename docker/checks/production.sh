@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2154,SC2016 # docker/test sets the names; the containers' shells expand what is in single quotes
 
 host_project=$COMPOSE_PROJECT_NAME-host
+host_storage=/dev/shm/$host_project # another file system than that of the volumes
 
 on_host() { COMPOSE_PROJECT_NAME=$host_project "$@"; } # FUNCTION ARGUMENT…
 remove_host() { on_host "$top/docker/down" >/dev/null 2>&1 || :; }
@@ -59,6 +60,7 @@ ENFILADE_REGION=south
 ENFILADE_OPERATOR=op8
 ENFILADE_INVITATION=$(inside alice enfilade invite)
 ENFILADE_OPTIONS=--vendor acme
+ENFILADE_BACKUP=$host_storage
 Y
 }
 
@@ -145,13 +147,21 @@ host_is_upgraded() {
     succeeds "its tokend still enforces the TPM check" has_host_verified_quote
 }
 
+has_host_backed_up() { [ "$(on_host state backup)" = healthy ]; }
+restore_host() { host_compose run --rm -T admin enfilade node restore /backup/keys.age --identity - <"$work/backup.key"; }
+
 host_is_restored() {
     local line
-    succeeds "a backup with keys" host_compose exec -T admin enfilade node backup /backup/keys
-    succeeds "a backup of the data" on_host inside admin enfilade node backup --data-only /backup/data
+    on_host inside admin age-keygen >"$work/backup.key" 2>/dev/null
+    succeeds "a backup with keys" host_compose exec -T admin enfilade node backup /backup/keys.age \
+        --recipient "$(grep -o 'age1.*' "$work/backup.key")"
+    same "it leaves only the encrypted file" keys.age "$(ls "$work/host/backup")"
+    succeeds "the container backup restarts" host_compose restart backup
+    eventually "it backs up the data" has_host_backed_up
+    succeeds "that backup is complete" on_host inside backup enfilade node backup --check /mnt/enfilade
     succeeds "its containers and volumes are deleted" host_compose down -v
     same "no volume is left" '' "$(docker volume ls -q --filter "label=com.docker.compose.project=$host_project")"
-    succeeds "enfilade node restore" host_compose run --rm -T admin enfilade node restore /backup/keys
+    succeeds "enfilade node restore" restore_host
     line=$(grep -- '- {name: n8, fingerprint: ' "$work/said")
     succeeds "the restored host starts" host_compose up -d
     sign_change "$(plan_with_line "$line")" alice bob
@@ -159,7 +169,8 @@ host_is_restored() {
     eventually "the secret that needs it opens" opens_with_host
     succeeds "the restored tokend enforces the TPM check" has_host_verified_quote
     succeeds "all logs verify" inside alice enfilade audit verify
-    on_host inside admin rm -r /backup/keys /backup/data # they belong to root
+    on_host inside admin rm /backup/keys.age # these belong to root
+    on_host inside backup rm -r /mnt/enfilade/n8
 }
 
 check_production() {
