@@ -7,6 +7,7 @@ import re
 import unittest
 
 import attack_sync
+import backups
 import logins
 import many_envelopes
 import replicas
@@ -86,8 +87,7 @@ class Members(unittest.TestCase):
         self.assert_unharmed()
 
     def step_4_he_has_them_imported(self):
-        backup = self.w.dir / "backup"
-        backup.mkdir()
+        backup = backups.storage(self.w, "backup")
         self.w.node("n4", "backup", "--data-only", backup)
         for note, directory in zip(self.backdated, ("envelopes", "records", "records")):
             (backup / "n4" / directory).mkdir(exist_ok=True)

@@ -85,7 +85,7 @@ class Network(setup_page.Network):
 
     def stored(self):
         """Returns all notes, with the envelopes."""
-        self["c1"].run("rm -rf stored; enfilade node backup --data-only stored")
+        self["c1"].run("rm -rf stored /tmp/stored; enfilade node backup --data-only /tmp/stored; mv /tmp/stored .")
         return [path.read_bytes() for path in self.path("c1", "/root/stored").rglob("*.note")]
 
     def documents(self):

@@ -16,6 +16,7 @@ import traceback
 import unittest
 from unittest import mock
 
+import backups
 from fake_evidence import every, pki
 import founded
 import pace
@@ -99,9 +100,9 @@ class PageTest(unittest.TestCase):
         cls.enterClassContext(mock.patch.object(founded, "BIN", TEST_BIN))
         w = cls.enterClassContext(ThreePeople("page"))
         for node in NODES:
-            w.node(node, "backup", w.home(node) / "keys")
+            backups.save_keys(w, node)
         for node in ("c1", "n2"):
-            world.until(lambda node=node: w.node(node, "backup", "--data-only", w.home(node) / "data", code=None).code == 0, 10, "the data is saved")
+            world.until(lambda node=node: w.node(node, "backup", "--data-only", backups.storage(w), code=None).code == 0, 10, "the data is saved")
         verdicts.await_ok(lambda: w.on("carol", "network", "status", "--json", code=None).out)
         return w
 

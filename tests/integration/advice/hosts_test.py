@@ -5,6 +5,7 @@ import re
 import unittest
 from unittest import mock
 
+import backups
 import machines
 import setup_page
 import wording
@@ -110,7 +111,7 @@ class Hosts(Case):
     @cures("key-backup-missing", "data-backup-missing", "data-backup-single-host", "large-value-unavailable")
     def test_backups(self):
         net, people = self.net, self.people
-        people.placeholders["DIR"] = "saved"
+        people.placeholders["RECIPIENT"] = backups.recipient()
         self.clear(wording.NOT_BACKED_UP)
 
         self.put("shop/large", "large" * 60000)

@@ -11,6 +11,7 @@ import unittest
 
 import yaml
 
+import backups
 import builds
 import control_proxy
 import founded
@@ -367,7 +368,7 @@ class Proof(unittest.TestCase):
 
     def step_9_a_restore(self):
         w, hosts, before_ms = self.w, ("c1", *self.nodes), self.now_ms() - 60_000
-        shared = w.dir / "shared"
+        shared = backups.storage(w, "shared")
         for host in hosts:
             w.node(host, "backup", w.dir / f"keys-{host}")
         w.node("n1", "backup", "--data-only", shared)

@@ -70,12 +70,12 @@ class Survivors(unittest.TestCase):
 
         [backup] = blocks_of("Back up", "nodes")
         for name in setup_page.ADDRESSES:
-            recipient = net[name].run("age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
+            recipient = net[name].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
             net[name].run(backup.replace("RECIPIENT", recipient), seconds=90)
         for name in LOST:
-            packed = net[name].run("tar -c keys.age backup.key | base64").out
+            packed = net[name].run("tar -cP keys.age /dev/shm/backup.key | base64").out
             net[name].power_off()
-            renewing.new_host(net, name, net[name].number).run("base64 -d | tar -x", stdin=packed.encode())
+            renewing.new_host(net, name, net[name].number).run("base64 -d | tar -xP", stdin=packed.encode())
         net.pass_time(4 * 86400)  # the status expires
 
     def assert_saved(self, page):

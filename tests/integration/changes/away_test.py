@@ -5,6 +5,7 @@ import re
 import shutil
 import unittest
 
+import backups
 import kinds
 from changes import VALUE
 from copies import ask
@@ -111,7 +112,7 @@ class AwayDuringRestore(ReturningNode):
         """The host with the backups survives, so its last run has failed. The restore needs consent for that."""
         w = kinds.network("restored", fake_clock=True)
         self.addCleanup(w.close)
-        shared, lost = w.home("shared"), ("n1", "n2", "n3")
+        shared, lost = backups.storage(w, "shared"), ("n1", "n2", "n3")
         for node in lost:
             w.node(node, "backup", w.dir / f"keys-{node}")
         w.jump(2 * 86400)  # the data in the key backups is no longer recent

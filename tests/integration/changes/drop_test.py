@@ -8,6 +8,7 @@ import unittest
 import yaml
 from cryptography.hazmat.primitives import serialization
 
+import backups
 import guest_visits
 import logins
 import wording
@@ -57,8 +58,8 @@ class Drop(Case):
         self.assert_opens()
 
     def save_data(self, name):
-        self.w.node("n1", "backup", "--data-only", self.w.home(name))
-        return self.w.home(name)
+        self.w.node("n1", "backup", "--data-only", backups.storage(self.w, name))
+        return backups.storage(self.w, name)
 
     def step_1_only_a_revoked_workload_can_be_dropped(self):
         w = self.w

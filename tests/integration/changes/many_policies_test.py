@@ -14,6 +14,7 @@ from unittest import mock
 
 import yaml
 
+import backups
 import costs
 import founded
 import logins
@@ -258,7 +259,7 @@ class ManyPolicies(unittest.TestCase):
         (self.drafts / "paula.yaml").unlink()
 
     def step_6_a_restore_and_a_new_node(self):
-        w, shared = self.w, self.w.home("shared")
+        w, shared = self.w, backups.storage(self.w, "shared")
         w.node("n1", "backup", "--data-only", shared)
         w.on("n1", "node", "backup", "--check", shared)  # pay/card has a removed policy, which is no fault of the backup
         for node in NODES:

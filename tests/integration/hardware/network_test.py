@@ -168,12 +168,12 @@ class People:
         until(lambda: net["c1"].run(BACK_UP_DATA, code=None, seconds=90).code == 0, 30, "c1 saves the data")
         [backup] = blocks_of("Back up", "nodes")
         for name in hosts:
-            recipient = net[name].run("age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
+            recipient = net[name].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
             net[name].run(backup.replace("RECIPIENT", recipient), seconds=90)
         for name in hosts:
-            packed = net[name].run("tar -c keys.age backup.key | base64").out
+            packed = net[name].run("tar -cP keys.age /dev/shm/backup.key | base64").out
             net[name].power_off()
-            renewing.new_host(net, name, net[name].number).run("base64 -d | tar -x", stdin=packed.encode())
+            renewing.new_host(net, name, net[name].number).run("base64 -d | tar -xP", stdin=packed.encode())
 
         case = cases.Case(net, "emergencies/all-hosts", n1="n5", ADDRESS=lambda name: net[name].address)
         case.follow(2, 3, 4, 5)

@@ -17,6 +17,7 @@ import unittest
 import unittest.mock
 
 import audit_checker as checker
+import backups
 import copies
 import following
 import founded
@@ -351,7 +352,7 @@ class Run:
         self.has_recovered()
 
     def restore(self):
-        w, shared, before_ms = self.w, self.w.dir / "shared", self.workload.edges[-1]
+        w, shared, before_ms = self.w, backups.storage(self.w, "shared"), self.workload.edges[-1]
         on_all(lambda node: w.node(node, "backup", w.dir / f"keys-{node}"))
         w.node("n1", "backup", "--data-only", shared)
         for node in NODES:

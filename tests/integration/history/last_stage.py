@@ -10,6 +10,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
+import backups
 import world
 from enfilade_ref import documents, note, proto, walk, wire, wrap
 from enfilade_ref import open as opening
@@ -19,7 +20,7 @@ TOKEN_RELEASE, TOKEN_ANSWER = 0x40, 0x41
 
 def stored_documents(w):
     """Returns the roots, rosters and envelopes of a backup, the oldest first."""
-    directory = pathlib.Path(tempfile.mkdtemp(dir=w.dir))
+    directory = pathlib.Path(tempfile.mkdtemp(dir=backups.storage(w)))
     world.until(lambda: w.node("c1", "backup", "--data-only", directory, code=None).code == 0, 30, "c1 has all envelopes")
     notes = [path.read_bytes() for path in directory.rglob("*") if path.is_file()]
     wanted = (b"enfilade: root/", b"enfilade: roster/", b"enfilade: envelope/")

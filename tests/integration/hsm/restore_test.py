@@ -110,6 +110,7 @@ class Directory(unittest.TestCase):
         self.add_lines(f"softhsm_conf: {self.token.conf}\n")
         self.build()
         self.assertIn("keys in the HSM of n3", self.w.node("n3", "backup", "keys").err)
+        self.check("keys")
         self.assertIn("of n3 holds none", self.status())
         self.assertNotRegex(self.status(), UNSAVED.format("n3"))
         self.w.node("n3", "rotate", "pin")
@@ -143,7 +144,7 @@ class Directory(unittest.TestCase):
         restore_hsm(without_keys)
         for backup in ("empty", "regenerated"):
             with self.subTest(backup):
-                said = w.node("n3", "backup", backup).err
+                said = w.node("n3", "backup", backup, code=5).err
                 self.assertCountEqual(re.findall(r"lacked the key of (\S+) .*keep the vendor's earlier backup", said), ["shop/a", "shop/b"])
                 self.assertIn("replaces no earlier one", said)
                 self.assertCountEqual(json.loads(self.check(backup, code=5).out)["lost"], ["shop/a", "shop/b"])
@@ -172,6 +173,7 @@ class Directory(unittest.TestCase):
 
         self.add_lines(f"softhsm_conf: {self.token.conf}\n")
         w.node("n3", "backup", "keys")
+        self.check("keys")
         self.assertNotRegex(self.status(), UNSAVED.format("n3"))
         w.kill("n3")
         shutil.rmtree(self.token.dir / "tokens")
@@ -247,8 +249,8 @@ class Manual(unittest.TestCase):
         machine, recipient = self.net[node], re.search(rb"age1\w+", self.operator_key)[0].decode()
         machine.run(block_with("RECIPIENT", "Back up", "nodes").replace("RECIPIENT", recipient))
         drill = block_with("backup.key", "Test the backups", "nodes").split("/mnt/enfilade\n")[1]
-        machine.run("cat >backup.key", stdin=self.operator_key)
-        return vendor_keys(machine.run(drill.replace("--check key-backup", "--check key-backup --json")))
+        machine.run("cat >/dev/shm/backup.key", stdin=self.operator_key)
+        return vendor_keys(machine.run(drill.replace("--check keys.age", "--json --check keys.age")))
 
     def lose_and_restore(self, node, number):
         net = self.net
@@ -258,7 +260,7 @@ class Manual(unittest.TestCase):
 
         host = net.add(node, number)
         host.run("apt-get install enfilade-node; base64 -d | tar -x", stdin=saved.encode())
-        host.run("cat >backup.key", stdin=self.operator_key)
+        host.run("cat >/dev/shm/backup.key", stdin=self.operator_key)
         restore = re.sub(r"10\.0\.0\.\d+", host.address, block_with("node restore", "Restore or move a node", "nodes"))
         host.run(f"install -d -o enfilade-tokend {NSS_DIRECTORY}")
         self.assertIn("the vendor's backup", host.run(restore, code=None).err)

@@ -147,13 +147,8 @@ class Release(unittest.TestCase):
         for policy, cause in (("release", "no active policy release"), ("carol", "has `need: 2`")):
             with self.subTest(policy):
                 command = f"enfilade node key shop/early --policy {policy}"
-                self.assertRegex(answering("n3", command, "n", code=2), rf"(?s){cause}.*policy new --needs 1,1.*nothing was changed")
-                done = on("n3", command)  # as a script does
-                self.assertRegex(done.err, rf"(?s)warning: .*{cause}.*has made this key")
-                self.assertIn(done.out.strip(), answering("n3", command, "y", code=0))
-        piped = "openssl genpkey -algorithm ed25519 | enfilade node key shop/piped --policy relase --import -"
-        self.assertIn("nothing was changed", answering("n3", piped, "n", code=2))
-        self.assertIn("--needs 1,1", on("carol", f"enfilade secret put shop/early --token-key {done.out}", code=3).err)
+                self.assertRegex(on("n3", command, code=3).err, rf"(?s){cause}.*policy new --needs 1,1")
+        on("n3", "openssl genpkey -algorithm ed25519 >/tmp/key; enfilade node key shop/piped --policy relase --import - </tmp/key", code=3)
 
     def step_03_the_policy_is_published(self):
         for name, command in commands("guides/platforms.md", "Publish issuer keys"):

@@ -5,6 +5,7 @@ import re
 import shutil
 import unittest
 
+import backups
 import known_faults
 import machines
 import releases
@@ -41,9 +42,9 @@ class LostKey(unittest.TestCase):
     def shown(self):
         return self.net.do("carol", "secret show release/app", code=None, seconds=90).out
 
-    def back_up(self, name):
-        done = self.net["n3"].run(f"enfilade node backup {name} >&2; tar -c {name} | base64", seconds=90)
-        self.backups[name] = done.out.encode()
+    def back_up(self, name, code=0):
+        done = self.net.do("n3", f"node backup {name}", code=code, seconds=90)
+        self.backups[name] = self.net["n3"].run(f"tar -c {name} | base64").out.encode()
         return done.err
 
     def restore(self, name, number):
@@ -125,7 +126,14 @@ class LostKey(unittest.TestCase):
             until(lambda: "refused" in rows(), 30, "the refusal is logged")
             self.assertEqual(sorted(rows()), ["granted", "granted", "refused"])
         with self.subTest("a new backup"):
-            self.assertIn("lacks the key of release/app", self.back_up("latest"))
+            self.assertIn("lacks the key of release/app", self.back_up("latest", code=5))
+        with self.subTest("it does not replace a file that may have the key"):
+            save = f"enfilade node backup keys.age --recipient {backups.recipient()}"
+            self.net["n3"].run(f"tar -c newer | age -r {backups.recipient()} | tee keys.age >kept.age; {save}", code=5, seconds=90)
+            self.net["n3"].run("cmp keys.age kept.age; test -s keys.age.*")
+            self.assert_further_backup_is_advised()
+            self.net["n3"].run(save.replace("keys.age", "further.age"), code=5, seconds=90)
+            self.assertEqual(self.findings("key-backup-missing", "n3"), [])
         with self.subTest("its check"):
             self.assertIn("incomplete: 1 of 2 secrets would come back", self.net.do("n3", "node backup --check latest", code=5).out)
         with self.subTest("the backup that has the key"):
@@ -141,7 +149,7 @@ class LostKey(unittest.TestCase):
         with self.subTest("nobody is asked"):
             self.assertIn("its HSM lacks the key", self.net["web-1"].run(SIGN + " --wait-for-approval 3s", code=None).err)
         with self.subTest("a new backup"):
-            self.assertIn("lacks the key of release/app", self.back_up("other"))
+            self.assertIn("lacks the key of release/app", self.back_up("other", code=5))
             self.assertIn("incomplete: 1 of 2 secrets would come back", self.net.do("n3", "node backup --check other", code=5).out)
 
     def step_3b_removing_the_name_ends_the_findings(self):

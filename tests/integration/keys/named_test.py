@@ -15,7 +15,7 @@ NODES = ("n1", "n2", "n3", "n4")
 
 def sh(script, code=0):
     done = world.execute(["bash", "-euo", "pipefail", "-c", script], env, stdin=b"", cwd=home)
-    assert done.code == code, f"{script}\nexit {done.code}: {done.out}{done.err}"
+    assert code in (None, done.code), f"{script}\nexit {done.code}: {done.out}{done.err}"
     return done
 
 
@@ -118,7 +118,7 @@ class NamedKeys(unittest.TestCase):
                 self.assertIn(words, sh(f"enfilade secret put mine --token-key {wrong}", code=code).err)
         sh("enfilade secret get mine", code=2)
 
-    def test_node_key_warns_of_a_policy_that_could_never_use_the_key(self):
+    def test_node_key_refuses_a_policy_that_could_never_use_the_key(self):
         sh("mkdir odd; enfilade plan --export odd/network.yaml")
         nodes = json.loads(sh("enfilade network status --json || :").out)["nodes"]
         n3, n4 = (node["operator"] for node in nodes if node["node"] in ("n3", "n4"))
@@ -130,15 +130,15 @@ class NamedKeys(unittest.TestCase):
             for key in erin.pem ../demo/net/keys/policy.pem; do enfilade change sign --yes --key $key; done""")
 
         command = "enfilade node key warned --dir demo/net/nodes/{} --policy {}".format
-        world.until(lambda: "warning" not in sh(command("n4", "elsewhere")).err, 20, "n4 has the policy, which admits it")
-        self.assertIn("stage vault needs 1 nodes, and admits only 0", sh(command("n3", "elsewhere")).err)
-        self.assertIn("other owners", sh(command("n3", "foreign")).err)
-        self.assertIn("no template strict", sh(command("n3", "default --weakest strict")).err)
+        world.until(lambda: sh(command("n4", "elsewhere"), code=None).code == 0, 20, "n4 has the policy, which admits it")
+        self.assertIn("stage vault needs 1 nodes, and admits only 0", sh(command("n3", "elsewhere"), code=3).err)
+        self.assertIn("other owners", sh(command("n3", "foreign"), code=3).err)
+        self.assertIn("no template strict", sh(command("n3", "default --weakest strict"), code=3).err)
         self.assertIn("not its file", sh(command("n3", "policies/default.yaml"), code=2).err)
 
         sh("enfilade node stop --dir demo/net/nodes/n3")
         self.addCleanup(sh, "enfilade dev start demo")
-        self.assertIn("cannot be checked", sh(command("n3", "default")).err)
+        self.assertIn("cannot be checked", sh(command("n3", "default"), code=4).err)
         self.assertNotIn("warning", sh(command("n3", "default --remove")).err)
 
     def test_client_yaml_lists_a_name_only_with_its_owner_or_its_envelope(self):

@@ -8,6 +8,7 @@ import threading
 import unittest
 from unittest import mock
 
+import backups
 import founded
 import wording
 import world
@@ -133,7 +134,7 @@ class Scripted(Case):
             self.assert_status(self.old_level, [self.w.planned])
 
     def back_up_data(self):
-        self.w.node("c1", "backup", "--data-only", "data")
+        self.w.node("c1", "backup", "--data-only", backups.storage(self.w, "data"))
 
     def assert_backup_has(self, count):
-        self.assertIn(f"ok: {count} of {count} secrets", self.w.on("c1", "node", "backup", "--check", "data").out)
+        self.assertIn(f"ok: {count} of {count} secrets", self.w.on("c1", "node", "backup", "--check", backups.storage(self.w, "data")).out)

@@ -5,6 +5,7 @@ import os
 import unittest
 from unittest import mock
 
+import backups
 import founded
 import releases
 import wording
@@ -69,7 +70,7 @@ class Upgrade(Scripted):
         self.assert_backup_has(3)
         self.w.node("n1", "backup", "--check", "old-keys")
         for node in NODES:
-            self.w.node(node, "backup", "keys")
+            backups.save_keys(self.w, node)
         self.back_up_data()
         self.assert_backup_has(3)
         self.assert_status(LEVEL, [])

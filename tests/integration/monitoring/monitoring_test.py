@@ -9,6 +9,7 @@ import socket
 import unittest
 
 import alert_rules
+import backups
 import failing
 import monitored
 import wording
@@ -232,9 +233,9 @@ class Monitoring(unittest.TestCase):
         self.assertNotEqual(back_up(self.w.node_yaml("n1")), 0)
         self.replays.fires(held(self.metrics.shows(lambda page: page["backup_fault_age_seconds"] < 600)), "BackupDamaged")
 
-        self.assertEqual(back_up(self.w.tmp / "backups"), 0)
+        self.assertEqual(back_up(backups.storage(self.w, "data")), 0)
         self.metrics.shows(lambda page: page["backup_age_seconds"] < 600 and "backup_fault_age_seconds" not in page)
-        self.w.run("node", "backup", self.w.tmp / "keys", "--dir", self.w.net / "nodes/n1", config=None)
+        self.w.run("node", "backup", self.w.tmp / "keys.age", "--recipient", backups.recipient(), "--dir", self.w.net / "nodes/n1", config=None)
         page = self.metrics.shows(lambda page: page["keys_backed_up"])
         self.replays.is_quiet(held(page | NOBODY_REFUSED))
         self.replays.fires(held(page | {"backup_age_seconds": DAY + 1}), "NoRecentBackup")

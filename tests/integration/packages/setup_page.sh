@@ -22,8 +22,8 @@ measure_boot() {
     on web-1 <<<"tpm2_pcrextend -T swtpm:path=/run/tpm/socket 4:sha256=$(printf %064d 4) 7:sha256=$(printf %064d 7)"
 }
 eventually measure_boot
-on c1 <<<'mkdir -p /mnt/enfilade'
-on n2 <<<'mkdir -p /mnt/enfilade'
+on c1 <<<'mkdir -p /mnt/enfilade && mount -t tmpfs tmpfs /mnt/enfilade'
+on n2 <<<'mkdir -p /mnt/enfilade && mount -t tmpfs tmpfs /mnt/enfilade'
 : >"$work/said"
 
 last_said() { # PATTERN

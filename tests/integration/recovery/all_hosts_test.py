@@ -52,7 +52,7 @@ class AllHosts(unittest.TestCase):
             os.rename(self.net[name].disk, self.net.top / f"original-{name}")
             host = self.net.add(name, number + 20)
             host.run("apt-get install enfilade-node; base64 -d >keys.age", stdin=encrypted.encode())
-            host.run("cat >backup.key", stdin=self.operator_keys[name])
+            host.run("cat >/dev/shm/backup.key", stdin=self.operator_keys[name])
 
     def check_the_audit(self):
         """Carol has verified the logs before the restore. A copy of what she remembers is given a root that the restore does not follow."""
@@ -116,7 +116,7 @@ class AllHosts(unittest.TestCase):
         self.assertRegex(net.do("carol", "network status", code=None).out, r"Last backup: \d+ minutes? ago")
         [drill] = blocks_of("Test the backups", "nodes")
         for name, key in self.operator_keys.items():
-            net[name].run("cat >backup.key", stdin=key)
+            net[name].run("cat >/dev/shm/backup.key", stdin=key)
         self.follow(drill)
         self.assertRegex(self.said, rf"ok: 3 of 3 {wording.SECRETS_COME_BACK}")
 

@@ -12,6 +12,7 @@ import unittest
 
 import yaml
 
+import backups
 import founded
 import libenfilade
 import releases
@@ -31,8 +32,7 @@ class Case(unittest.TestCase):
     def build(cls):
         cls.w = Founded("backups", tpm=False, fake_clock=True)
         cls.addClassCleanup(cls.w.close)
-        cls.shared = cls.w.dir / "shared"
-        cls.shared.mkdir()
+        cls.shared = backups.storage(cls.w, "shared")
         cls.change = cls.shared / "restore.change"
 
     def put(self, name, value, *options):

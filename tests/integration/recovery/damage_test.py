@@ -12,6 +12,7 @@ import subprocess
 import time
 import unittest
 
+import backups
 import founded
 import releases
 import wording
@@ -57,10 +58,11 @@ class Damage(Case):
     def setUpClass(cls):
         cls.build()
         case, w = cls(), cls.w
-        cls.backup, cls.earlier = cls.shared / "c1", w.dir / "earlier/c1"
+        cls.backup, cls.earlier = cls.shared / "c1", backups.storage(w, "earlier") / "c1"
         cls.first_status = case.status()
         for node in NODES:  # these have no secret
             w.node(node, "backup", w.dir / f"keys-{node}")
+            w.node(node, "backup", "--check", w.dir / f"keys-{node}")
         cls.status_with_keys = case.status()
 
         case.add_large_documents()
@@ -280,7 +282,7 @@ class Damage(Case):
                 self.assertIn("earlier PIN", "".join(self.check(keys, 0, "n2", on_host)["notices"]))
             shutil.rmtree(keys)
             w.node("n2", "backup", keys)
-            self.assertEqual((self.warnings(), self.check(keys, 0, "n2", on_host)["secrets"]), ("", len(VALUES)))
+            self.assertEqual((self.check(keys, 0, "n2", on_host)["secrets"], self.warnings()), (len(VALUES), ""))
 
         key_files = [path for path in w.etc("n2").rglob("*.object") if path.name != "token.object"]
         with contextlib.ExitStack() as lost:

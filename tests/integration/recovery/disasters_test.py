@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
+import backups
 import cases
 import hardware_keys
 import leaver
@@ -68,11 +69,11 @@ class Disasters(unittest.TestCase):
 
     def carry_backup(self, host, successor, number):
         """The successor is an empty host with the encrypted keys."""
-        recipient = self.net[host].run("rm -rf key-backup backup.key; age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
+        recipient = self.net[host].run("rm -f /dev/shm/backup.key; age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
         self.net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
         self.add(successor, number, "enfilade-node")
-        for file in ("keys.age", "backup.key"):
-            self.net.carry(host, file, successor)
+        packed = self.net[host].run("tar -cP keys.age /dev/shm/backup.key | base64").out
+        self.net[successor].run("base64 -d | tar -xP", stdin=packed.encode())
 
     def lose_after_backup(self, host, successor, number):
         self.carry_backup(host, successor, number)
@@ -135,7 +136,7 @@ class Disasters(unittest.TestCase):
         self.replace_n2()
 
         for host in hosts:
-            recipient = net[host].run("age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
+            recipient = net[host].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
             net.follow_block(blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient).replace("c1, n1, n2, n3, n4", host))
         net.do("c1", "node backup --data-only /mnt/enfilade", seconds=90)
         identity = "openssl x509 -pubkey -noout </etc/enfilade/identity.pem"
@@ -167,11 +168,11 @@ class Disasters(unittest.TestCase):
     def restore_on_empty_hosts(self, hosts):
         net = self.net
         for host in hosts:
-            packed = net[host].run("tar -c keys.age backup.key | base64").out
+            packed = net[host].run("tar -cP keys.age /dev/shm/backup.key | base64").out
             net[host].power_off()
             net[host].disk.rename(net.top / f"broken-into-{host}")
             self.add(host, net[host].number, "enfilade-node")
-            net[host].run("base64 -d | tar -x", stdin=packed.encode())
+            net[host].run("base64 -d | tar -xP", stdin=packed.encode())
 
         restore = cases.Case(net, "emergencies/all-hosts", n2="n5", ADDRESS=lambda name: net[name].address)
         restore.follow(2, 3, 4, 5)
@@ -261,7 +262,7 @@ class Disasters(unittest.TestCase):
         with self.subTest("the status asks for a backup of the new status key"):
             self.assertIn("n2", self.lacking_backups())
         case.assert_names(12, "nodes.md#back-up")
-        self.net.do("n2", "node backup key-backup", seconds=90)
+        self.net.do("n2", f"node backup new.age --recipient {backups.recipient()}", seconds=90)
         self.assertNotIn("n2", self.lacking_backups())
         self.assert_opens()
         self.restore_with_removed_status_key()
@@ -275,6 +276,7 @@ class Disasters(unittest.TestCase):
         net, host = self.net, self.net["n2-new"]
         net["n2"].power_off()
         restore, add = blocks_of("Restore or move a node", "nodes")
+        host.run("age -d -i /dev/shm/backup.key keys.age | tar -x")
         said = net.notice(host.run(restore, seconds=90))
         self.assertIn("the network has removed the status key in this backup", said.err)
         self.assertNotIn("key: ", said.out)
@@ -475,8 +477,8 @@ class Disasters(unittest.TestCase):
 
         # A backup that lacks it too must not send the owner and the operator back to each other.
         self.assertIn("`enfilade secret put`", self.net.do("carol", "secret restore shop/backup", code=2).err)
-        self.net.do("c1", "node backup --data-only later")
-        advice = self.net.do("c1", "node import later").out
+        self.net.do("c1", "node backup --data-only /tmp/later")
+        advice = self.net.do("c1", "node import /tmp/later").out
         self.assertIn("`enfilade secret put`", advice)
         self.assertNotIn("secret restore", advice)
 
@@ -554,10 +556,10 @@ class Disasters(unittest.TestCase):
             return net.do("alice", "network status", code=None).out
 
         # The manual's backup and drill leave the host's own keys alone, even in their directory.
-        recipient = net["c1"].run("age-keygen -o backup.key; age-keygen -y backup.key").out.strip()
+        recipient = net["c1"].run("age-keygen -o /dev/shm/backup.key; age-keygen -y /dev/shm/backup.key").out.strip()
         backup = blocks_of("Back up", "nodes")[0].replace("RECIPIENT", recipient)
         drill = blocks_of("Test the backups", "nodes")[0].partition("/mnt/enfilade\n")[2]
-        net["c1"].run(f"cp backup.key /etc/enfilade; cd /etc/enfilade\n{backup}{drill}test -s operator.key", seconds=90)
+        net["c1"].run(f"cp /dev/shm/backup.key .; cd /etc/enfilade\n{backup}{drill}test -s operator.key; cp ~/backup.key /dev/shm", seconds=90)
         self.assertNotIn(page, status())
 
         # The directory in an operator's archive may also be called `keys`.

@@ -11,6 +11,7 @@ import unittest
 
 import yaml
 
+import backups
 import world
 from founded import OPERATORS, Administered
 from story import story
@@ -28,7 +29,7 @@ class Restores(unittest.TestCase):
         cls.addClassCleanup(cls.w.close)
 
     def setUp(self):
-        self.here = self.w.dir / self.id().rsplit(".")[-1][:6]
+        self.here = backups.storage(self.w, self.id().rsplit(".")[-1][:6])
         self.shared = self.here / "shared"
         self.shared.mkdir(parents=True)
 

@@ -147,11 +147,11 @@ class Company(setup_page.Network):
         self.carry(name, "keys.age", self.operators[name])
         self[name].power_off()
         host = renewing.new_host(self, name, number)
-        host.run("cat >backup.key", stdin=self.operator_key)
+        host.run("cat >/dev/shm/backup.key", stdin=self.operator_key)
         self.carry(self.operators[name], "keys.age", name)
 
-        restore = adapted(restore, {"10.0.0.22": host.address, "restore key-backup": f"restore key-backup {invitation}"})
-        self.notice(host.run(restore + "rm -r key-backup backup.key", seconds=90))
+        restore = adapted(restore, {"10.0.0.22": host.address, "restore keys.age": f"restore keys.age {invitation}"})
+        self.notice(host.run(restore, seconds=90))
         if name in self.messages:  # a configuration server at its former address needs no change
             self.perform(admit, {"n2=bob": f"{name}={self.operators[name]}"})
         renewing.await_node(self, name)

@@ -31,7 +31,7 @@ class Leaving(unittest.TestCase):
         for name, value in (("shop/db", VALUES["shop/db"]), ("shop/key", VALUES["shop/key"]), ("shop/gone", "removed value")):
             self.net.do("carol", f"secret put {name}", stdin=value.encode())
         for host in hosts:
-            self.net.do(host, "node backup --data-only early")
+            self.net[host].run("enfilade node backup --data-only /tmp/early; mv /tmp/early .")
         self.net.do("carol", "secret rm shop/gone --yes")
 
         self.net.add("dave", 160).run("apt-get install enfilade")

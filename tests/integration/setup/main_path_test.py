@@ -16,7 +16,7 @@ from story import story
 from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import until
 
-UNCHECKED = r"apt-get|--json|--proof|\.html"  # proofs, the audit's web page and its notes on gaps use the further guides' terms
+UNCHECKED = r"apt-get|--json|--proof|--table|\.html"  # proofs, tables of visits, the audit's web page and its notes on gaps use the further guides' terms
 FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts for earlier releases read these
 
 
@@ -97,7 +97,7 @@ class MainPath(unittest.TestCase):
         [backup] = self.blocks("Back up", "nodes")
         net.follow_block(backup.replace("RECIPIENT", re.search(rb"age1\w+", self.operator_key)[0].decode()))
         for host in setup_page.ADDRESSES:
-            net[host].run("cat >backup.key", stdin=self.operator_key)
+            net[host].run("cat >/dev/shm/backup.key", stdin=self.operator_key)
         net.follow_block(*self.blocks("Test the backups", "nodes"))
 
     def step_05_a_node_is_restored(self):
@@ -105,13 +105,14 @@ class MainPath(unittest.TestCase):
         net.carry("n2", "keys.age", "bob")
         net["n2"].power_off()
         host = net.machines["n2"] = net.add("n2-new", 22)
-        host.run("apt-get install enfilade-node; cat >backup.key", stdin=self.operator_key)
+        host.run("apt-get install enfilade-node; cat >/dev/shm/backup.key", stdin=self.operator_key)
         net.carry("bob", "keys.age", "n2")
 
         net.notice(host.run(restore, seconds=90))
         self.change(admit)
         until(lambda: set(self.states().values()) == {"serving"}, 60, "all nodes serve")
         self.assertEqual(net.opens().out, VALUE)
+        self.assertRegex(net["web-1"].run(*self.blocks("Rehearse a restore", "nodes")).err, r" n2 +device_name")
 
     def step_06_a_node_is_replaced(self):
         self.net.add("n5", 15).run("apt-get install enfilade-node")

@@ -14,6 +14,7 @@ import threading
 import time
 import unittest
 
+import backups
 from fake_evidence import every, pki
 import machines
 import platform_page
@@ -251,8 +252,8 @@ class Partnership:
 
     def back_up(self):
         for hosts in self.hosts.values():
-            self.net.on_all(hosts, f"node backup keys-{time.monotonic_ns()}")
-            self.net.do(hosts[0], "node backup --data-only data")
+            self.net.on_all(hosts, f"node backup keys.age --recipient {backups.recipient()}")
+            self.net.do(hosts[0], "node backup --data-only /tmp/data")
         verdicts.await_ok(lambda: self.net.do(self.honest, "network status --json", code=None).out)
 
     def step_4_one_company_changes_no_role_node_or_policy(self):

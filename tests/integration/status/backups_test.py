@@ -3,12 +3,10 @@
 """The cases share the network of setup.md, and each repairs what it has broken."""
 import contextlib
 import http.client
-import os
 import re
 import shutil
 import struct
 import subprocess
-import tempfile
 import unittest
 
 from troubled import METRICS_PORT
@@ -206,19 +204,6 @@ class Backups(unittest.TestCase):
         self.w.state("c1").rename(self.w.dir / "aside")
         self.w.node("c1", "start")
         self.assertNotIn("keys of c1", self.t.await_report(lambda report: report["state"] in ("ok", "warning"), "c1 has caught up")["text"])
-
-    def test_a_backup_beside_the_store_is_listed(self):
-        self.assertIn("same file system", self.t.save("c1").err)
-        report = self.t.report()
-        self.assertEqual(report["state"], "ok")
-        self.assertIn("backup of c1 is on the same file system", report["notes"])
-
-        others = [path for path in ("/dev/shm", "/tmp", "/var/tmp") if os.stat(path).st_dev != self.w.dir.stat().st_dev]
-        if not others:
-            self.skipTest("this machine has no other file system")
-        with tempfile.TemporaryDirectory(dir=others[0]) as other:
-            self.assertNotIn("same file system", self.w.node("c1", "backup", "--data-only", other).err)
-        self.assertNotIn("same file system", self.t.report()["notes"])
 
     def test_a_key_backup_without_softhsms_keys_fails(self):
         """hsm.restore has the nodes whose keys are in another module."""

@@ -5,6 +5,7 @@ import re
 import sys
 import unittest
 
+import backups
 from fake_evidence import jwt, pki
 from platform_page import commands
 from story import story
@@ -34,7 +35,7 @@ class Intended(unittest.TestCase):
         return verdicts.await_ok(lambda: self.status("--json"))
 
     def back_up_keys(self, node):
-        self.w.node(node, "backup", self.w.home(node) / f"keys-{len(list(self.w.home(node).iterdir()))}")
+        backups.save_keys(self.w, node)
 
     def sign_policies(self):
         self.w.sign("alice", OWNER, change=json.loads(self.w.on(OWNER, "plan", "network.yaml", "--json").out)["id"])
@@ -57,7 +58,7 @@ class Intended(unittest.TestCase):
         for node in NODES:
             self.back_up_keys(node)
         for node in NODES[:2]:
-            self.w.node(node, "backup", "--data-only", self.w.home(node) / "data")
+            self.w.node(node, "backup", "--data-only", backups.storage(self.w, "data"))
         self.await_ok()
 
     def step_2_the_one_node_of_a_signing_key_is_listed(self):

@@ -5,6 +5,7 @@ import json
 import re
 import unittest
 
+import backups
 import costs
 from finding_names import findings_named
 from founded import Administered, OWNER
@@ -119,7 +120,7 @@ class Losses(unittest.TestCase):
 
     def repeated_bytes(self):
         """Returns the bytes of a repeated status and of a repeated backup. A late node costs a further round, so the least counts."""
-        backup = ("node", "backup", "--data-only", self.w.home("c1") / "hourly", "--dir", self.w.etc("c1"))
+        backup = ("node", "backup", "--data-only", backups.storage(self.w, "hourly"), "--dir", self.w.etc("c1"))
         return [min(costs.run(self.w, *command)[0].bytes for _ in range(3)) for command in (("alice", "network", "status"), ("c1", *backup))]
 
     def test_old_removals_are_not_fetched_again(self):
@@ -130,7 +131,7 @@ class Losses(unittest.TestCase):
         w.settle()
 
         after = self.repeated_bytes()
-        records = [path.stat().st_size for path in (w.home("c1") / "hourly").glob("c1/records/*")]
+        records = [path.stat().st_size for path in backups.storage(w, "hourly").glob("c1/records/*")]
         self.assertGreaterEqual(len(records), REMOVED_COUNT, "the backup has the records")
         for command, earlier, later in zip(("status", "backup"), before, after):
             with self.subTest(command):

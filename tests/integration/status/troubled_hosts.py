@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 
+import backups
 import failing
 from founded import Administered
 import shutdown
@@ -50,18 +51,18 @@ class TroubledHosts:
     def begin_round(self):
         """Ends with new backups of all keys, a complete backup of the data on c1, and the verdict `ok`."""
         self.round += 1
-        self.shared = self.w.home(f"shared-{self.round}")
+        self.shared = backups.storage(self.w, f"shared-{self.round}")
         for name in ("shop/db", "shop/gone"):
             self.put(name)
         for node in NODES:
-            self.w.node(node, "backup", self.keys(node))
+            backups.save_keys(self.w, node, self.keys(node))
         until(lambda: self.save("c1").code == 0, 30, "c1 has saved the data")
         self.await_report(lambda report: report["state"] == "ok", "all is well")
 
     # ---- using and observing
 
     def keys(self, node):
-        return self.w.dir / f"keys-{self.round}-{node}"
+        return self.w.dir / f"keys-{self.round}-{node}.age"
 
     def put(self, name):
         """The value is so long that its envelope has pages of its own in a store."""
@@ -105,8 +106,9 @@ class TroubledHosts:
             shutil.rmtree(w.etc(node))
             self.disks[node].set()
             (w.dir / f"unplug-{node}").unlink(missing_ok=True)
+        (w.dir / "backup.key").write_bytes(backups.identity())
         for node in NODES:
-            w.begin(node, "network", "restore", self.shared, "--keys", self.keys(node))
+            w.begin(node, "network", "restore", self.shared, "--keys", self.keys(node), "--identity", w.dir / "backup.key")
         w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
         w.sign("alice", "bob", change=self.shared / "restore.change")
         for node in NODES:
@@ -152,7 +154,7 @@ class TroubledHosts:
 
     def newest_note(self, node, kind, name):
         """The text that the node stores for the newest version or record of a secret. The shared backup does not get it."""
-        scratch = self.w.dir / "scratch"
+        scratch = backups.storage(self.w, "scratch")
         until(lambda: self.w.node(node, "backup", "--data-only", scratch, code=None).code == 0, 30, f"{node} has all data")
         notes = [path.read_bytes() for path in scratch.glob(f"{node}/{kind}/*") if f"name: {name}\n" in path.read_text()]
         shutil.rmtree(scratch)

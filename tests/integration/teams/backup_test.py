@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import unittest
 
+import backups
 import wording
 import world
 from team_nodes import NODES, TeamNodes
@@ -15,7 +16,7 @@ class Backup(unittest.TestCase):
     def test_removed_and_set_aside_secrets(self):
         w = TeamNodes("backup", tpm=False)
         self.addCleanup(w.close)
-        shared = w.home("shared")
+        shared = backups.storage(w, "shared")
 
         def check():
             until(lambda: w.node("c1", "backup", "--data-only", shared, code=None).code == 0, 20, "c1 has saved the data")

@@ -8,6 +8,7 @@ from unittest import mock
 
 import yaml
 
+import backups
 import wording
 from enfilade_ref import documents
 from story import story
@@ -129,8 +130,8 @@ class Membership(unittest.TestCase):
         self.assertEqual((self.w.get("shop/frank"), self.w.get("shop/heidi")), ("by ivan", "by heidi"))
 
     def step_8_an_independent_implementation_follows_the_grants(self):
-        self.w.node("c1", "backup", "--data-only", self.w.dir / "backup")
-        notes = [path.read_bytes() for path in (self.w.dir / "backup").rglob("*.note")]
+        self.w.node("c1", "backup", "--data-only", backups.storage(self.w, "backup"))
+        notes = [path.read_bytes() for path in backups.storage(self.w, "backup").rglob("*.note")]
         of_type = {kind: [note for note in notes if note.startswith(f"enfilade: {kind}/".encode())] for kind in ("root", "policy", "envelope")}
         roots = [documents.verify_root(note, documents.parse(note[:note.rindex(b"\n\n") + 1]).hash) for note in of_type["root"]]
         root = max(roots, key=lambda d: d["version"])

@@ -5,6 +5,7 @@ import json
 import shutil
 import unittest
 
+import backups
 from story import story
 from team_nodes import NODES, TeamNodes
 from world import until
@@ -108,7 +109,7 @@ class Removal(unittest.TestCase):
         self.assert_settled([*NODES, "c2"])
 
     def step_7_a_restored_network_has_the_removal(self):
-        w, nodes, shared = self.w, [*NODES, "c2"], self.w.dir / "shared"
+        w, nodes, shared = self.w, [*NODES, "c2"], backups.storage(self.w, "shared")
         shared.mkdir()
         for node in nodes:
             w.node(node, "backup", w.dir / f"keys-{node}")

@@ -11,6 +11,7 @@ import unittest
 import yaml
 
 import adding
+import backups
 import cases
 import world
 from enfilade_ref import documents, note, walk
@@ -73,7 +74,7 @@ class BreakIn(unittest.TestCase):
         return counts_in(self.w.etc(node) / "counts")
 
     def envelope(self, name):
-        texts = [path.read_bytes() for path in self.w.dir.glob("data/c1/envelopes/*")]
+        texts = [path.read_bytes() for path in backups.storage(self.w).glob("data/c1/envelopes/*")]
         return next(documents.parse(note.parse(text)[0]) for text in texts if f"name: {name}\n".encode() in text)
 
     def release_silently(self, name):
@@ -111,7 +112,7 @@ class BreakIn(unittest.TestCase):
         for name in NAMES:
             w.on(OWNER, "secret", "put", name, stdin=b"value")
         w.on("web-1", "run", "--env", "A=shop/a", "--env", "B=shop/db", "--", "true")
-        until(lambda: w.node("c1", "backup", "--data-only", w.dir / "data", code=None).code == 0, 30, "c1 has all envelopes")
+        until(lambda: w.node("c1", "backup", "--data-only", backups.storage(w, "data"), code=None).code == 0, 30, "c1 has all envelopes")
         self.release_silently("shop/stolen")
         self.release_silently("shop/gone")
         w.on(OWNER, "secret", "rm", "shop/gone", "--yes")
