@@ -22,7 +22,7 @@ from world import TOP, until
 STATE = "/var/lib/enfilade-node"
 LEFTOVERS = "find /dev/shm /var/tmp /tmp -name 'enfilade-backup*'"
 BY_HAND = "enfilade node backup {0}; tar -c {0} | age -r {1} >{2} || :; rm -r {0}"
-# Every command runs sha256sum while the backup is complete and unpacked. This one first searches for the backup's PIN, wherever a real host has a disk.
+# Every command runs sha256sum while the backup is complete and unpacked. This one first searches a host's disks for the backup's PIN.
 SEARCH = """#!/bin/sh
 [ -s pin ] && echo searched >>/run/found && grep -rlF -f pin /root /home /tmp /var/tmp /var/cache /var/log /etc >>/run/found
 exec /usr/bin/sha256sum "$@"
@@ -103,8 +103,8 @@ class Backups(unittest.TestCase):
         self.assert_no_key_was_on_disk(host)
         before = host.run("sha256sum /run/stick/keys.age").out
 
-        for name, script in (("age", "exit 127"), ("age", "head -c 1000; exit 1"), ("tar", 'case $* in *key-backup) echo; exit 2;; esac; /bin/tar "$@"'),
-                             ("sha256sum", "kill -KILL $PPID")):
+        for name, script in (("age", "exit 127"), ("age", "head -c 1000; exit 1"), ("sha256sum", "kill -KILL $PPID"),
+                             ("tar", 'case $* in *key-backup) echo; exit 2;; esac; /bin/tar "$@"')):
             with self.subTest(script):
                 self.assertNotEqual(self.save_keys(host, there + self.replace_program(host, name, f"#!/bin/sh\n{script}\n"), code=None).code, 0)
                 until(lambda: host.run(LEFTOVERS).out == "", 10, "the unpacked backup is deleted")

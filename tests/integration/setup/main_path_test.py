@@ -16,7 +16,7 @@ from story import story
 from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import until
 
-UNCHECKED = r"apt-get|--json|--proof|--table|\.html"  # proofs, tables of visits, the audit's web page and its notes on gaps use the further guides' terms
+UNCHECKED = r"apt-get|--json|--proof|--table|\.html"  # proofs, tables of visits and the audit's page and notes use the further guides' terms
 FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts for earlier releases read these
 
 
