@@ -142,19 +142,6 @@ bool terminal_declines(const char *question)
     return declines(STDIN_FILENO, question);
 }
 
-bool terminal_declines_with_data(const char *question)
-{
-    const int fd = terminal_has_input() ? -1 : open("/dev/tty", O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return terminal_declines(question);
-
-    /* The program that writes the data may first ask for a passphrase on the same terminal. */
-    (void)poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, -1);
-    const bool has_declined = declines(fd, question);
-    (void)close(fd);
-    return has_declined;
-}
-
 static void on_interrupt(int number)
 {
     (void)number;

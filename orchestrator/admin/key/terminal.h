@@ -18,8 +18,6 @@ bool terminal_confirm(const char *question); /* Returns true if the answer is "y
 bool terminal_confirm_within(const char *question, int wait_ms);
 /* Asks on stderr, because stdout may be JSON. Returns true if there is a terminal and the answer is not yes. */
 bool terminal_declines(const char *question);
-/* The same for a command that reads data from stdin. It takes the answer from the controlling terminal. */
-bool terminal_declines_with_data(const char *question);
 /* Shows `question`, `subject` and a colon on the controlling terminal, and reads a PIN or passphrase without echo.
  * Errors: ERR_USAGE if there is no terminal, no input or more than one line, ERR_NOMEM. */
 MUST_CHECK int terminal_secret(const char *question, const char *subject, struct secret **ret);
