@@ -80,7 +80,7 @@ WITH_KEY = {
 
 # They run as root on each of the leaver's nodes.
 ON_HOST = {
-    "node backup": ["keys", "--data-only data"],
+    "node backup": ["keys", "--data-only /tmp/data"],
     "node import": ["/root/early --allow-incomplete"],
     "collateral import": ["/etc/enfilade/node.yaml"],
     "node consent": ["--replace n4 --successor n5=$(printf %064d 1)"],

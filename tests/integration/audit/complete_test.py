@@ -9,6 +9,7 @@ import subprocess
 import time
 import unittest
 
+import backups
 import control_proxy
 import copies
 import world
@@ -248,7 +249,7 @@ class Complete(unittest.TestCase):
         self.assertEqual([(walk["outcome"], nodes_of(walk)) for walk in self.walks("shop/db")], [("granted", [first])])
 
     def restore(self):
-        w, shared = self.w, self.w.home("shared")
+        w, shared = self.w, backups.storage(self.w, "shared")
         for node in OPERATORS:
             w.node(node, "backup", w.dir / f"keys-{node}")
         w.node("n1", "backup", "--data-only", shared)
