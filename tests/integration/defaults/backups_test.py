@@ -120,6 +120,18 @@ class Backups(unittest.TestCase):
             host.run(f"enfilade node backup backup.key --recipient {backups.recipient()}", code=2)
             self.assertEqual(host.run("cat backup.key").out.encode(), backups.identity())
 
+    def test_another_nodes_file_is_kept(self):
+        """One USB stick goes from host to host."""
+        first, second = self.net["c1"], self.net["n4"]
+        self.save_keys(first, "mkdir stick; cd stick\n")
+        self.net.carry("c1", "stick", "n4")
+        for _ in range(2):
+            self.save_keys(second, "cd stick\n")
+
+        second.run(f"cat >{KEY_PATH}", stdin=backups.identity())
+        names = second.run(f"for file in stick/*; do age -d -i {KEY_PATH} $file | tar -xO key-backup/node.yaml | grep ^name:; done; rm {KEY_PATH}")
+        self.assertEqual(names.out, "name: n4\nname: c1\n")
+
     def test_data_beside_the_store_does_not_count(self):
         net, host = self.net, self.net["c1"]
         host.run("mkdir /var/lib/unmounted; mount --bind /var/lib/unmounted /mnt/enfilade")

@@ -359,17 +359,25 @@ static int backup_to_file(struct host *h, struct bytes places, const char *to, s
 
     /* The earlier file may have the only copy of what this one lacks. Whoever collects that file does not get this one,
      * so status does not count it. */
+    char beside[PATH_MAX + 32];
+    (void)snprintf(beside, sizeof(beside), "%s.%" PRIu64, to, now_ms());
     if (missing.code != 0 && path_is_file(to)) {
-        char beside[PATH_MAX + 32];
-        (void)snprintf(beside, sizeof(beside), "%s.%" PRIu64, to, now_ms());
-        TRY(backup_file_write(&file, &h->command->recipients, beside, err));
+        TRY(backup_file_write(&file, &h->command->recipients, beside, NULL, err));
         const int rc = report_keys(h, beside, &missing, NULL, err);
         return err_wrap(err, rc, "%s was not replaced, so status counts no new backup until you name a new file", to);
     }
 
-    TRY(backup_file_write(&file, &h->command->recipients, to, err));
+    /* Every node's file is called keys.age in the manual, and one operator may take two to the same USB stick. */
+    struct description next = {"keep the file off this host"};
+    const bool is_foreign = backup_marks_is_foreign(h, to);
+    if (is_foreign)
+        description_add(&next, ". ", "The file that had this name may be another node's backup, so it is kept as %s",
+                        beside);
+
+    TRY(backup_file_write(&file, &h->command->recipients, to, is_foreign ? beside : NULL, err));
+    backup_marks_set_file(h, to);
     backup_marks_set_keys(h, file.directory.text, places);
-    return report_keys(h, to, &missing, "keep the file off this host", err);
+    return report_keys(h, to, &missing, next.text, err);
 }
 
 static int backup_run(struct host *h, struct err *err)
@@ -498,7 +506,8 @@ const struct command command_node_backup = {
         "tokend.yaml says.\n\n"
         "With --recipient, FILE is a tar archive that age has encrypted. Meanwhile the keys are in /dev/shm, and the "
         "data is in $TMPDIR or /var/tmp. A backup that lacks data or a signing key ends with an error. It is still "
-        "written, but beside an earlier FILE and not over it.\n\n"
+        "written, but beside an earlier FILE and not over it. An earlier FILE that this node has not written is "
+        "renamed.\n\n"
         "Without --recipient, the backup is a new directory that is not encrypted, for other tools of encryption. "
         "Status counts it only once --check has passed on it.\n\n"
         "The backup has the host's status key, if there is one. It lacks systemd drop-ins, and the module, settings "

@@ -127,6 +127,8 @@ static bool may_replace(const char *path)
 
 int backup_file_create(struct backup_file *f, const char *path, struct err *err)
 {
+    if (str_equal(path, "-"))
+        return err_set(err, ERR_USAGE, "the backup cannot go to standard output: name a file");
     if (!may_replace(path))
         return err_set(err, ERR_USAGE, "%s exists, and is not a file that age has written: name another file", path);
     return make_directories(f, err);
@@ -145,7 +147,8 @@ static int encrypt_to(const struct backup_file *f, const struct cli_list *recipi
     return user_run_reading(USER_SELF, &tar, run_on_pipe, &age, err);
 }
 
-int backup_file_write(const struct backup_file *f, const struct cli_list *recipients, const char *path, struct err *err)
+int backup_file_write(const struct backup_file *f, const struct cli_list *recipients, const char *path,
+                      const char *keep_as, struct err *err)
 {
     char part[PATH_MAX + 16];
     (void)snprintf(part, sizeof(part), "%s.part-XXXXXX", path);
@@ -156,7 +159,7 @@ int backup_file_write(const struct backup_file *f, const struct cli_list *recipi
     int rc = encrypt_to(f, recipients, fd, err);
     if (rc != 0)
         rc = err_wrap(err, rc, "%s was not written", path);
-    else if (fsync(fd) != 0 || rename(part, path) != 0)
+    else if (fsync(fd) != 0 || (keep_as != NULL && rename(path, keep_as) != 0) || rename(part, path) != 0)
         rc = file_fault(path, errno, "written", err);
 
     (void)close(fd);

@@ -19,9 +19,10 @@ struct backup_file {       /* Zero it first, and call backup_file_close also aft
 
 /* Makes a directory that has only an empty `data`. ERR_USAGE if `path` is something that no backup may replace. */
 MUST_CHECK int backup_file_create(struct backup_file *f, const char *path, struct err *err);
-/* Encrypts the directory. `path` is replaced only once the new file is complete, and on the disk. */
+/* Encrypts the directory. `path` is replaced only once the new file is complete, and on the disk. The earlier
+ * file then gets the name keep_as, unless that is NULL. */
 MUST_CHECK int backup_file_write(const struct backup_file *f, const struct cli_list *recipients, const char *path,
-                                 struct err *err);
+                                 const char *keep_as, struct err *err);
 /* Decrypts `path` if it is a file. Otherwise it becomes f->directory itself. `identity` is a file of age, "-" or NULL.
  * ERR_USAGE without an identity, ERR_INTEGRITY if that does not lead to a finished backup. */
 MUST_CHECK int backup_file_open(struct backup_file *f, const char *path, const char *identity, struct err *err);

@@ -8,7 +8,13 @@
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/data_save.h"
+#include <fcntl.h>
 #include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define FILE_MARK "key-backup-" /* and a hash */
+#define FILE_MARK_MAX (sizeof(FILE_MARK) + (size_t)2 * HASH_LEN)
 
 static void write_mark(const struct host *h, const char *file, struct bytes text)
 {
@@ -44,6 +50,34 @@ void backup_marks_set_keys(const struct host *h, const char *backup, struct byte
     (void)snprintf(text, sizeof(text), "%.*s%s", PRINTF_BYTES(buf_view(&saved)),
                    backup_places_has(places, KEY_PLACE_HSM) ? vendor_lines : "");
     write_keys(h, bytes_str(text));
+}
+
+/* Returns false if the file is missing or empty. The header of age is different in every file. */
+static bool name_file_mark(const char *path, char ret[FILE_MARK_MAX])
+{
+    uint8_t header[256], hash[HASH_LEN];
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t len = read(fd, header, sizeof(header));
+    (void)close(fd);
+    if (len <= 0)
+        return false;
+
+    sha256(BYTES(header, (size_t)len), hash);
+    hex_encode(BYTES_OF(hash), stpcpy(ret, FILE_MARK));
+    return true;
+}
+
+bool backup_marks_is_foreign(const struct host *h, const char *path)
+{
+    char mark[FILE_MARK_MAX];
+    return name_file_mark(path, mark) && !path_exists(h->state.text, mark);
+}
+
+void backup_marks_set_file(const struct host *h, const char *path)
+{
+    char mark[FILE_MARK_MAX];
+    if (name_file_mark(path, mark))
+        write_mark(h, mark, BYTES_NONE);
 }
 
 void backup_marks_clear_keys(const struct host *h)

@@ -8,6 +8,9 @@
 
 /* The keys in the directory `backup` count as saved. `places` are its keys' places (backup_places.h). */
 void backup_marks_set_keys(const struct host *h, const char *backup, struct bytes places);
+/* An encrypted file does not show whose backup it is, so the node remembers each file that it has written. */
+void backup_marks_set_file(const struct host *h, const char *path);
+bool backup_marks_is_foreign(const struct host *h, const char *path); /* false if it is missing or empty */
 /* No backup has the present keys or PIN. */
 void backup_marks_clear_keys(const struct host *h);
 /* A backup of the data has run on other storage. With has_fault, it lacks something. */
