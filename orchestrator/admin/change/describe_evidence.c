@@ -52,15 +52,17 @@ static bool needs_evidence(const struct document *policy, const char *workload)
     return access_workloads_match(&policy->policy, &d, NULL) != MATCH_ADMITTED;
 }
 
-/* The policy has checked TPMs so far, or checks those of others, or the workload has a TPM or a chip to be checked. */
+/* The policy has checked TPMs so far, or checks those of others, or the workload has a TPM or a chip to be checked, or
+ * a first policy admits it as it enrols. */
 static bool could_be_checked(const struct compared *k, struct compared_policy *p, const char *workload)
 {
     struct device d;
     const struct document *before = p->version[BEFORE], *after = p->version[AFTER];
     if (precheck_asks_evidence(after, NULL) || (before != NULL && precheck_asks_evidence(before, NULL)))
         return true;
-    return devices_by_id(k->network[BEFORE].inventory, bytes_str(workload), &d, NULL) == 0 &&
-           (!bytes_is_zero(BYTES_OF(d.ak_hash)) || d.chip_id_len > 0);
+    if (devices_by_id(k->network[BEFORE].inventory, bytes_str(workload), &d, NULL) == 0)
+        return !bytes_is_zero(BYTES_OF(d.ak_hash)) || d.chip_id_len > 0;
+    return before == NULL && devices_by_id(k->network[AFTER].inventory, bytes_str(workload), &d, NULL) == 0;
 }
 
 static bool has_new_values(const json_t *was, const json_t *is)

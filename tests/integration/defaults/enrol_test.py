@@ -168,6 +168,16 @@ class Enrol(unittest.TestCase):
         self.assertTrue(self.opens("web-1", "shop/near"))
         self.assertFalse(self.opens(self.copy_of("web-1"), "shop/near"))
 
+    def test_a_policy_for_a_machine_that_is_still_to_come_checks_its_tpm(self):
+        w = self.w
+        w.on(OWNER, "policy", "new", "--defaults", "--name", "later", "--owners", "shop/", "--workloads", "later-1", code=2)
+        self.publish("later", "--workloads", "later-1", "--evidence", "none")
+
+        line = self.ask("later-1", w.invitation, "--tcti", w.tcti("later-1"))
+        self.assertEqual(self.add("later-1", line, "--workloads", "later-1", "--for", "policy/later").code, 0)
+        self.assertTrue(self.opens("later-1", "shop/later"))
+        self.assertFalse(self.opens(self.copy_of("later-1"), "shop/later"))
+
     def test_a_further_condition_keeps_the_workloads(self):
         self.new_team("pay-1", "pay/")
         self.publish("local", "--networks", "127.0.0.0/8")

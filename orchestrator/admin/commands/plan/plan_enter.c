@@ -235,12 +235,15 @@ static int replace_weaker(const struct newcomer *n, const json_t *source, struct
     json_auto_t *values = factor != NULL ? pcr_factors_values(factor) : json_incref(n->reported);
     const uint32_t pcrs = pcr_factors_bits(values);
     const bool has_tpm = factor != NULL || pcrs != 0;
-    if (!n->is_enrolled || !has_tpm || !access_workloads_passes_with_less(&draft->document->policy, &n->device, pcrs))
+
+    /* A policy that was written for a machine before its enrolment keeps the PCRs that its author has chosen. */
+    if (!has_tpm || !access_workloads_passes_with_less(&draft->document->policy, &n->device, n->is_enrolled ? pcrs : 0))
         return 0;
 
-    /* Without a request, a pattern is simply how this policy admits its workloads. */
+    /* Unless an enrolled workload asks for more, a pattern is simply how this policy admits its workloads. */
     json_auto_t *entries = policy_entries_list(draft->document);
-    if (n->reported == NULL && n->chosen[0] == '\0' && json_object_get(entries, n->device.id) == NULL)
+    const bool asks_for_more = n->is_enrolled && (n->reported != NULL || n->chosen[0] != '\0');
+    if (!asks_for_more && json_object_get(entries, n->device.id) == NULL)
         return 0;
 
     struct err why = {0};

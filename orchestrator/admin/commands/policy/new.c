@@ -409,8 +409,8 @@ static int take_workloads(struct answers *a, struct err *err)
         return 0;
     const bool may_name_prefix = a->keeps_checks && a->network.model_count > 1 && !a->network.is_owner_named;
     return err_set(err, ERR_USAGE,
-                   "the policy would admit every enrolled workload. Name yours with --workloads, or all with "
-                   "--workloads '*', or give --guests%s",
+                   "the policy would admit every enrolled workload. Name yours with --workloads, or give "
+                   "--guests%s",
                    may_name_prefix ? ". To keep the workloads of a prefix, give --owners PREFIX" : "");
 }
 
