@@ -5,6 +5,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/change/key_impact.h"
+#include "orchestrator/admin/guard/guard_nodes.h"
 
 /* The change may leave out the policies that it does not touch. describe_access says if this machine lacks one. */
 static void open_policies(const struct change *c, size_t phases, const struct shelf *live, struct prefix_policies *ret)
@@ -82,10 +83,11 @@ static void describe_cause(void *words, const char *cause)
     change_words_add(words, WORDS_SECRETS, "After the revocation, %s.", cause);
 }
 
-/* Edited policies follow the revocation in a step of their own. With a roster, that step may wait for days. */
+/* Edited policies follow the revocation in a step of their own. If nodes come or go, that step may wait for days. */
 static size_t count_prompt_phases(const struct change *c)
 {
-    return change_find(c, c->phase_count, DOCUMENT_ROSTER, "") == shelf_roster(c->base) ? c->phase_count : 1;
+    const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    return guard_nodes_differ(shelf_roster(c->base), roster) ? 1 : c->phase_count;
 }
 
 void describe_revoked_keys(const struct change *c, const struct loader *live, struct change_words *w)

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -141,8 +142,9 @@ bool remote_config_earlier_key(const char *path, struct path *ret)
 
     for (struct cursor c = {buf_view(&text)}; cursor_line(&c, &line) == 0;)
         if (bytes_take_prefix(&line, EARLIER_KEY_KEY ": ")) {
-            WORDS_COPY_BYTES(ret->text, line);
-            return true;
+            json_auto_t *key = json_loadb((const char *)line.p, line.len, JSON_DECODE_ANY, NULL); /* see set_quoted */
+            WORDS_COPY(ret->text, json_is_string(key) ? json_string_value(key) : "");
+            return json_is_string(key);
         }
     return false;
 }

@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import re
+import shlex
 import subprocess
 import unittest
 
@@ -157,6 +158,24 @@ class Defaults(unittest.TestCase):
         cure = re.search(r"`enfilade (add --replace [^`]+)`", description)[1]
         adding.agree(w, WITH_OWNER, cure.replace("SUCCESSOR", "alice"))
         self.assertTrue(self.opens("vault/key", "alice", "carol"))
+
+    def test_a_new_key_that_approves_at_once_needs_no_choice(self):
+        """An administrator's key also signs the roster. She moves to a key beside her old one, as changes.md says."""
+        w = self.w
+        w.connect("mover")
+        adding.agree(w, ADMINISTRATORS, "add --admins mover", "mover")
+        self.add_prefix("moved", "--approvers moved/=carol,mover")
+
+        w.on("mover", "document", "key", "--name", "mover", "new.pem")
+        line = w.on("mover", "connect", w.invitation, "--name", "mover", "--key", "new.pem").out
+        old_key = shlex.split(re.search(r"give (--key .*) until", w.on("mover", "change", "list", code=3).err)[1])
+        w.on("mover", "change", "list", *old_key)
+
+        for who in WITH_OWNER:
+            adding.run(w, who, "add --replace mover=mover,approver/mover=mover", more=line)
+        w.settle()
+        self.assertTrue(self.opens("moved/key", "mover", "carol"))
+        adding.agree(w, ADMINISTRATORS, "remove mover --in-policies revoke")
 
     def test_vouchers_and_older_versions_need_the_choice_too(self):
         def need_voucher(rules):

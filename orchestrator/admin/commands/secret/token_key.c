@@ -1,6 +1,7 @@
 /* token_key: reads a reference, and compares it with the previous version. */
 #include "orchestrator/admin/commands/secret/token_key.h"
 #include "common/base/cleanup.h"
+#include "common/documents/roster_successors.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_secret.h"
@@ -108,6 +109,15 @@ int token_key_parse(const char *text, const char *name, struct token_key *ret, s
     return 0;
 }
 
+/* While a node is being replaced, the key moves to the new one. */
+static bool has_successor(const struct token_key *k, const struct document *roster, const char *node)
+{
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++)
+        if (has_holder(k, n->name) && roster_successors_has(&roster->roster, node, n->name))
+            return true;
+    return false;
+}
+
 static int check_same(const struct token_key *k, const struct envelope *old, const struct document *roster,
                       struct err *err)
 {
@@ -119,7 +129,8 @@ static int check_same(const struct token_key *k, const struct envelope *old, con
 
     const struct envelope_stage *last = &old->stages[old->stage_count - 1];
     for (const struct envelope_member *m = last->members; m < last->members + last->count; m++)
-        if (!has_holder(k, m->node) && roster_find(roster, bytes_str(m->node)) != NULL)
+        if (!has_holder(k, m->node) && !has_successor(k, roster, m->node) &&
+            roster_find(roster, bytes_str(m->node)) != NULL)
             return err_set(err, ERR_STALE,
                            "the key at %s would no longer be used. To keep it, give the lines of all nodes in one "
                            "--token-key",
