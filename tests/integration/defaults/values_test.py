@@ -79,6 +79,12 @@ class Values(unittest.TestCase):
         self.assertIn("empty/aws_bucket", self.imported("empty", "DB_PASSWORD=s3cr3t\nAWS_BUCKET=\n", "--write-env-file", names).out)
         self.assertEqual(self.workload("run", "--env-file", names, "--", "printenv", "AWS_BUCKET", "DB_PASSWORD").stdout, b"\ns3cr3t\n")
 
+    def test_a_skipped_entry_keeps_its_variable(self):
+        names = self.home / "skipped.env"
+        self.imported("skipped", "A=old\nB=old\n", "--write-env-file", names)
+        self.imported("skipped", "A=new\nB=\n", "--write-env-file", names, "--replace", "--skip-empty")
+        self.assertEqual(self.workload("run", "--env-file", names, "--", "printenv", "A", "B").stdout, b"new\nold\n")
+
     def test_an_empty_entry_is_not_skipped_while_its_secret_has_a_value(self):
         self.imported("emptied", "A=old\nB=old\n")
         for options in ((), ("--replace",), ("--if-absent",)):

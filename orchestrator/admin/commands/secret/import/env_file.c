@@ -117,21 +117,22 @@ static int check_replaceable(const char *path, struct err *err)
     return 0;
 }
 
-static bool has_key(const struct entries *entries, const char *key)
+static bool writes_key(const struct entries *entries, bool skips_empty, const char *key)
 {
     for (const struct entry *e = entries->at; e < entries->at + entries->count; e++)
-        if (str_equal(e->key, key))
+        if (str_equal(e->key, key) && !(e->is_empty && skips_empty))
             return true;
     return false;
 }
 
-static int copy_other_variables(struct bytes earlier, const struct entries *entries, struct buf *out, struct err *err)
+static int copy_other_variables(struct bytes earlier, const struct entries *entries, bool skips_empty, struct buf *out,
+                                struct err *err)
 {
     struct fields lines;
     TRY(fields_init(&lines, earlier, err));
 
     for (struct field f; fields_next(&lines, &f);) {
-        if (has_key(entries, f.key))
+        if (writes_key(entries, skips_empty, f.key))
             continue;
         buf_printf(out, "%s=", f.key);
         buf_put(out, f.raw);
@@ -141,7 +142,8 @@ static int copy_other_variables(struct bytes earlier, const struct entries *entr
 }
 
 /* They come from the import of another file, or were added by hand. A program would start without them otherwise. */
-static int keep_other_variables(const char *path, const struct entries *entries, struct buf *out, struct err *err)
+static int keep_other_variables(const char *path, const struct entries *entries, bool skips_empty, struct buf *out,
+                                struct err *err)
 {
     struct stat st;
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
@@ -149,7 +151,7 @@ static int keep_other_variables(const char *path, const struct entries *entries,
 
     struct buf earlier;
     TRY(file_read(path, TEXT_MAX, &earlier, err));
-    const int rc = copy_other_variables(buf_view(&earlier), entries, out, err);
+    const int rc = copy_other_variables(buf_view(&earlier), entries, skips_empty, out, err);
     buf_done(&earlier);
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
@@ -161,7 +163,7 @@ static int compose(const char *path, const struct entries *entries, bool skips_e
 {
     buf_init(ret, TEXT_MAX);
     buf_str(ret, HEADER "\n");
-    TRY(keep_other_variables(path, entries, ret, err));
+    TRY(keep_other_variables(path, entries, skips_empty, ret, err));
     for (const struct entry *e = entries->at; e < entries->at + entries->count; e++) {
         if (!e->is_empty)
             buf_printf(ret, "%s=%s\n", e->key, e->name);

@@ -168,6 +168,9 @@ static void write_text(const struct import_command *c, struct buf *out)
     const int failures = im->tolerance.nodes.margin;
     if (im->stored_count > 0 && failures >= 0)
         buf_printf(out, " The weakest tolerates %d node failure%s.", failures, description_plural((size_t)failures));
+    if (earlier_is_withdrawn(im->settings.choices.earlier) && count_of(im, IMPORT_REPLACE) > 0)
+        buf_printf(out, " The earlier versions of the replaced secrets %s withdrawn.",
+                   c->is_dry_run ? "would be" : "are");
     buf_str(out, "\n");
 
     sole_readers_write(&im->readers, "read some or all of them", out);
@@ -272,7 +275,7 @@ static const struct command_option options[] = {
         "Keep each secret that exists, even if the file has another value. This finishes an interrupted import."),
     OPTION_FLAG(
         struct import_command, import.skips_empty, "skip-empty",
-        "Ignore the entries that are empty or null: keep any secrets of those names, and write no variables for them."),
+        "Ignore the entries that are empty or null: keep any secrets and variables of those names, and add none."),
     OPTION_TEXT(struct import_command, env_file, "write-env-file", "FILE",
                 "Write the file with which `enfilade run --env-file` gives a program the entries as variables, under "
                 "their original names. If this option has written the file before, its other variables stay. Any other "
