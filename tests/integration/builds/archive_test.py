@@ -60,8 +60,8 @@ def found_network(network, dave):
     for number in range(1, 5):
         network.join(f"n{number}")
     network.connect_holders()
-    network.describe("holders", "dave", key=re.search(r"key: \"?([^\s\"}]+)", dave("connect", network.invitation, "--name", "dave",
-                                                                                 "--no-passphrase").out)[1])
+    line = dave("connect", network.invitation, "--name", "dave", "--no-passphrase").out
+    network.describe("holders", "dave", key=re.search(r"key: \"?([^\s\"}]+)", line)[1])
     network.described["administrators"].append("dave")
     network.described["owners"] = [{"holder": "dave", "prefix": "dave/"}]
     network.enroll("web-1")
