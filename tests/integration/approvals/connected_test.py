@@ -40,8 +40,8 @@ class Connected(unittest.TestCase):
         self.assertEqual(done.code, code, f"{person}: {arguments}: {done.err}")
         return done.out
 
-    def change(self, *signers):
-        self.enfilade("admin", "plan", "network.yaml")
+    def change(self, *signers, options=()):
+        self.enfilade("admin", "plan", "network.yaml", *options)
         for signer in signers:
             self.enfilade("admin", "change", "sign", "--yes", "--key", f"dev/net/keys/{signer}.pem")
 
@@ -98,7 +98,7 @@ class Connected(unittest.TestCase):
         file = self.top / "admin/network.yaml"
         text = file.read_text().replace("\nholders:\n", f"\nholders:\n  - {{name: bob, key: {self.keys['bob']}}}\n")
         file.write_text(re.sub(r"(?m)^policies:.*\n", "", text).replace("\nowners:\n", "\nowners:\n  - {holder: bob, prefix: shop/}\n"))
-        self.change("root-a", "root-b")
+        self.change("root-a", "root-b", options=["--allow-outage"])
         self.ask_for("shop/db")  # The workload's configuration still names the earlier owner.
         self.assertNotIn("secret_name", self.pending("alice", "request"))
 

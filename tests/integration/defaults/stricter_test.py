@@ -125,7 +125,7 @@ class Stricter(unittest.TestCase):
         thief = self.copy_key("halted")
         self.assertEqual(self.opens(thief, "halted/db"), [True])
         self.agree("add --fit halted/")
-        w.on("c1", "halt", f"policy/{old}")
+        w.on("c1", "halt", f"policy/{old}", code=2)  # It says that the fitted policy stays open.
         w.settle()
 
         w.enroll("halted")

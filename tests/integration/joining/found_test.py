@@ -85,7 +85,7 @@ class FromNothing(unittest.TestCase):
         self.assertEqual(lines["nodes"], w.described["nodes"][:1])
         self.assertEqual(lines["holders"], w.described["holders"][:1])
         self.assertFalse((w.etc("c1") / "founding.pem").exists())
-        self.assertIn("with other settings", w.on("c1", *words, "--region", "elsewhere", code=2).err)
+        self.assertIn("with other settings", w.on("c1", *("elsewhere" if word == "r1" else word for word in words), code=2).err)
 
     def test_found_refuses_a_host_that_has_a_node(self):
         w = self.w

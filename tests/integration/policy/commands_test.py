@@ -481,7 +481,8 @@ class New(Commands):
         for more, words in ((("--networks", "10.0.0.1/8"), "--networks: '10.0.0.1/8' is not a network"), (("--zone", "UTC"), "requires --hours"),
                             (("--per-day", "5"), "only a connected machine"), (("--workloads", "none"), "every enrolled workload"),
                             (("--hours", "8-18"), "--hours: must be"), (("--needs", "0"), "--needs: "), (("--name", "a\nb: c"), "--name: ")):
-            self.assertIn(words, self.call("policy", "new", *self.FOR_ALL, "--defaults", *more, code=2).err)
+            options = dict(zip(self.FOR_ALL[::2], self.FOR_ALL[1::2])) | dict([more])
+            self.assertIn(words, self.call("policy", "new", *sum(options.items(), ()), "--defaults", code=2).err)
         self.assertIn("--needs: no answer", self.call("policy", "new", *self.FOR_ALL, code=2).err)
 
     def test_a_terminal_is_asked_again(self):

@@ -316,7 +316,7 @@ class Sites(unittest.TestCase):
         self.assertEqual(findings_named(report, "access-single-person"), [])
         self.assertEqual(report["access"]["alone"], [])
         self.assertRegex(net.printed["carol", "cat check/network.yaml"], r"(?s)name: carol.*name: n1.*name: app")
-        self.assertRegex(net.printed["carol", "enfilade add --fit shop/"], "accepts app .* removed or revoked")
+        self.assertNotRegex(net.printed["carol", "enfilade add --fit shop/"], r"\bapp\b")
         self.check_the_wording_of_growth(net)
         self.check_the_withdrawn_version(net)
 
