@@ -10,13 +10,6 @@
 #include "orchestrator/admin/change/describe_compared.h"
 #include <string.h>
 
-json_t *describe_evidence_entries(struct compared_policy *p, enum side side)
-{
-    if (p->entries[side] == NULL)
-        p->entries[side] = policy_entries_list(p->version[side]);
-    return p->entries[side];
-}
-
 const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload)
 {
     for (struct compared_policy *other = k->policies; other < k->policies + k->policy_count; other++) {
@@ -24,8 +17,8 @@ const char *describe_evidence_source(const struct compared *k, struct compared_p
         if (other == p || source == NULL || !bytes_contain(source->text, workload))
             continue;
 
-        const json_t *theirs = json_object_get(describe_evidence_entries(other, BEFORE), workload);
-        const json_t *ours = json_object_get(describe_evidence_entries(p, AFTER), workload);
+        const json_t *theirs = json_object_get(compared_entries(other, BEFORE), workload);
+        const json_t *ours = json_object_get(compared_entries(p, AFTER), workload);
         if (json_array_size(ours) > 0 && policy_entries_have_same_pcrs(ours, theirs))
             return source->name;
     }
@@ -95,8 +88,8 @@ struct findings {
 static void compare_entry(const struct compared *k, struct compared_policy *p, const char *workload,
                           struct findings *found, struct change_words *w)
 {
-    const json_t *was = json_object_get(describe_evidence_entries(p, BEFORE), workload);
-    const json_t *is = json_object_get(describe_evidence_entries(p, AFTER), workload);
+    const json_t *was = json_object_get(compared_entries(p, BEFORE), workload);
+    const json_t *is = json_object_get(compared_entries(p, AFTER), workload);
     if (was != NULL && !w->is_short) /* each changed condition has its own line */
         return;
 
@@ -111,7 +104,7 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
         return;
 
     const uint32_t listed = pcr_factors_listed(json_array_get(is, json_array_size(is) - 1));
-    if (json_array_size(is) > 0 && demands_more(describe_evidence_entries(p, BEFORE), listed))
+    if (json_array_size(is) > 0 && demands_more(compared_entries(p, BEFORE), listed))
         access_names_add(&found->checked_less, workload);
 
     const char *source = describe_evidence_source(k, p, workload);
@@ -145,11 +138,11 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
 {
     json_auto_t *copied = json_object();
     struct findings found = {.copied = copied};
-    json_t *entries = describe_evidence_entries(p, AFTER);
+    json_t *entries = compared_entries(p, AFTER);
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
         const bool is_old =
-            json_equal(json_object_get(describe_evidence_entries(p, BEFORE), name), json_object_iter_value(i)) != 0;
+            json_equal(json_object_get(compared_entries(p, BEFORE), name), json_object_iter_value(i)) != 0;
         if (!is_old && !str_equal(name, PRECHECK_NOBODY) && !str_equal(name, PRECHECK_NOBODY_ELSE))
             compare_entry(k, p, name, &found, w);
     }

@@ -14,7 +14,7 @@ static bool passes_with_less(const struct document *policy, const char *workload
 
 static json_t *fewest_of(struct compared_policy *p, const char *workload)
 {
-    return pcr_factors_fewest(json_object_get(describe_evidence_entries(p, AFTER), workload));
+    return pcr_factors_fewest(json_object_get(compared_entries(p, AFTER), workload));
 }
 
 bool describe_stricter_applies(struct compared_policy *p, const char *workload)
@@ -28,7 +28,7 @@ static void describe_replaced(struct compared_policy *p, json_t *stricter, struc
 {
     const struct document *policy = p->version[AFTER];
     struct access_names with_tpm = {.count = 0}, with_pcrs = {.count = 0};
-    for (EACH_MEMBER(i, describe_evidence_entries(p, AFTER))) {
+    for (EACH_MEMBER(i, compared_entries(p, AFTER))) {
         const char *name = json_object_iter_key(i);
         if (!describe_stricter_applies(p, name))
             continue;
