@@ -138,7 +138,7 @@ class Dotenv(unittest.TestCase):
     def test_put_names_each_line_with_a_reference(self):
         text = b"DB_USER=shop\nURL=postgres://${DB_USER}@db\n" + b"# a comment\n" * 500 + b"CACHE=$HOME/cache\n"
         done = put("shop/settings", value=text)
-        self.assertRegex(done.err, r"(?s)line 2 has \$\{\.\.\.\}.*line 503 has \$NAME")
+        self.assertRegex(done.err, r"(?s)line 2 has \$\{\.\.\.\}.*need a change: 503")
         self.assertNotIn("DB_USER", done.err)
         wait_for("shop/settings")
         self.assertEqual(w.on("web-1", "secret", "get", "shop/settings#URL").out, "postgres://${DB_USER}@db")
