@@ -32,7 +32,8 @@ class Person:
         self.cache = self.config.parent / "cache"
         key = net.w.key_file(name)
         self.key = shutil.copy(key, self.home) if key.exists() else self.config.parent / "key.pem"
-        self.connected = self.run("connect", net.invitation, *(["--key", self.key] if key.exists() else ["--no-passphrase"]), *options)
+        key_options = ["--key", self.key] if key.exists() else ["--no-passphrase"] * ("--key" not in options)
+        self.connected = self.run("connect", net.invitation, *key_options, *options)
         self.vkey = self.connected.out.partition("key: ")[2].partition("}")[0]
 
     def run(self, *arguments, code=0, seconds=60, stdin=None):
