@@ -13,10 +13,11 @@ enum side { BEFORE, AFTER, SIDES };
 struct compared_policy {
     const struct document *version[SIDES]; /* NULL where it is not in force */
     bool has_new_rules;
-    bool is_left_out;        /* of the change, which can affect only the prefixes that it protects */
-    json_t *prefixes[SIDES]; /* {PREFIX: true}: the secrets that it protects, from describe_prefixes_find */
-    json_t *old_versions;    /* {SECRET: the highest version} if describe_old_policy_is_affected */
-    json_t *entries[SIDES];  /* of describe_evidence.c, which lists them when it needs them */
+    bool has_named_unchecked; /* describe_evidence has said which workloads pass without evidence */
+    bool is_left_out;         /* of the change, which can affect only the prefixes that it protects */
+    json_t *prefixes[SIDES];  /* {PREFIX: true}: the secrets that it protects, from describe_prefixes_find */
+    json_t *old_versions;     /* {SECRET: the highest version} if describe_old_policy_is_affected */
+    json_t *entries[SIDES];   /* of describe_evidence.c, which lists them when it needs them */
 };
 
 struct compared {

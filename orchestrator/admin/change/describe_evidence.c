@@ -150,6 +150,7 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
     const char *policy = p->version[AFTER]->name;
     for (EACH_MEMBER(i, copied))
         describe_copied(policy, json_object_iter_value(i), w);
+    p->has_named_unchecked = found.unchecked.count > 0;
     if (found.unchecked.count > 0)
         change_words_add(w, WORDS_WEAKER,
                          "Policy %s admits %s without checking a TPM or other evidence, so a copy of the workload's "

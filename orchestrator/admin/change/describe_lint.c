@@ -262,14 +262,15 @@ static bool is_met_without_evidence(const struct factor *leaf, const void *statu
     return false;
 }
 
-/* Can only revoked workloads pass without evidence? describe_evidence names those. */
-static bool concerns_only_revoked(const struct compared *both, const struct compared_policy *p,
-                                  const struct diagnostic *m)
+/* Has describe_evidence named the workloads that pass without evidence, or are they all revoked? */
+static bool is_settled(const struct compared *both, const struct compared_policy *p, const struct diagnostic *m)
 {
     const struct document *status = both->network[AFTER].status;
     const struct policy *policy = &p->version[AFTER]->policy;
     if (status == NULL || !str_equal(m->code, "no-evidence"))
         return false;
+    if (p->has_named_unchecked)
+        return true;
 
     for (size_t i = 0; i < policy->template_count; i++)
         if (lint_template_is_passable(&policy->templates[i], is_met_without_evidence, status))
@@ -295,8 +296,7 @@ static int describe_one(const struct compared *both, const struct compared_polic
         for (const struct diagnostic *m = after.first; m != NULL; m = m->next) {
             if (m->topic != t || !m->is_warning)
                 continue;
-            if (!is_brief ||
-                !(is_among(m, &before) || is_property_of_network(both, p, m) || concerns_only_revoked(both, p, m)))
+            if (!is_brief || !(is_among(m, &before) || is_property_of_network(both, p, m) || is_settled(both, p, m)))
                 k.at[k.count++] = m;
         }
 

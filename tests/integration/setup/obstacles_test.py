@@ -161,9 +161,9 @@ class Obstacles(unittest.TestCase):
         net["carol"].run("cd exported; enfilade policy new --defaults --needs 1,1 --name release >release.yaml; mv release.yaml policies", seconds=90)
         net.do("carol", "plan exported/network.yaml --sign", seconds=90)
         net.sign("alice")
-        for host in ("n3", "n4"):
+        for version, host in enumerate(("n3", "n4")):
             line = net.do(host, "node key shop/release --policy release").out.strip()
-            net.do("carol", f"secret put shop/release --token-key '{line}'")
+            net.do("carol", f"secret put shop/release --token-key '{line}' --if-version {version}")
 
         listed = net.do("carol", "repair --replace n3 --dry-run", code=3).out
         advice = re.search(r"shop/release \(version 1,.*`enfilade (secret withdraw shop/release --before 2)`", listed)

@@ -322,7 +322,7 @@ class Sites(unittest.TestCase):
 
     def check_the_wording_of_growth(self, net):
         with self.subTest("a removed workload causes no warning"):
-            self.assertIn("Policy alice: a workload can pass without evidence", net.said)
+            self.assertIn("Policy alice admits app without checking a TPM", net.said)
             self.assertNotIn("can pass without evidence", net.printed["carol", "enfilade add --fit shop/"])
         with self.subTest("two keys of one person are told apart"):
             self.assertNotRegex(net.said, r"Still to sign: (.*); and \1\.")
