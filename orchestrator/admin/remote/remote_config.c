@@ -9,7 +9,6 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -133,6 +132,18 @@ int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN]
     return config_edit_write(path, &text, err);
 }
 
+/* Undoes set_quoted. */
+static struct path unquote(struct bytes quoted)
+{
+    struct path path = {""};
+    size_t len = 0;
+    for (size_t i = 1; i + 1 < quoted.len && len + 1 < sizeof(path.text); i++) {
+        i += quoted.p[i] == '\\';
+        path.text[len++] = (char)quoted.p[i];
+    }
+    return path;
+}
+
 bool remote_config_earlier_key(const char *path, struct path *ret)
 {
     CLEANUP(buf_done) struct buf text = {0};
@@ -142,9 +153,8 @@ bool remote_config_earlier_key(const char *path, struct path *ret)
 
     for (struct cursor c = {buf_view(&text)}; cursor_line(&c, &line) == 0;)
         if (bytes_take_prefix(&line, EARLIER_KEY_KEY ": ")) {
-            json_auto_t *key = json_loadb((const char *)line.p, line.len, JSON_DECODE_ANY, NULL); /* see set_quoted */
-            WORDS_COPY(ret->text, json_is_string(key) ? json_string_value(key) : "");
-            return json_is_string(key);
+            *ret = unquote(line);
+            return true;
         }
     return false;
 }

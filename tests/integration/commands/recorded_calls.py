@@ -12,7 +12,8 @@ GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60
 # The first `put` runs while the nodes start, and these arrays show which of them were ready. Only their presence is compared.
 DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
 # The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
-CORRECTED = (("out.nodes[].counters.backup_is_local is number", "", "the counter `backup_is_local`"),)
+CORRECTED = (("out.nodes[].counters.backup_is_local is number", "", "the counter `backup_is_local`"),
+             ("out.warnings[] is str", "still trusts the key of", "A removed or replaced key stayed valid in policies."))
 
 
 class Call(NamedTuple):
