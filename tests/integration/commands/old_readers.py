@@ -116,7 +116,7 @@ class Readers(setup_page.Network):
 
         if re.match(r"enfilade enroll enfilade:\S+( --\w+ \S+)*\n$", script):
             self.enroll(self[name], line)
-        elif script == "enfilade signer\n":
+        elif script.startswith("enfilade signer "):
             self[name].start(line)
             self.await_agreement(name)
             until(lambda: "no status document yet" not in json.dumps(self.answer(name, "network status")), 20,

@@ -13,7 +13,9 @@ GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60
 DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
 # The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
 CORRECTED = (("out.nodes[].counters.backup_is_local is number", "", "the counter `backup_is_local`"),
-             ("out.warnings[] is str", "still trusts the key of", "A removed or replaced key stayed valid in policies."))
+             ("out.warnings[] is str", "still trusts the key of", "A removed or replaced key stayed valid in policies."),
+             *((fact, "was revoked only as member", "`revoke NAME` chose one of several meanings.")
+               for fact in ("err is dict", "err.warnings is list", "err.warnings[] is str")))
 
 
 class Call(NamedTuple):
