@@ -170,8 +170,7 @@ class Enrol(unittest.TestCase):
 
     def test_a_policy_for_a_machine_that_is_still_to_come_checks_its_tpm(self):
         w = self.w
-        w.on(OWNER, "policy", "new", "--defaults", "--name", "later", "--owners", "shop/", "--workloads", "later-1", code=2)
-        self.publish("later", "--workloads", "later-1", "--evidence", "none")
+        self.publish("later", "--workloads", "later-1")
 
         line = self.ask("later-1", w.invitation, "--tcti", w.tcti("later-1"))
         self.assertEqual(self.add("later-1", line, "--workloads", "later-1", "--for", "policy/later").code, 0)

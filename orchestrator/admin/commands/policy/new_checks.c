@@ -7,7 +7,6 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/base/precheck.h"
 #include <fnmatch.h>
 
 #define ALTERNATIVES_MAX 256u /* before those without a name are dropped */
@@ -181,16 +180,15 @@ int new_checks_find(const struct new_defaults *network, const struct document *o
         if (network->models[i] != own && guest_check_policy(network->models[i], NULL) != 0)
             TRY(copy_from(network->models[i], false, network->status, wanted, ret, err));
 
-    if (json_array_size(wanted) == 0)
+    if (ret->alternatives == NULL || json_array_size(wanted) == 0)
         return 0;
-    if (mentions(ret->alternatives, "evidence") || (own != NULL && precheck_asks_evidence(own, NULL)))
+    if (mentions(ret->alternatives, "evidence"))
         return err_set(
             err, ERR_USAGE,
             "no policy has evidence for %.100s, so its key would be enough, unlike the others'. Leave it out, "
             "and admit it later with `enfilade add --for policy/NAME`. Or give --evidence FILE or none",
             json_string_value(json_array_get(wanted, 0)));
-    if (ret->alternatives != NULL)
-        add_alternative(wanted, NULL, ret);
+    add_alternative(wanted, NULL, ret);
     return 0;
 }
 

@@ -14,8 +14,7 @@ struct new_checks {
 
 /* `own` is the prefix's policy, or NULL. It gives every condition but approvals and quotas. `patterns` is a list, or
  * NULL for all workloads of `own`. A pattern that `own` does not have gets the evidence that another prefix's policy
- * asks of it. Errors: ERR_USAGE if the policies are too complex, or if a pattern has no evidence although `own` or
- * another pattern has. */
+ * asks of it. Errors: ERR_USAGE if the policies are too complex, or if only some of the patterns have evidence. */
 MUST_CHECK int new_checks_find(const struct new_defaults *network, const struct document *own, const json_t *patterns,
                                struct new_checks *ret, struct err *err);
 void new_checks_done(struct new_checks *c); /* leaves it empty */
