@@ -424,7 +424,7 @@ static bool is_checked(const struct compared *both, const struct compared_policy
     return tpm_policy_is_checked(&p->version[side]->policy, both->network[side].inventory, both->network[side].status);
 }
 
-/* describe_policy judges only the text, in which the name of a removed workload without a TPM still counts. Lifting
+/* describe_policy checks only the text, in which the name of a removed workload without a TPM still counts. Lifting
  * its revocation, or enrolling another under that name, ends the protection without any edit. */
 static void describe_returning_name(const struct compared *both, const struct compared_policy *p,
                                     struct change_words *w)
