@@ -75,6 +75,8 @@
 #define LEVEL_SECOND 2u
 #define LEVEL_NEWEST 6u /* of a network, until a change raises it to LEVEL_SSHSIG */
 #define LEVEL_NEWEST_CONNECTION 10u
+#define LEVEL_OLDEST_PEER 10u    /* of a node, a signer or a person's command */
+#define LEVEL_OLDEST_WORKLOAD 9u /* an older one could take an older value for the current one */
 
 /* The first level that has each feature. It is the network's level, unless the comment says "of a connection". */
 #define LEVEL_ENTRY_RELEASE 2u /* a START entry names its release */

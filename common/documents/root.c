@@ -274,6 +274,11 @@ enum signature_forms document_forms(const struct document *d)
     return d == NULL || d->status.level >= LEVEL_SSHSIG ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
 }
 
+unsigned status_level_under(const struct root *root)
+{
+    return root->forms == SIGNATURE_ANY_FORM ? STATUS_LEVEL_SSHSIG : STATUS_LEVEL;
+}
+
 bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     return note_keys_find(role->keys, role->count, key) != NULL;

@@ -364,6 +364,12 @@ unsigned shelf_level(const struct shelf *s)
     return status != NULL ? status->status.level : LEVEL_FIRST;
 }
 
+unsigned shelf_written_level(const struct shelf *s)
+{
+    const struct document *status = shelf_last_status(s);
+    return status != NULL ? status->status.written_level : 1;
+}
+
 bool shelf_binds(const struct shelf *s, enum document_type type)
 {
     const struct document *last = s->last[IN_FORCE_STATUS];

@@ -102,6 +102,8 @@ const struct document *shelf_last_status(const struct shelf *s);
 const struct document *shelf_last_inventory(const struct shelf *s); /* likewise */
 /* The network's level, by that status. Ask it before writing what a lower level cannot read. */
 unsigned shelf_level(const struct shelf *s);
+/* The level that this status has written, or 1. It tells only the age of stored data, and no rule depends on it. */
+unsigned shelf_written_level(const struct shelf *s);
 /* Must the next status name at least the version that the last one names, of documents of this type? */
 bool shelf_binds(const struct shelf *s, enum document_type type);
 /* The newest status or inventory here that the root threshold signed too, expired or not, or NULL. It may take back

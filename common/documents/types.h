@@ -229,7 +229,10 @@ struct withdrawal {
 };
 
 struct status {            /* only what the text itself lists; revoked.h also searches the parts */
-    unsigned level;        /* the network's level (proto/level.h); may be higher than this release supports */
+    union {
+        unsigned level;
+        unsigned written_level; /* tells the age of the network's data; no rule depends on it */
+    };
     uint64_t clock_resets; /* how often the root role has lowered the floor of the nodes' time */
 
     struct status_entry *documents;
@@ -323,6 +326,11 @@ enum hardware_kind hardware_kind_from(struct bytes name); /* HARDWARE_NONE if th
 enum hardware_kind root_hardware_kind(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Returns the forms in which this root or status lets people sign. Without a document, any form is accepted. */
 enum signature_forms document_forms(const struct document *root_or_status);
+
+#define STATUS_LEVEL 6u
+#define STATUS_LEVEL_SSHSIG 9u
+/* The level that each new status states under this root. Release 0.10 reads from it which features it may use. */
+unsigned status_level_under(const struct root *root);
 bool role_keys_include(const struct role_keys *role, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Both require the same threshold and the same public keys. The first also compares their names and their order. */
 bool role_keys_are_identical(const struct role_keys *a, const struct role_keys *b);
