@@ -1,18 +1,8 @@
 # checks-0.2.sh: the checks for the data of releases 0.1 and 0.2, which are networks of the quickstart. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-tpm=$top/deploy/examples/tpm
-export ENFILADE_CONFIG=$d/net/client/client.yaml
-
-stop_all() {
-    "$top/deploy/localnet" stop "$d/net" >/dev/null 2>&1 || :
-    "$tpm" stop "$d/tpm" || :
-}
-trap stop_all EXIT
-
-"$tpm" start "$d/tpm" >/dev/null
-"$tpm" measure "$d/tpm" 14 "$(cat kept/measured)"
-back_then "$top/deploy/localnet" start "$d/net" >/dev/null
+trap stop_quickstart_network EXIT
+start_quickstart_network
 
 # Secrets and keys
 if [ "$release" = 0.1 ]; then

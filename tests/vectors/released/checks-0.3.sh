@@ -1,39 +1,14 @@
 # checks-0.3.sh: the checks for the data of release 0.3, which has two development networks. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-export HOME=$d/home
-
-stop_all() {
-    enfilade node stop --dir "$d/dev/net/nodes/n5" >/dev/null 2>&1 || :
-    enfilade dev stop "$d/plain" 2>/dev/null || :
-    stop_background
-}
-trap stop_all EXIT
-
-# start NAME COMMAND...: starts one program of the network in dev/
-start() {
-    local name=$1
-    shift
-    in_background env -C dev/net "$@" >"dev/run/$name.log" 2>&1
-    echo $! >"dev/run/$name.pid"
-}
+trap 'enfilade dev stop "$d/plain" 2>/dev/null || :; stop_replaced_network' EXIT
 
 # The network that is as `enfilade dev` made it
 eval "$(back_then enfilade dev start plain)"
 [ "$(back_then enfilade secret get shop/db)" = 'open sesame' ] || fail "the development network has lost its secret"
 enfilade dev stop plain 2>/dev/null
 
-# In the other network n5 has replaced a node, so its programs are started one by one.
-export ENFILADE_CONFIG=$d/dev/client.yaml
-members=$(printf 'n%s\n' 1 2 3 4 | grep -vxf kept/replaced)
-for node in $members; do
-    start "$node-tokend" enfilade-tokend run --config "nodes/$node/tokend.yaml"
-done
-for node in c1 $members; do
-    start "$node" enfilade-node run --config "nodes/$node/node.yaml"
-done
-start signer enfilade signer --config "$d/dev/signer/client.yaml"
-back_then enfilade node start --dir dev/net/nodes/n5 >/dev/null 2>&1
+start_replaced_network
 exits 0 open shop/db --wait=90s
 
 # Versions, withdrawals, a large value and a directory

@@ -1,7 +1,6 @@
 # checks-0.4.sh: the checks for the data of release 0.4, which is a development network with its backups. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-export HOME=$d/home
 trap stop_development_network EXIT
 
 check_secrets() {

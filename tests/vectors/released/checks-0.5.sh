@@ -1,7 +1,6 @@
 # checks-0.5.sh: the checks for the data of release 0.5, which is a development network with a team and backups. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-export HOME=$d/home
 trap stop_development_network EXIT
 web=(--config workloads/web/client.yaml)
 

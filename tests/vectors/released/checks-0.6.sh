@@ -1,7 +1,6 @@
 # checks-0.6.sh: the checks for the data of release 0.6, which is a development network with a team and an auditor. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-export HOME=$d/home
 trap stop_development_network EXIT
 
 # Prints how many releases the tokends of all nodes have recorded.

@@ -1,9 +1,7 @@
 # checks-0.7.sh: the checks for the data of release 0.7, which is the network of setup.md with three people. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-export HOME=$d/home ENFILADE_SYSFS=/nonexistent
-unset ENFILADE_CONFIG
-trap 'stop_hosts; stop_tpms; stop_background' EXIT
+trap stop_setup_network EXIT
 web=(--config workloads/web-1/client.yaml)
 
 check_secrets() {

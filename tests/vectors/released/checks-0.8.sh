@@ -1,9 +1,7 @@
 # checks-0.8.sh: the checks for the data of release 0.8, which is the network of setup.md with four prefixes. `open` sources this file.
 # shellcheck shell=bash disable=SC2154 # `open` sets the variables
 
-export HOME=$d/home ENFILADE_SYSFS=/nonexistent
-unset ENFILADE_CONFIG
-trap 'stop_hosts; stop_tpms; stop_background' EXIT
+trap stop_setup_network EXIT
 
 # opens_only WORKLOAD NAME[@VERSION]...: the workload gets these secrets, and is refused the others that need no approval
 opens_only() {

@@ -1,32 +1,10 @@
 # checks-0.9.sh: the checks for the data of releases 0.9 and 0.10, whose networks have the same history. `open` sources this file.
 # shellcheck shell=bash disable=SC2154,SC2034 # `open` sets and reads the variables
 
-export HOME=$d/home ENFILADE_SYSFS=/nonexistent
-unset ENFILADE_CONFIG
-authenticator=/usr/lib/openssh/regress/misc/sk-dummy/sk-dummy.so
-[ -e $authenticator ] || die "this test needs the package openssh-tests" 2
-
-agents=()
-trap 'stop_hosts; stop_tpms; kill "${agents[@]}" 2>/dev/null || :; stop_background' EXIT
+trap stop_setup_network EXIT
 hosts=(c1 n1 n2 n3 n4 n6)
 restore_signers=(alice carol)
 web=(--config workloads/web-1/client.yaml)
-
-# One agent has Alice's and Erin's FIDO2 keys, and Carol's card. Like that card, it refuses every text of more than 256 bytes.
-start_devices() {
-    ssh-agent -D -P $authenticator -a "$d/devices/real" >/dev/null 2>&1 &
-    agents+=($!)
-    "$top/tests/lib/device-agent" "$d/devices" 256 &
-    agents+=($!)
-
-    export SSH_AUTH_SOCK=$d/devices/socket
-    eventually "ssh-agent does not listen" test -S devices/real
-    eventually "device-agent does not take the card's key" ssh-add -q devices/carol 2>/dev/null
-    ssh-add -q -S $authenticator devices/{alice,erin}
-}
-
-# json_of PERSON CONDITION ARGUMENT...: the JSON of this person's command, which is `it`, meets the condition in Python
-json_of() { output_of "$1" "${@:3}" --json | python3 -c "import json, sys; it = json.load(sys.stdin); sys.exit(not ($2))" 2>/dev/null; }
 
 # succeeds PERSON ARGUMENT...: like `as`, but a failure does not end the test
 succeeds() { back_then enfilade "${@:2}" --config "people/$1/client.yaml" >answer 2>&1 </dev/null; }
