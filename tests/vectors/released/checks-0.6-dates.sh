@@ -1,5 +1,5 @@
 # checks-0.6-dates.sh: the checks for a network whose documents have the dates that release 0.6 gave by default. `open` sources this file.
-# shellcheck shell=bash disable=SC2154 # `open` sets the variables
+# shellcheck shell=bash disable=SC2154,SC2016 # `open` sets the variables, and the advice has backticks
 
 trap stop_setup_network EXIT
 web=(--config workloads/web-1/client.yaml)

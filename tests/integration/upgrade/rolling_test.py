@@ -1,0 +1,271 @@
+#!/usr/bin/python3
+# rolling_test: a network of release 0.10's programs is upgraded node by node, while a workload of 0.10 opens and people of both releases work.
+import concurrent.futures
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import threading
+import unittest
+from unittest import mock
+
+import yaml
+
+import agreement
+import founded
+import releases
+import shutdown
+import world
+from hardware_keys import AUTHENTICATOR
+from three_people import ThreePeople
+from world import until
+
+NEW = world.BIN.resolve()
+ORDER = ("n1", "n3", "c1", "n2", "n4")  # c1 has the signer
+NAME = "shop/db"
+PAUSE_S = 0.2  # between two openings
+
+
+def assert_runs(pid, program):
+    assert os.path.samefile(f"/proc/{pid}/exe", program), f"process {pid} is not {program}"
+
+
+class Network:
+    """`w` is the fixture. `signers` can change the root, and `policy_signers` the policy. The first of each proposes. `owner` puts the secrets."""
+    workload = "web-1"
+
+    def run(self, programs, who, *arguments, code=0, stdin=b""):
+        env = self.env_of(who) | {"PATH": f"{programs}:{os.environ['PATH']}", "ENFILADE_BIN": str(programs)}
+        done = world.execute([programs / "enfilade", *arguments], env, 60, stdin, env["HOME"])
+        assert code in (None, done.code), f"{who}: {programs}/enfilade {' '.join(map(str, arguments))}: exit {done.code}: {done.out}{done.err}"
+        return done
+
+
+class SetUp(Network):
+    """The network of setup.md, with a standby signer on n2."""
+    signers, policy_signers, owner = ("alice", "bob"), ("alice", "carol"), "carol"
+    policy = "carol"
+
+    def __init__(self, old):
+        with mock.patch.object(founded, "BIN", old), mock.patch.object(world, "BIN", old):
+            self.w = ThreePeople("rolling")
+        self.env_of, self.invitation = self.w.env_of, self.w.invitation
+
+    def upgrade(self, node):
+        for command in ("stop", "start"):
+            self.run(NEW, node, "node", command, "--dir", self.w.etc(node))
+        for program in ("node", "tokend", "signer"):
+            if self.w.running(node, program):
+                assert_runs(self.w.pid(node, program), NEW / f"enfilade-{program.replace('signer', 'admin')}")
+
+
+class Initialised(Network):
+    """The network of `network init --level 4`, to which its key holders and a signer have connected."""
+    signers, policy_signers, owner = ("root-a", "root-b"), ("policy", "owner-dba"), "owner-dba"
+    policy = "default"
+
+    def __init__(self, old):
+        w = self.w = world.World.__new__(world.World)  # for its directory and subnet, without the example network
+        w.prepare("rolling")
+        nodes = [{"name": node, "role": "config" if node == "c1" else "hsm", "address": f"{w.address(node)}:{world.PORT}",
+                  "region": f"r-{node}", "operator": f"op-{node}"} for node in sorted(ORDER)]
+        spec = {"enfilade": "spec/v1", "network": "example.net", "owners": ["dba"], "devices": ["web-1"], "nodes": nodes}
+        (w.dir / "spec.yaml").write_text(yaml.safe_dump(spec, sort_keys=False))
+        self.run(old, "founder", "network", "init", w.net, "--from", w.dir / "spec.yaml", "--level", 4)
+        w.localnet("start", env={"ENFILADE_BIN": str(old)})
+        client = yaml.safe_load(w.config().read_text())
+        w.config().write_text(w.config().read_text() + f"owners: [{{owner: {client['operations'][0]['owner']}}}]\n")
+
+        self.invitation = self.run(old, self.workload, "invite").out.strip()
+        for who in (*self.signers, *self.policy_signers, "status"):
+            self.run(old, who, "connect", self.invitation, "--name", who, "--key", w.net / f"keys/{who}.pem")
+        self.start_signer(old)
+        w.cleanups.callback(lambda: shutdown.end(self.signer))
+
+    def env_of(self, who):
+        (self.w.dir / who).mkdir(exist_ok=True)
+        return self.w.env | {"HOME": str(self.w.dir / who)} | ({"ENFILADE_CONFIG": str(self.w.config())} if who == self.workload else {})
+
+    def start_signer(self, programs):
+        self.signer = subprocess.Popen([programs / "enfilade", "signer"], env=self.env_of("status"), stdin=subprocess.DEVNULL)
+
+    def upgrade(self, node):
+        self.w.localnet("stop", node)
+        self.w.localnet("start", node, env={"ENFILADE_BIN": str(NEW)})
+        assert_runs(self.w.pid(node), NEW / "enfilade-node")
+        if node == "c1":
+            shutdown.stop([self.signer.pid])
+            self.signer.wait()
+            self.start_signer(NEW)
+
+
+class Rolling:
+    """A subclass names the `kind` of network, and the level that its status says before the upgrade."""
+
+    def setUp(self):
+        self.old, self.stored = releases.programs("0.10"), 0
+        self.net = self.kind(self.old)
+        self.addCleanup(self.net.w.close)
+        self.settle()
+
+        self.prepare()
+        self.put(self.old)
+        self.assertEqual(self.level(), self.first_level)
+
+    def prepare(self):
+        pass
+
+    def status(self, programs):
+        return self.net.run(programs, self.net.signers[0], "network", "status", "--json", code=None)
+
+    def level(self):
+        return json.loads(self.status(self.old).out)["network_level"]
+
+    def settle(self):
+        def all_serve():
+            return [row["state"] for row in json.loads(self.status(self.old).out)["nodes"]] == ["serving"] * len(ORDER)
+
+        agreement.wait(lambda: self.status(self.old), has_signer=True)
+        until(all_serve, 30, "all nodes serve")
+
+    def work(self, programs, who, *arguments, stdin=b""):
+        """Below level 6, nodes of 0.10 may refuse today's command with the error `version`. The person then uses that of 0.10."""
+        done = self.net.run(programs, who, *arguments, "--json", code=None, stdin=stdin)
+        if done.code != 0 and programs == NEW and '"version"' in done.err and done.error == "version" and self.level() < 6:
+            print(f"refused below level 6: {' '.join(map(str, arguments))}: {done.err}", flush=True)
+            return self.work(self.old, who, *arguments, stdin=stdin)
+
+        self.assertEqual(done.code, 0, f"{who}: {programs}/enfilade {arguments}: {done.out}{done.err}")
+        return json.loads(done.out.splitlines()[-1])
+
+    # ---- secrets. Each value is the number of its version.
+
+    def put(self, programs):
+        self.work(programs, self.net.owner, "secret", "put", NAME, "--policy", self.net.policy, "--if-version", self.stored,
+                  stdin=str(self.stored + 1).encode())
+        self.stored += 1
+
+    def get(self, programs, *options):
+        return int(self.net.run(programs, self.net.workload, "secret", "get", NAME, *options).out)
+
+    @contextlib.contextmanager
+    def workload_opening(self):
+        """Every attempt must succeed, and none may get a value that had been replaced when it began."""
+        stop = threading.Event()
+
+        def keep_opening():
+            for count in itertools.count(1):
+                is_last, stored = stop.wait(PAUSE_S), self.stored
+                self.assertGreaterEqual(self.get(self.old), stored)
+                if is_last:
+                    return count
+
+        with concurrent.futures.ThreadPoolExecutor(1) as threads:
+            job = threads.submit(keep_opening)
+            try:
+                yield
+            finally:
+                stop.set()
+        print(f"all {job.result()} openings have succeeded", flush=True)
+
+    # ---- changes
+
+    def pending(self):
+        return {change["id"]: change for change in self.work(self.old, self.net.signers[0], "change", "list")["changes"]}
+
+    def sign(self, programs, change, people):
+        """These people sign a waiting change until it is applied."""
+        self.assertEqual(self.pending()[change]["state"], "waiting")
+        for who in people:
+            if self.work(programs, who, "change", "sign", change, "--yes")["state"] == "applied":
+                return self.settle()
+        self.fail(f"change {change} is not applied")
+
+    def connect(self, who, *options):
+        """Returns the person's line."""
+        return self.net.run(self.old, who, "connect", self.net.invitation, "--name", who, *options).out.encode()
+
+    def export(self):
+        """Returns a new network file, and the file of the secret's policy."""
+        place = pathlib.Path(tempfile.mkdtemp(dir=self.net.w.dir))
+        self.net.run(self.old, self.net.signers[0], "plan", "--export", place / "network.yaml")
+        return place / "network.yaml", place / f"policies/{self.net.policy}.yaml"
+
+    def propose_lifetime(self, programs, lifetime_s):
+        """Returns the id of a change of the policy."""
+        network, policy = self.export()
+        policy.write_text(yaml.safe_dump(yaml.safe_load(policy.read_text()) | {"chain_lifetime_s": lifetime_s}, sort_keys=False))
+        return self.work(programs, self.net.policy_signers[0], "plan", network, "--sign", "--yes")["id"]
+
+    def propose_auditor(self, programs):
+        """Returns the id of a change of the root."""
+        return self.work(programs, self.net.signers[0], "add", "--auditors", "dave", stdin=self.connect("dave", "--no-passphrase"))["id"]
+
+    # ---- the upgrade
+
+    def upgrade(self, node):
+        self.net.upgrade(node)
+        self.settle()
+        for programs in (NEW, self.old):
+            self.put(programs)
+            self.assertEqual(self.get(NEW), self.stored)
+
+    def assert_nothing_is_lost(self):
+        self.put(NEW)
+        self.assertEqual(json.loads(self.status(NEW).out)["network_level"], max(self.first_level, 6))
+
+        versions = range(1, self.stored + 1)
+        self.assertEqual([self.get(self.old, "--version", version) for version in versions], list(versions))
+        for programs in (self.old, NEW):
+            self.net.run(programs, "dave", "audit", "verify")
+
+    def test_changes_between_the_steps(self):
+        """One release proposes a change before each node's upgrade, and the other signs it afterwards."""
+        with self.workload_opening():
+            for lifetime_s, node, (proposing, signing) in zip(itertools.count(80000), ORDER, itertools.cycle([(self.old, NEW), (NEW, self.old)])):
+                change = self.propose_lifetime(proposing, lifetime_s)
+                self.upgrade(node)
+                self.sign(signing, change, self.net.policy_signers[1:])
+                self.assertEqual(yaml.safe_load(self.export()[1].read_text())["chain_lifetime_s"], lifetime_s)
+
+            self.sign(self.old, self.propose_auditor(NEW), self.net.signers[1:])
+        self.assert_nothing_is_lost()
+
+    def test_a_change_waits_across_the_upgrade(self):
+        """Any other change would make it outdated, so this needs a network of its own."""
+        change = self.propose_auditor(self.old)
+        with self.workload_opening():
+            for node in ORDER:
+                self.upgrade(node)
+            self.sign(NEW, change, self.net.signers[1:])
+        self.assert_nothing_is_lost()
+
+
+class Level4(Rolling, unittest.TestCase):
+    kind, first_level = Initialised, 4
+
+
+class Level6(Rolling, unittest.TestCase):
+    kind, first_level = SetUp, 6
+
+
+class Level9(Rolling, unittest.TestCase):
+    kind, first_level = SetUp, 9
+
+    def prepare(self):
+        """Erin has a FIDO2 key, with which she puts every value and signs every change."""
+        net = self.net
+        net.w.env["SSH_SK_PROVIDER"] = AUTHENTICATOR
+        key = net.w.home("erin") / "id_sk"
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519-sk", "-N", "", "-f", key], env=net.env_of("erin"), check=True)
+
+        change = self.work(self.old, "alice", "add", "--admins", "erin", "--team", "shop/=erin", stdin=self.connect("erin", "--key", key))["id"]
+        self.sign(self.old, change, ("erin", "carol", "bob"))
+        net.signers, net.policy_signers, net.owner = ("alice", "erin", "bob"), ("alice", "erin", "carol"), "erin"
+
+
+if __name__ == "__main__":
+    unittest.main()
