@@ -342,13 +342,6 @@ class OtherNetworks(unittest.TestCase):
             w.new_status("--revoke-node", "n1", "--revoke-approver", "ann")
             until(lambda: [line.ask("ViewGet")[0] for line in (person, operator)] == ["refused"] * 2, 10, "both are refused")
 
-    def test_nobody_logs_in_below_level_3(self):
-        with testnet.Network("no-access", 1, config_server=False, mirrors=False, level=2, sealed_to=(),
-                             rules=testnet.stages(testnet.stage("gate"))) as w:
-            w.localnet("start")
-            with self.assertRaisesRegex(wire.Closed, "TLS"), logins.Line(w, "n1", certificate=guest_visits.self_signed()) as line:
-                line.log_in(logins.key_of(w, "status"))
-
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

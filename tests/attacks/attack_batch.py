@@ -8,7 +8,6 @@ import unittest
 
 import builds
 import secret_sets
-import world
 from enfilade_ref import chain as chains
 from enfilade_ref import proto
 from enfilade_ref.client import Client, Denied, now_ms
@@ -35,7 +34,7 @@ class Batch(unittest.TestCase):
     def session(self, first, *others, **more):
         policy = self.sets.policies[first["policy"]]
         s = self.client.session("unlock", chain=chains.make(policy, first, now_ms() // 1000 * 1000 + 600000, others=others), **more)
-        s.envelope, s.others, s.policy, s.level = first, list(others), policy, world.LEVEL
+        s.envelope, s.others, s.policy = first, list(others), policy
         s.attest = lambda bind: {}  # the policies ask only for the device
         return s
 

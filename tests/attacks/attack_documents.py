@@ -428,6 +428,7 @@ def is_asked_with_certificate(a, start_s, end_s):
     pem.write_bytes(leaf.public_bytes(Encoding.PEM) + key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(pem)
+    context.set_alpn_protocols([worlds.ALPN])
     received = []
 
     class Handler(socketserver.BaseRequestHandler):

@@ -54,7 +54,7 @@ class Endings(unittest.TestCase):
                 self.ask(node, "c1", "ItemDelete", {"topic": item["topic"], "hash": item["hash"]})
 
     def claim(self, nodes, who, change, ending):
-        """The true record is gone, as if the signer had release 0.9."""
+        """Replaces the true record of the change's ending."""
         self.delete(f"{change}/ending")
         text = f"enfilade: change-ending/v1\nnetwork: {self.w.domain}\nchange: {self.items(change)[0]['hash'].hex()}\nending: {ending}\n"
         key = self.keys.key(who)

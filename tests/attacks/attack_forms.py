@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # attack_forms: somebody presents a signature that a person's key has made for another purpose, without a touch, or twice.
-"""The keys are in files, and `ssh_forms` signs with them as a card or a FIDO2 key would. A new auditor's marked line raises the level."""
+"""The keys are in files, and `ssh_forms` signs with them as a card or a FIDO2 key would. A new auditor's marked line admits that form."""
 import functools
 import json
 import re
@@ -55,11 +55,11 @@ class Forms(unittest.TestCase):
     def mark(self, who):
         next(row for row in self.w.described["holders"] if row["name"] == who)["hardware"] = "fido2"
 
-    def step_1_below_level_9_only_a_login_may_have_the_form(self):
+    def step_1_without_the_roots_line_only_a_login_may_have_the_form(self):
         self.assertEqual([self.store(card), self.store(fido2)], ["signature"] * 2)
         self.assertEqual([self.log_in(card), self.log_in(fido2), self.store(plain)], ["LoggedIn", "LoggedIn", "ok"])
 
-    def step_2_a_marked_line_raises_the_level(self):
+    def step_2_a_marked_line_admits_the_form(self):
         w = self.w
         w.connect("erin")
         self.mark("erin")

@@ -60,7 +60,7 @@ class Holders(unittest.TestCase):
 
     @classmethod
     def ask_for_rows(cls, node, role="root-a"):
-        with logins.Line(cls.w, node, level=world.CONNECTION_LEVEL) as line:
+        with logins.Line(cls.w, node) as line:
             line.log_in(logins.key_of(cls.w, role))
             return line.ask("SaltsGet", {"author": "n1", "with_inputs": 1, "with_details": 3})
 

@@ -131,6 +131,7 @@ def no_tickets(a):
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     device = a.world.net / "devices/web-1"
     context.load_cert_chain(device / "device.pem", device / "device.key")
+    context.set_alpn_protocols([worlds.ALPN])
     host, port = a.world.address("n1"), worlds.PORT
     with context.wrap_socket(socket.create_connection((host, port), worlds.LONG_S, (a.source, 0))) as connection:
         connection.sendall(wire.frame("GetDocuments", {"wants": [{"type": "status"}]}))

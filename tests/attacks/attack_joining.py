@@ -149,6 +149,18 @@ class Joining(unittest.TestCase):
         self.assertIn("--ek-roots", w.on("erin", "change", "sign", w.planned, "--ek-roots", vendors, code=3).err)
         self.assertEqual(self.bodies(device_topic(genuine, "certificate")), [])
 
+    def test_the_certificate_of_another_key_proves_nothing(self):
+        w, vendors = self.w, self.w.home("erin") / ".config/enfilade/device-ca.pem"
+        certificate = x509.load_pem_x509_certificate(vendors.read_bytes()).public_bytes(serialization.Encoding.DER)
+        forged = with_new_key(self.enroll("web-8")).replace(b"\nak: ", b"\nek_certificates: " + base64.b64encode(certificate) + b"\nak: ")
+        self.put(f"request/{fingerprint(forged)}", forged)
+        self.put(device_topic(forged, "keys"), forged)
+        w.describe("workloads", "web-8", fingerprint=fingerprint(forged))
+        w.plan("dave")
+        w.describe("workloads", "web-8")
+        self.addCleanup(w.on, "dave", "change", "cancel", w.planned)
+        self.assertIn("for a different key", w.on("erin", "change", "sign", w.planned, "--ek-roots", vendors, code=3).err)
+
     def test_a_network_with_the_same_name_does_not_replace_the_pins(self):
         w = self.w
         w.hosts["c9"] = "operator.yaml"

@@ -42,7 +42,6 @@ def case(row, **mutants):
 class Session(client.Session):
     def __init__(self, *arguments, **named):
         super().__init__(*arguments, **named)
-        self.level = worlds.LEVEL
 
     def attest(self, bind):  # the policy asks for a device alone
         return {"evidence": [], "approvals": []}

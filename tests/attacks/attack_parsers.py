@@ -17,7 +17,6 @@ import executed
 import founded
 import logins
 import signed_directly
-import testnet
 import world
 from crowd import GOSSIP_PORT
 from enfilade_ref import note, proto, wire
@@ -298,18 +297,6 @@ class Parsers(unittest.TestCase):
         declared = re.findall(r"\w+", re.search(r"extern const struct schema ([^;]+);", header)[1])
         self.assertEqual({*declared, *(name for name in self.symbols if name.endswith("_verifier"))} - set(TABLE), set())
         self.assertEqual(set(TABLE) - self.symbols, set())
-
-
-class FirstLevel(unittest.TestCase):
-    def test_tls_1_2_ends_when_the_level_is_raised(self):
-        with testnet.Network("attack-tls12", nodes=2, sealed_to=("gate:1:n1", "final:1:n2"), level=1) as w:
-            w.localnet("start")
-            self.assertTrue(offers_tls_1_2(w.address("n1")))
-
-            w.new_status("--level", "2")
-            self.assertEqual(w.enfilade("open", "unlock").out, testnet.SECRET)  # it brings the status to the nodes
-            world.until(lambda: not offers_tls_1_2(w.address("n1")), 20, "n1 refuses TLS 1.2")
-            self.assertEqual(w.enfilade("open", "unlock").out, testnet.SECRET)
 
 
 if __name__ == "__main__":

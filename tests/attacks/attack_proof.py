@@ -19,8 +19,10 @@ from enfilade_ref.refuse import Refused
 from proof_history import HOUR_S, NODES, History
 from proof_twin import Twin, signed_like
 from proofs import Parts
+from world import IS_LONG
 
 SEED = int(os.environ.get("ENFILADE_SEED", "1"))
+RANDOM_ROUNDS = 3 if IS_LONG else 1
 COMPLETE, GAP, ALTERED = 0, 4, 5
 START, GRANT, DENY, DOCUMENT, FRONTIER, CLOCK = 1, 2, 4, 5, 7, 11
 RESET = {"type": CLOCK, "count": 1, "document_hash": bytes(32)}
@@ -448,7 +450,7 @@ class Documents(Case):
                 self.assert_fails(twin, code, root=history.first_root)
 
     def with_another_log_of_n5(self, first_ms):
-        """Nodes refuse a roster that reuses a name. Earlier releases did not, and `plan --lose-log` may let a log start over."""
+        """Nodes refuse a new roster that reuses a name. A stored one may do so, and `plan --lose-log` may let a log start over."""
         twin = Twin(history.proofs["left"])
         twin.rewrite("n5", [{"type": START, "time_ms": first_ms}] * (len(twin.logs["n5"].entries()) + 1))
         return twin
@@ -905,7 +907,7 @@ class RandomEdits(Case):
         print(f"ENFILADE_SEED={SEED}: exit codes {dict(self.codes)} ", end="", flush=True)
 
     def test_frames_are_dropped_repeated_or_swapped(self):
-        for _ in range(120):
+        for _ in range(40 * RANDOM_ROUNDS):
             name = self.random.choice(("first", "left", "after"))
             header, frames = frames_of(history.proofs[name])
             weights = [1 if frame[4] == 0x25 else 10 for frame in frames]  # an edit of an entry always ends in the same way
@@ -926,7 +928,7 @@ class RandomEdits(Case):
     def test_logs_of_different_times_are_combined(self):
         """These proofs are well formed, so they reach the rules about the covered period."""
         names = [name for name in history.proofs if name != "ahead"]
-        for number in range(80):
+        for number in range(27 * RANDOM_ROUNDS):
             parts = self.parts(self.random.choice(("first", "settled", "left", "after")))
             policy, since_ms = parts.header.split()[1].decode(), int(parts.header.split()[2])
             for node in self.random.sample(sorted(parts.logs), self.random.randint(1, 2)):

@@ -73,7 +73,7 @@ class Liar(socketserver.ThreadingTCPServer):
                          key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(pair)
-        self.tls.set_alpn_protocols([f"enfilade/{world.LEVEL}"])
+        self.tls.set_alpn_protocols([world.ALPN])
         self.reset()
         super().__init__((w.address("c1"), world.PORT), Follower)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()

@@ -148,7 +148,7 @@ class Attacker:
 
     def session(self, **arguments):
         s = self.client.session("unlock-db", **arguments)
-        s.source, s.level = self.source, worlds.LEVEL
+        s.source = self.source
         return s
 
     def walked(self, *nodes, **arguments):

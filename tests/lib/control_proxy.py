@@ -10,13 +10,6 @@ from enfilade_ref import proto
 GET_DOCUMENTS, ENTRIES, HISTORY_GET, HISTORY, SALTS_GET, SALTS = 0x09, 0x25, 0x32, 0x33, 0x3c, 0x3d
 
 
-def as_release_0_2(question, answer):
-    """That release closes the connection at a question or a field that it does not know."""
-    is_new = question[0] in (GET_DOCUMENTS, HISTORY_GET) or (
-        question[0] == SALTS_GET and proto.unpack("SaltsGet", question[1:])["with_inputs"])
-    return None if is_new else answer
-
-
 def editing(kind, name, edit):
     """-> a function for `serving`; edit(message) changes each answer of this type in place"""
     def change(_, answer):

@@ -202,6 +202,7 @@ def knock(mesh, node, number, rate, out):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.load_cert_chain(device / "device.pem", device / "device.key")
+    context.set_alpn_protocols([world.ALPN])
     crowd = max(2, int(rate / PER_SOURCE_S) + 1)
     host = int(mesh.subnet.split(".")[2])
     callers = [Caller(context, mesh.address(node), f"127.{50 + number}.{(host + i // 250) % 256}.{1 + i % 250}") for i in range(crowd)]

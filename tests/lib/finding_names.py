@@ -1,7 +1,5 @@
 # finding_names: selects the findings of `network status --json` by the names of the product's table.
-"""    findings_named(report, "node-unreachable", "data-backup-*")
-
-An earlier release's status has no names, so a test of its findings matches their text."""
+"""    findings_named(report, "node-unreachable", "data-backup-*")"""
 import fnmatch
 import re
 

@@ -375,8 +375,7 @@ class Follower:
         return "\n".join(line for line in self.status(reader or self.administrators[0]).splitlines() if re.search(pattern, line))
 
     def names_of(self, pattern, reader):
-        """An earlier release's findings have no names."""
-        return {row.get("name") for row in self.report(reader)["findings"] if re.search(pattern, row["text"])}
+        return {row["name"] for row in self.report(reader)["findings"] if re.search(pattern, row["text"])}
 
     def report(self, reader=None):
         done = self.net[reader or self.administrators[0]].run("enfilade network status --json", code=None, seconds=90)

@@ -254,7 +254,7 @@ class Founded(world.World):
         return done.code == 0 and not self.without_proposals(json.loads(done.out)["changes"])
 
     def without_proposals(self, changes):
-        """If an earlier release made the network, the signer keeps proposing a renewal that removes its dates."""
+        """If the documents have the expiry dates that release 0.6 wrote, the signer keeps proposing a renewal that removes them."""
         return [change for change in changes
                 if change["id"] == self.planned or change["state"] != "waiting" or not change["summary"].startswith(RENEWAL)]
 
@@ -300,5 +300,5 @@ class Administered(Founded):
 
 
 class Certified(Administered):
-    """The same network as release 0.4 set it up: each administrator has a device CA, and workloads need a certificate."""
+    """The same network, in which each administrator has a device CA, and workloads need a certificate."""
     administrators_options = ("--device-ca",)

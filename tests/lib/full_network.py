@@ -1,4 +1,4 @@
-# full_network: a network whose policies have any size. Nothing refuses them, as in release 0.8.
+# full_network: a network whose policies have any size, because the fixture signs them itself.
 """    with Full("demo", [8, 500]) as w:       # two applications, whose policies have about that many KiB
         w.grow(100, 100)
         needed_kib, most_kib = w.sizes()    # as the status says them, once it warns"""

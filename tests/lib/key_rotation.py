@@ -1,4 +1,4 @@
-# key_rotation: rotates the keys kem, seal and peer of a test network's nodes with files, and uses a stolen copy of a token.
+# key_rotation: rotates the keys kem, seal and peer of a test network's nodes, and uses a stolen copy of a token.
 import json
 import os
 import re
@@ -7,7 +7,7 @@ import signal
 
 import yaml
 
-import testnet
+import rosters
 import world
 from enfilade_ref import wire, wrap
 from enfilade_ref.refuse import Refused
@@ -15,15 +15,12 @@ from pkcs11_tokens import SOFTHSM
 
 
 def on_host(w, node, *words, code=0):
-    return w.run("node", *words, "--dir", w.net / "nodes" / node, "--documents", w.net / "config", code=code)
+    """The host must be connected, by `rosters.connect_host`."""
+    return w.run("node", *words, "--dir", rosters.host(w, node), code=code)
 
 
 def result(w, node, *words):
     return json.loads(on_host(w, node, *words, "--json").out)
-
-
-def roster_text(w):
-    return (w.net / "config/roster.note").read_text()
 
 
 def spread(w):
@@ -38,8 +35,8 @@ def spread(w):
     world.until(lambda: all(map(is_current, w.entries)), 15, "every node has the new roster")
 
 
-def admit(w, node, *options, code=0):
-    done = w.run("node", "admit", f"{node}.entry", "--network", w.net, *options, code=code)
+def admit(w, printed, *options, code=0):
+    done = rosters.admit(w, printed, *options, code=code)
     if code == 0:
         spread(w)
     return done
@@ -47,8 +44,9 @@ def admit(w, node, *options, code=0):
 
 def step(w, node, *words):
     """Runs one step on the node's host, and admits its entry."""
-    assert result(w, node, *words)["state"] == "pending"
-    admit(w, node)
+    printed = result(w, node, *words)
+    assert printed["state"] == "pending", printed
+    admit(w, printed)
 
 
 def reseal(w):
@@ -92,22 +90,3 @@ class StolenToken:
             except Refused:
                 continue
         return None
-
-
-def older_workload_opens_throughout(programs):
-    """n1 rotates. It is the only way through the first stage whenever the older workload can use it."""
-    with testnet.Network("older", mirrors=False) as w:
-        def opens(down):
-            w.localnet("stop", down)
-            done = world.execute([programs / "enfilade", "open", "unlock", "--config", w.config()], w.env)
-            assert done.out == testnet.SECRET, done.err
-            w.localnet("start", down)
-            spread(w)
-        w.localnet("start")
-        step(w, "n1", "rotate", "keys")
-        opens(down="n2")
-        reseal(w)
-        opens(down="n1")
-        step(w, "n1", "retire-keys")
-        on_host(w, "n1", "destroy-keys", "--yes")
-        opens(down="n2")

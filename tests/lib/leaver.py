@@ -51,7 +51,6 @@ WITH_KEY = {
     "document sign": ["inventory.yaml inventory.note --key $KEY --name $NAME --allow-outage"],
     "network publish": ["inventory.note --allow-outage", "record.note", "$CACHE/status.note --allow-outage"],
     "renew": ["!mkdir signing; cp $KEY signing; enfilade renew --keys signing"],
-    "node remove": ["n4 --keys signing --lose-secrets --allow-outage"],
     "build sign": ["web 1 --format tpm2 --value pcrs.4=$(printf %064d 1)"],
     "issuer publish": ["--name ci --issuer https://ci.example.com --jwks /dev/stdin <<<'" + JWKS + "'"],
     "approve yes": ["0123456789abcdef --key $KEY"],
@@ -116,10 +115,8 @@ HARMLESS = {
         "evidence show", "evidence verify", "device check", "device evidence", "device describe", "document show", "document key",
         "document vkey", "document verify", "chain show", "chain check"),
     "It writes a file that counts only with an inventory or a policy that the leaver cannot sign.": (
-        "device vouch", "device renew", "device enroll local", "device enroll request", "device enroll challenge", "device enroll answer",
-        "device enroll accept"),
+        "device vouch", "device renew", "device enroll local"),
     "It needs recovery keys, and the network has none.": ("recover request", "recover contribute", "recover open"),
-    "It signs a roster as `node remove` does.": ("node admit",),
     "It opens secrets as `secret get` does.": ("agent", "agent get"),
     "It concerns another network.": ("network found", "network init", "dev start", "dev stop"),
 }

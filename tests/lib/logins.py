@@ -36,10 +36,10 @@ class Line(wire.Connection):
     """A connection to a node of the network w. By default it has a new self-signed certificate."""
     wait_s = wire.WAIT_S  # for each answer
 
-    def __init__(self, w, node, source=None, certificate=None, level=world.LEVEL):
+    def __init__(self, w, node, source=None, certificate=None, level=world.CONNECTION_LEVEL):
         self.w = w
         super().__init__(f"{w.address(node)}:{world.PORT}", None, *(certificate or guest_visits.self_signed()), source,
-                         tune=lambda context: context.set_alpn_protos([b"enfilade/%d" % each for each in range(level, 0, -1)]))
+                         tune=lambda context: context.set_alpn_protos([b"enfilade/%d" % level]))
         self.key_hash = wire.spki_hash(self.certificate)
 
     def ask(self, name, values=None):

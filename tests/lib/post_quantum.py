@@ -32,14 +32,12 @@ def unchecked_session(w, name, policy, classical_tls=False):
     ours.fetch(name)
     sealed = ours.shelf.get("envelope", bytes.fromhex(w.secrets[name].id))
     session = ours.session(name, chain=chain.make(ours.shelf.get("policy", policy), sealed, client.now_ms() + 3600000))
-    session.level = session.status.level
     if classical_tls:
         session.connect = functools.partial(session.connect, tune=offer_only_p256)
     return session
 
 
 def offer_only_p256(context):
-    context.set_alpn_protos([b"enfilade/3"])
     context.set_tmp_ecdh(ec.SECP256R1())
 
 

@@ -1,5 +1,5 @@
 # releases: builds the programs of an earlier release from its commit, once for each machine.
-"""    old = releases.programs("0.3")          # the directory with enfilade, enfilade-node and the others of that release"""
+"""    old = releases.programs("0.10")         # the directory with enfilade, enfilade-node and the others of that release"""
 import fcntl
 import hashlib
 import os

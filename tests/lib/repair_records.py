@@ -30,7 +30,8 @@ def sign_entry(w, node, statement):
 
 
 class Envelope:
-    """testnet.SECRET, by default sealed as by release 0.2, and listed in client.yaml. stages: {name: (need, nodes)}. It is not published."""
+    """testnet.SECRET, by default in the format of release 0.2's envelopes, and listed in client.yaml. It is not published.
+    stages: {name: (need, nodes)}"""
 
     def __init__(self, w, name, stages, shares_salts=False):
         self.w, self.name, self.frames = w, name, {}

@@ -19,11 +19,6 @@ def consent_words(command):
     return words[1:]
 
 
-def name_successor(w, successor, replaced):
-    """Signs a roster that reserves the successor for that node's shares, in a network from `network init`."""
-    w.run("node", "admit", successor, "--succeeds", replaced, "--network", w.net)
-
-
 def consent(w, *rows):
     """Each row of the report's `consents` is run on its own node of a network from `network init`."""
     for row in rows:

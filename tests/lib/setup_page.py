@@ -4,7 +4,7 @@ printed a line, and types the secret. The machines have no TPM, so `enroll` find
 gets it as options.
 
 `Network()` builds the page as it stands, and `Network(FIVE_PEOPLE)` its variation with five people.
-`Network(page_of("0.6"))` follows that release's page instead, in which c1 writes and keeps a network file."""
+`Network(page_of("0.10"))` follows that release's page instead."""
 import json
 import re
 import shutil
@@ -133,7 +133,8 @@ class Network(machines.Site):
         return machine.environment["ENFILADE_TCTI"]
 
     def enroll(self, machine, line):
-        job = machine.start(line.replace("device:/dev/tpmrm0", self.tpm_of(machine)))  # the page of release 0.6 names the device
+        self.tpm_of(machine)
+        job = machine.start(line)
         until(lambda: re.search(ROW, job.output()) or job.has_ended(), 10, f"{machine.name} prints its line")
         assert not job.has_ended(), job.output()
         self.notice(machines.Result(0, job.output(), "", 0))

@@ -88,14 +88,12 @@ class Network(world.World):
     sealed_to         the --stage arguments with which SECRET is sealed for the first operation; () seals nothing
     tpm               whether the devices are enrolled with a software TPM
     fake_clock        whether all programs run on a clock that `jump` and `set_clock` move
-    level             an older level for a test of compatibility. A policy that needs a higher one raises it. The default is that of a
-                      new network.
     init              False leaves the call of `init` to the test, which may first need the subnet or keys for its policy
     """
 
     def __init__(self, name, nodes=3, *, config_server=True, entries=None, spec=None, mirrors=True, limits=None, rules=None, policy="plain",
                  operations=("unlock",), owners=("dba",), chain_lifetime_s=2 * DAY, sealed_to=("gate:1:n1,n2", "final:1:n3"),
-                 devices=("web-1",), domain=DOMAIN, subnet=None, tpm=False, fake_clock=False, level=None, init=True):
+                 devices=("web-1",), domain=DOMAIN, subnet=None, tpm=False, fake_clock=False, init=True):
         self.prepare(name)
         self.creator = os.getpid()
         atexit.register(self.close)  # in case the test fails before it has arranged that
@@ -108,7 +106,7 @@ class Network(world.World):
         self.policy_version, self.sealed_to, self.secrets = 1, sealed_to, {}
         self.served = self.net / "config"  # the configuration server's documents
         self.policy = self.served / f"policy-{policy or 'default'}.note"
-        self.moved_keys, self.first_level = {}, self.spec.get("level", level)
+        self.moved_keys = {}
 
         self.clock, self.ahead_s = self.dir / "clock", 0
         self.set_clock()
@@ -166,8 +164,7 @@ class Network(world.World):
         tpm = ["--tcti", self.tcti] if self.tcti else []
         mlkem = ["--post-quantum"] if "post_quantum:" in (rules or self.rules) else []
         tokend, variables = self.token_templates()
-        self.init_result = self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", *tpm, *mlkem,
-                                    *world.level_option(self.first_level), *tokend, env=variables)
+        self.init_result = self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", *tpm, *mlkem, *tokend, env=variables)
         if self.limits:
             for node in self.entries:
                 self.configure(node, f"limits: {{{', '.join(f'{key}: {value}' for key, value in self.limits.items())}}}\n")
@@ -233,7 +230,6 @@ class Network(world.World):
         self.publish(self.sign_policy(rules, version=self.policy_version))
 
     def new_status(self, *options, code=0):
-        """`--level N` among the options raises the protocol level."""
         return self.run("document", "status", "--network", self.net, *options, code=code)
 
     def status_version(self):

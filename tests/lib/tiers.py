@@ -17,9 +17,9 @@ def templates(*names, gate=testnet.ENROLLED, first=()):
 PLAIN, TIERS = testnet.gate_and_final(), templates("routine", "guarded", "strict")
 
 
-def network(rules, level=None):
+def network(rules):
     w = testnet.Network("owner", domain="tiers.example", mirrors=False, owners=["owner"], policy="tiers", operations=["unlock", "rehearse"],
-                        chain_lifetime_s=testnet.DAY, rules=rules, sealed_to=(), level=level)
+                        chain_lifetime_s=testnet.DAY, rules=rules, sealed_to=())
     w.secrets.clear()
     w.make_patient()
     w.localnet("start")

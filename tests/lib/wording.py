@@ -53,7 +53,6 @@ ACCEPTED_EARLIER = "was accepted earlier"
 ONE_NODE_PER_HOST = "a host has one node"
 STILL_ANSWERS = "still answers"
 OLDER_RELEASE_RUNS = "an older release runs on"
-NEEDS_LEVEL = "needs level"
 
 # Clocks
 SYSTEM_CLOCK = "the system clock"

@@ -32,12 +32,12 @@ FLIP = str(BIN.parent / "flip-entry")
 PROGRAMS = BIN.resolve().parent / "tests/lib/programs"
 PLAIN_BUILD = pathlib.Path(os.environ.get("ENFILADE_PLAIN_BUILD", BIN.resolve().parent))  # its libraries load into any program
 IS_SANITIZED = "ENFILADE_SANITIZE" in os.environ
+IS_LONG = os.environ.get("ENFILADE_LONG") in ("1", "ON")  # the test needs ENFILADE_LONG=${LONG} in its environment
 SHIMS = BIN.resolve().parent / "tests/lib/shims"
 # Tests that stop or watch a member must know that it is asked: equal members go by slot, unless the caller of the tests says otherwise.
 os.environ.setdefault("ENFILADE_SPREAD", "no")
-# The level of a new network. Fixtures start at it, and the tests' own clients offer it, unless a test of compatibility asks for an older one.
-LEVEL = int(re.search(r"#define LEVEL_NEWEST (\d+)", (TOP / "proto/level.h").read_text())[1])
 CONNECTION_LEVEL = int(re.search(r"#define LEVEL_NEWEST_CONNECTION (\d+)", (TOP / "proto/level.h").read_text())[1])
+ALPN = f"enfilade/{CONNECTION_LEVEL}"  # what the tests' own clients and servers offer
 HSM = [f"n{i}" for i in range(1, 8)]
 PORT = 7600
 PATIENCE = 6  # a wait that ends when its condition holds costs nothing, so it may be long: two cores may have ten other things to do
@@ -240,6 +240,7 @@ class Line:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         device = world.net / "devices/web-1"
         context.load_cert_chain(device / "device.pem", device / "device.key")
+        context.set_alpn_protocols([ALPN])
         self.socket = context.wrap_socket(socket.create_connection((world.address(node), PORT), LONG_S))
         self.socket.settimeout(LONG_S)
 
@@ -275,27 +276,15 @@ def chain_with(text, nodes):
     return re.sub(rb"\[\{slot.*\}\]", members, text)
 
 
-def is_release_0_4_or_later():
-    return (BIN / "enfilade-admin").exists()
-
-
-def level_option(level):
-    """For `network init`. Releases before 0.3 lack the option, and start at the lowest level. None is the level of a new network."""
-    if level is None:
-        return []
-    has_option = is_release_0_4_or_later() or "--level" in execute([BIN / "enfilade", "network", "init", "--help"], os.environ).out
-    return ["--level", str(level)] if has_option else []
-
-
 class World:
-    def __init__(self, name, start=True, mirrors=True, env=None, level=None):
+    def __init__(self, name, start=True, mirrors=True, env=None):
         self.mirrors = mirrors
         self.prepare(name)
         self.env |= env or {}
         try:
             options = [] if mirrors else ["--no-mirrors"]
             tokend, variables = self.token_templates()
-            self.tool("deploy/examples/make-network", "--subnet", self.subnet, *options, *level_option(level), *tokend, self.dir, env=variables)
+            self.tool("deploy/examples/make-network", "--subnet", self.subnet, *options, *tokend, self.dir, env=variables)
             if start:
                 self.localnet("start")
         except BaseException:
@@ -320,7 +309,7 @@ class World:
 
     def token_templates(self):
         """The options and variables for `network init`. A fake clock, a shim or a mutant could change the tokens, so these get none."""
-        if self.env != self.usual_env or self.env["ENFILADE_BIN"] != str(BIN) or not is_release_0_4_or_later():
+        if self.env != self.usual_env or self.env["ENFILADE_BIN"] != str(BIN):
             return [], {}
         return token_templates.for_next_network(BIN)
 

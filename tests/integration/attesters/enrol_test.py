@@ -27,10 +27,6 @@ devices: []
 \N{EM DASH} nobody """ + base64.b64encode(bytes(68)).decode() + "\n"
 
 
-def fields(path):
-    return dict(line.split(": ") for line in path.read_text().splitlines())
-
-
 class Enrol(Case):
     def setUp(self):
         super().setUp()
@@ -62,24 +58,11 @@ class Enrol(Case):
         self.assertEqual(out.exists(), code == 0)
         return (out / "inventory.yaml").read_text() if code == 0 else None
 
-    def request(self, *options, tcti=None, **expected):
-        out = self.path()
-        self.step("request", "--id=web", "--key", self.path(), "--out", out, "--tcti",
-                  tcti or self.chip.tcti, *options, **expected)
-        return out
+    def ek(self, *options, **expected):
+        """Returns the hash of the endorsement key that `local` enrols."""
+        return re.search(r"\bek: (\w+)", self.local(*options, **expected))[1]
 
-    def challenge(self, request, *options, **expected):
-        self.step("challenge", request, "--out=challenge", "--secret=secret", *options, **expected)
-
-    def finish(self, request):
-        self.step("answer", "challenge", "--tcti", self.chip.tcti, "--out=answer")
-        self.step("accept", request, "answer", "--secret=secret", *self.office,
-                  "--certificate=device.pem", "--inventory-out=next")
-        ek = hashlib.sha256(base64.b64decode(fields(request)["ek"])).hexdigest()
-        self.assertIn(ek, (self.dir / "next").read_text())
-        return ek
-
-    def test_every_template_by_files(self):
+    def test_every_template(self):
         high = ("-a", EK + "|userwithauth", "-L", self.file(POLICY_B))
         kinds = [("rsa", RSA), ("ecc", P256), ("ecc256", 0x01c00014, *high), ("ecc384", 0x01c00016)]
         if os.environ.get("ENFILADE_LONG") in ("1", "ON"):  # primes take seconds
@@ -87,22 +70,20 @@ class Enrol(Case):
         for algorithm, index, *template in kinds:
             with self.subTest(algorithm):
                 self.chip.store(index, der(self.certify(algorithm, *template)).ljust(1600, b"\0"))
-                request = self.request()
+                self.local(*self.roots, says=GENUINE)
                 self.chip.erase(index)
-                self.challenge(request, *self.roots, says=GENUINE)
-                self.finish(request)
 
-    def test_what_older_releases_read_and_wrote_stays(self):
+    def test_an_uncertified_key_is_the_one_of_a_tpm_without_certificates(self):
+        plain = self.ek()
         self.chip.store(0x01c00016, der(self.certify("ecc384")))
-        request = self.request("--ek=uncertified")
-        self.challenge(request, *self.roots, code=3, says="--ek-cert")
-        self.challenge(request, says=UNKNOWN)
-        self.assertEqual(list(fields(request)), ["enfilade", "id", "ek", "ak", "spki"])
-        self.assertEqual(list(fields(self.dir / "challenge")), ["enfilade", "id", "blob"])
-        self.assertIn(self.finish(request), self.local())
+        self.assertNotEqual(self.ek(*self.roots), plain)
+        self.assertEqual(self.ek("--ek=uncertified", says=UNKNOWN), plain)
+        self.local("--ek=uncertified", *self.roots, code=3, says="--ek-cert")
 
     def test_template_nonce_and_issuers_from_nv(self):
-        usual = base64.b64decode(fields(self.request())["ek"])
+        usual_hash = self.ek()
+        self.chip.tool("createek", "-G", "ecc", "-c", self.path(), "-u", self.dir / "usual")
+        usual = (self.dir / "usual").read_bytes()[2:]
         self.chip.store(P256 + 1, b"nonce")
         self.chip.store(P256 + 2, usual[:-68] + bytes(4))
         unique = self.file(struct.pack("H128sH128s", 32, b"nonce", 32, b""))
@@ -114,32 +95,25 @@ class Enrol(Case):
         self.chip.store(CHAIN, issuers[:100])
         self.chip.store(CHAIN + 1, issuers[100:])
         self.chip.tool("changeauth", "-c", "o", "test")
-        request = self.request()
-        self.assertNotEqual(base64.b64decode(fields(request)["ek"]), usual)
-        self.challenge(request, *root, says=GENUINE)
-        self.finish(request)
+        self.assertNotEqual(self.ek(*root, says=GENUINE), usual_hash)
         namesake = self.file(pem(Authority("vendor").certificate))
-        self.challenge(request, "--ek-roots", namesake, code=3, says="no valid chain")
+        self.local("--ek-roots", namesake, code=3, says="no valid chain")
 
     def test_certificates_that_are_refused(self):
         good = self.certify("ecc")
-        key, request = good.public_key(), self.request("--ek-cert", self.file(pem(good)))
+        key = good.public_key()
         others = self.ca.issue(self.ca.key.public_key(), "agree")
         for data, code, says in (
                 (der(self.ca.issue(key, "agree")), 0, GENUINE),
-                (der(others) + der(good), 3, "for a different key"),
+                (der(others) + der(good), 3, "certifies no endorsement key"),
                 (der(self.ca.issue(key, "sign")), 3, "another purpose"),
                 (der(self.ca.issue(key, "agree", "1.3.6.1.5.5.7.3.1")), 3, "another purpose"),
                 (der(self.ca.issue(key, "agree", days=-1)), 3, "expired"),
                 (der(Authority("factory").issue(key, "agree")), 3, "no valid chain"),
                 (der(good)[:-1], 5, "cannot be read")):
-            text = re.sub("(?<=ek_certificates: ).*", base64.b64encode(data).decode(),
-                          request.read_text())
-            self.challenge(self.file(text), *self.roots, code=code, says=says)
+            self.local("--ek-cert", self.file(data), *self.roots, code=code, says=says)
         for crl in (der(self.ca.revoke(good)), pem(self.root.revoke(self.ca.certificate))):
-            self.challenge(request, *self.roots, "--ek-roots", self.file(crl), code=3,
-                           says="has revoked")
-        self.local("--ek-cert", self.file(der(others)), code=3, says="certifies no endorsement key")
+            self.local("--ek-cert", self.file(pem(good)), *self.roots, "--ek-roots", self.file(crl), code=3, says="has revoked")
         self.chip.store(P256, der(others))
         self.local(*self.roots, code=3, says="holds no certificate of its endorsement key")
 
@@ -152,7 +126,7 @@ class Enrol(Case):
         (folder / "one/factory.crt").write_bytes(pem(self.ca.certificate))
         self.local("--ek-roots", folder, says=BY_FACTORY)
         (folder / "one/Root CA/root.cer").write_bytes(der(self.root.certificate))
-        for roots in (folder, self.file(("title\n" + text).replace("\n", "\r\n").encode("utf-16")),
+        for roots in (folder, self.file(("title\n" + text).replace("\n", "\r\n")),
                       self.file(text.replace("-\n-", "--").strip().encode("utf-8-sig"))):
             self.local("--ek-roots", roots, says=GENUINE)
         self.local("--ek-roots", self.file(text[:-60]), code=2, says="damaged or truncated")
@@ -161,25 +135,24 @@ class Enrol(Case):
 
     def test_an_issuing_ca_is_trusted_without_its_root(self):
         good = self.certify("ecc")
-        request = self.request("--ek-cert", self.file(pem(good) + self.chain))
-        self.challenge(request, "--ek-roots", self.file(der(self.ca.certificate)), says=BY_FACTORY)
-        self.finish(request)
+        given = "--ek-cert", self.file(pem(good) + self.chain)
+        self.local(*given, "--ek-roots", self.file(der(self.ca.certificate)), says=BY_FACTORY)
 
         expired = self.root.issue(self.ca.key.public_key(), "certify", name=self.ca.name, days=-1)
         no_ca = self.root.issue(self.ca.key.public_key(), "sign", name=self.ca.name)
         for trusted in (Authority("factory", self.root).certificate, Authority("sibling", self.root).certificate, expired, no_ca, good):
-            self.challenge(request, "--ek-roots", self.file(der(trusted)), code=3, says="no valid chain")
-        self.challenge(request, "--ek-roots", self.file(pem(self.ca.certificate) + pem(self.ca.revoke(good))), code=3, says="has revoked")
+            self.local(*given, "--ek-roots", self.file(der(trusted)), code=3, says="no valid chain")
+        self.local(*given, "--ek-roots", self.file(pem(self.ca.certificate) + pem(self.ca.revoke(good))), code=3, says="has revoked")
 
     def test_the_cas_above_an_issuing_ca_still_count(self):
         policy = Authority("policy", self.root)
         self.ca = Authority("factory", policy)
-        request = self.request("--ek-cert", self.file(pem(self.certify("ecc"))))
+        given = "--ek-cert", self.file(pem(self.certify("ecc")))
         lower = pem(self.ca.certificate) + pem(policy.certificate)
         for root in (b"", pem(self.root.certificate)):
-            self.challenge(request, "--ek-roots", self.file(lower + root + pem(self.root.revoke(policy.certificate))), code=3, says="has revoked")
+            self.local(*given, "--ek-roots", self.file(lower + root + pem(self.root.revoke(policy.certificate))), code=3, says="has revoked")
         expired = self.root.issue(self.root.key.public_key(), "certify", name=self.root.name, days=-1)
-        self.challenge(request, "--ek-roots", self.file(lower + pem(expired)), code=3, says="expired")
+        self.local(*given, "--ek-roots", self.file(lower + pem(expired)), code=3, says="expired")
 
     def test_the_manual_turns_microsofts_bundle_into_roots(self):
         """The bundle has our factory without its root among AMD's CAs, and the real files of two vendors if this machine has them."""
@@ -201,20 +174,15 @@ class Enrol(Case):
     def test_a_persistent_ek_is_not_derived_again(self):
         self.chip.store(RSA, der(self.ca.issue(self.chip.public("createek", "-G", "rsa", persist="0x81010001"), "encipher", FOR_EK)))
         tcti = self.chip.relayed("hardware", "no-rsa")
-        request = self.request(tcti=tcti)
-        self.challenge(request, *self.roots, says=GENUINE)
-        self.step("answer", "challenge", "--tcti", tcti, "--out=from-persistent")
+        persistent = self.ek(*self.roots, tcti=tcti, says=GENUINE)
 
         self.chip.tool("evictcontrol", "-c", "0x81010001")
         self.chip.public("createprimary", "-C", "o", "-G", "rsa2048:aes128cfb", persist="0x81010001")
-        self.assertEqual(fields(self.request())["ek"], fields(request)["ek"], "another key at that handle is ignored")
-        self.finish(request)
-        self.assertEqual((self.dir / "answer").read_text(), (self.dir / "from-persistent").read_text())
+        self.assertEqual(self.ek(*self.roots), persistent, "another key at that handle is ignored")
 
     def test_a_software_tpm_only_by_name(self):
         hidden = self.chip.relayed()
         self.local(tcti=hidden, code=3, says="add --software-tpm")
-        self.request(tcti=hidden, code=3, says="add --software-tpm")
         self.enfilade("network", "init", "net", "--tcti", hidden, code=3, says="add --software-tpm")
         self.local("--software-tpm", tcti=hidden)
 

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 # owner_test: what the owner key alone can do with templates, how an operator finds what is exposed, and whose quota an open uses.
 import json
+import os
 import re
+import time
 import unittest
 
+import logins
 import tiers
-from testnet import SECRET
+from enfilade_ref import envelope, note
+from testnet import DAY, SECRET
 from tiers import MARK, PLAIN, TIERS, templates
 from world import until
 
@@ -42,16 +46,27 @@ def only(text, template):
     return re.sub(rf"  - name: \w+\n    template: (?!{template}\n)\w+\n(    .*\n)*", "", text)
 
 
+def seal_unbound(w, name, *names_of_templates):
+    nodes = {node["name"]: node for node in w.document("roster")["nodes"]}
+    stages = [{"name": stage, "template": template, "need": 1,
+               "members": [{"slot": 1, "node": node, "profile": nodes[node]["profile"], "seal": nodes[node]["seal"]}]}
+              for template in names_of_templates for stage, node in (("gate", "n1"), ("final", "n2"))]
+    owner, now_ms = (logins.key_of(w, w.owner_role), note.vkey_read(w.owner)), int(time.time()) * 1000
+    made, _ = envelope.make(os.urandom, w.domain, owner, w.document("policy-tiers"), "unlock", bytes.fromhex(w.secrets[name].id), 1, stages,
+                            SECRET.encode(), now_ms - 1000, now_ms + 1000 * DAY)
+    w.client_envelope(name).write_bytes(made)
+
+
 def weaken(text):
     return text.replace("guarded", "routine")
 
 
 class Case(unittest.TestCase):
-    RULES, LEVEL = PLAIN, None
+    RULES = PLAIN
 
     @classmethod
     def setUpClass(cls):
-        cls.w = tiers.network(cls.RULES, cls.LEVEL)
+        cls.w = tiers.network(cls.RULES)
         cls.addClassCleanup(cls.w.close)
 
     def opens(self, name):
@@ -146,9 +161,9 @@ class BoundShares(Case):
 
 class SharedToken(Case):
     """As with an HSM, n2's workers and the command use one token, and no copies of its folder."""
-    RULES, LEVEL = TIERS, 2
+    RULES = TIERS
 
-    def test_a_key_is_protected_at_once_also_at_level_2(self):
+    def test_a_key_is_protected_at_once(self):
         w, config = self.w, self.w.net / "nodes/n2/tokend.yaml"
         line = re.search(r"(?m)^softhsm_conf: *(\S+).*\n", config.read_text())
         w.localnet("kill", "n2")
@@ -165,9 +180,9 @@ class SharedToken(Case):
         self.assertEqual(self.unprotected(), set())
 
 
-class Upgraded(Case):
-    """Of level 2, where envelopes are sealed as release 0.2 did."""
-    LEVEL = 2
+class UnboundShares(Case):
+    """The envelopes of release 0.2 do not bind their shares to a template."""
+    RULES = TIERS
 
     def exposed(self):
         return {(e["id"], e["generation"], e["newest_generation"]) for e in self.w.status()["c1"]["exposed_envelopes"]}
@@ -179,11 +194,9 @@ class Upgraded(Case):
 
     def test_exposed_envelopes_are_named_until_they_are_resealed_and_withdrawn(self):
         w = self.w
-        tiers.activate(w, TIERS)
         strong, weak = w.add_secret("strong", "unlock"), w.add_secret("weak", "unlock")
-        self.assertIn("warning: this envelope is exposed", tiers.seal(w, "strong", "--weakest", "guarded").err)
-        self.assertNotIn("warning", tiers.seal(w, "weak", "--weakest", "routine").err)
-        self.assertNotIn(MARK, w.client_envelope("strong").read_text())
+        seal_unbound(w, "strong", "guarded", "strict")
+        seal_unbound(w, "weak", "routine", "guarded", "strict")
         w.run("network", "publish", w.net, w.client_envelope("strong"), w.client_envelope("weak"))
         until(lambda: self.exposed() == {(strong, 1, 1)}, 30, "c1 names the exposed envelope")
         self.opens("strong")
@@ -191,12 +204,7 @@ class Upgraded(Case):
         self.assertEqual(re.findall(r"envelope (\w+) .*owner (\S+)\) is exposed\n", said), [(strong, "tiers.example/owner/owner")])
         listed = json.loads(w.run("network", "status", "--envelopes", "--json", config="client").out)
         self.assertEqual({row["id"]: row["exposed"] for row in listed}, {strong: True, weak: False})
-        outcomes, said = self.reseal()
-        self.assertEqual(outcomes, {strong: "unchanged", weak: "unchanged"})
-        self.assertIn("Raise the network to level 3", said)
 
-        tiers.new_status(w, "--level", "3")
-        self.opens("strong")
         outcomes, said = self.reseal()
         self.assertEqual(outcomes, {strong: "resealed", weak: "unchanged"})
         self.assertIn("--withdraw-older", said)

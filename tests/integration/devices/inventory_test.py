@@ -1,11 +1,10 @@
 #!/usr/bin/python3
-# inventory_test: at level 1 a workload opens without a long inventory, and fetches it only for a node that lacks it.
+# inventory_test: a workload opens without a long inventory in one piece, as release 0.1 wrote it, and fetches it only for a node that lacks it.
 import os
 import pathlib
 import re
 import unittest
 
-import many_devices
 import testnet
 import wording
 import world
@@ -15,7 +14,7 @@ DEVICES = 4000
 
 class Inventory(unittest.TestCase):
     def network(self, name):
-        w = testnet.Network(name, fake_clock=True, level=1)
+        w = testnet.Network(name, fake_clock=True)
         self.addCleanup(w.close)
         self.state = pathlib.Path(w.config().parent, re.search(r"(?m)^state: (\S+)", w.config().read_text())[1])
         return w
@@ -61,10 +60,6 @@ class Inventory(unittest.TestCase):
         for file in self.long_ones():  # not even looked into
             file.write_text(file.read_text().replace("devices:", "devices: ["))
         self.opens(w)
-
-        done = w.enfilade("device", "enroll", "many", many_devices.table(w, 100)[1], "--network", w.net, config=None)
-        self.assertNotEqual(done.code, 0)
-        self.assertIn("`enfilade document status --level 2`", done.err)
 
 
 if __name__ == "__main__":

@@ -121,7 +121,7 @@ class LargeInventory(unittest.TestCase):
             self.assertEqual(done.code, code, done.err)
             self.assertIn(words, done.err)
         self.assertEqual(self.inventory.read_bytes(), before)
-        table.write_text(f'"EK";"ID";"Key"\r\n;;\r\n"{known["ek"]}";"{known["id"]}";"{other.upper()}"\r\n', "utf-16")
+        table.write_text(f'"EK";"ID";"Key"\r\n;;\r\n"{known["ek"]}";"{known["id"]}";"{other.upper()}"\r\n', "utf-8-sig")
         self.w.run("device", "enroll", "many", table, "--network", self.w.net, "--new-keys")
         self.assertEqual(self.listed()[known["id"]], known | {"key": other})
 

@@ -10,9 +10,8 @@ import subprocess
 import unittest
 
 import testnet
-import wording
 from story import story
-from world import BIN, LEVEL, denial_ids, until
+from world import BIN, denial_ids, until
 
 NETWORK = "vouched.example"
 WORKLOAD = hashlib.sha256(b"the workload").digest()
@@ -34,7 +33,7 @@ class People:
         self.alice_vkey = w.run("document", "key", "--name", "alice", self.alice / "key").out.strip()
 
     def start_network(self):
-        """Publishes a policy and a secret for each of SECRETS. Returns the error of a status that asks for too low a level."""
+        """Publishes a policy and a secret for each of SECRETS."""
         w, owner, alice = self.w, self.w.owner, self.alice_vkey
         factors = (testnet.ENROLLED, f"{{vouched: {{count: 1, by: [{owner}]}}}}", f"{{vouched: {{count: 2, by: [{owner}, {alice}]}}}}")
         approvers = f"approvers: [{{name: people, people: [{{key: {alice}}}]}}]\n"
@@ -42,8 +41,7 @@ class People:
                  for name, factor in zip(SECRETS, factors)]
         w.publish(*notes)
         w.localnet("start")
-        too_early = w.new_status("--level", 2, code=3).err
-        w.new_status("--level", LEVEL)
+        w.new_status()
         w.config().write_text(self.client_of(w.config().read_text(), self.device))
         w.secrets.clear()
         for name, note in zip(SECRETS, notes):
@@ -51,7 +49,6 @@ class People:
             w.seal(name=name, to=["gate:1:n1"], policy=note, out=self.owner / f"{name}.note")
         w.publish(*(self.owner / f"{name}.note" for name in SECRETS))
         until(lambda: w.enfilade("open", "plain").code == 0, 20, "the documents have reached the node")
-        return too_early
 
     @staticmethod
     def client_of(text, folder):
@@ -78,11 +75,11 @@ class People:
 class Vouched(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("vouched", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=(), level=1)
+        cls.w = w = testnet.Network("vouched", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=())
         cls.addClassCleanup(w.close)
         w.measure(WORKLOAD.hex())
         cls.people = People(w)
-        cls.too_early = cls.people.start_network()
+        cls.people.start_network()
         cls.row = cls.people.describe("web-1", cls.people.device, w.tcti)
         cls.good = cls.people.vouch(cls.row)
 
@@ -100,9 +97,6 @@ class Vouched(unittest.TestCase):
         listed = self.w.enfilade("list", name, config=config)
         self.assertEqual(listed.code, 3, listed.out)
         self.assertIn(words, listed.out)
-
-    def step_1_the_factor_waits_for_level_3(self):
-        self.assertIn(f"{wording.NEEDS_LEVEL} 3", self.too_early)
 
     def step_2_a_device_opens_with_its_owners_voucher(self):
         self.assertEqual(self.w.enfilade("open", "vouched").code, 3, "there is no such file yet")

@@ -5,7 +5,7 @@ enf_test(documents.expiry PYTHON expiry_test.py TIMEOUT 360 ENV ${SHIFT})
 enf_test(documents.renew PYTHON renew_test.py LABELS integration quick TIMEOUT 180 ENV ${SHIFT})
 enf_test(documents.renewal PYTHON renewal_test.py TIMEOUT 180 ENV ${SHIFT})
 enf_test(documents.signing_keys PYTHON signing_keys_test.py LABELS integration TIMEOUT 300 ENV ${SHIFT})
-enf_test(documents.year PYTHON year_test.py TIMEOUT 1800 ENV ${SHIFT})
+enf_test(documents.year PYTHON year_test.py UNSANITIZED TIMEOUT 1800 ENV ${SHIFT} ENFILADE_LONG=${LONG})
 
 # A node that accepts made-up collateral, so that the test can import thousands of items.
 add_executable(vendor_node fake_endorse.c $<TARGET_OBJECTS:enfilade-node>)

@@ -228,7 +228,7 @@ class SigningKeys(unittest.TestCase):
 
     def test_a_uri_file_may_come_from_any_editor_but_must_be_private(self):
         uri, path = self.keys["roster"], self.home("roster") / "key.uri"
-        for data in (uri.encode(), f"\n {uri} \r\n\r\n".encode("utf-8-sig"), f"{uri}\r\n".encode("utf-16")):
+        for data in (uri.encode(), f"\n {uri} \r\n\r\n".encode("utf-8-sig")):
             self.assertEqual(self.vkey(write_private(path, data)), self.vkey(uri))
         self.assertIn("on one line", self.refusal(write_private(path, f"{uri}\n{uri}\n")))
         write_private(path, uri).chmod(0o620)

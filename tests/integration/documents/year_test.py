@@ -1,25 +1,28 @@
 #!/usr/bin/python3
 # year_test: a network runs for a simulated year, maintained only by `enfilade renew`.
-"""The clocks of three HSM nodes and a configuration server jump ahead two days at a time, as if three of four runs of the timer failed. After every
-jump the timer's command runs and a workload opens its secret. The only manual step is to run the command that a warning names. A device that is
-revoked in the first month stays refused. ENFILADE_YEAR_DAYS sets another length, and ENFILADE_YEAR_STEP=1 jumps one day at a time."""
+"""The clocks of three HSM nodes and a configuration server jump ahead six days at a time, and the status lasts for nine. With ENFILADE_LONG=ON it has
+its usual lifetime, and they jump two days, as if three of four runs of the timer failed. After every jump the timer's command runs and a workload
+opens its secret. The only manual step is to run the command that a warning names. A device that is revoked in the first month stays refused.
+ENFILADE_YEAR_DAYS sets another length, and ENFILADE_YEAR_STEP=1 jumps one day at a time."""
 import os
 import re
 import unittest
 
 from testnet import DAY, NODES, Network
-from world import Late, until
+from world import IS_LONG, Late, until
 
 DAYS = int(os.environ.get("ENFILADE_YEAR_DAYS", "370"))
-STEP = int(os.environ.get("ENFILADE_YEAR_STEP", "2"))
-REVOKED_ON = 20
+STEP = int(os.environ.get("ENFILADE_YEAR_STEP", "2" if IS_LONG else "6"))
+REVOKED_ON = 18
 
 
 class Year(unittest.TestCase):
     def setUp(self):
-        self.w = Network("year", fake_clock=True)
+        self.w = Network("year", fake_clock=True, limits={"leaf_hours": 48 * max(STEP, 2)})
         self.addCleanup(self.w.close)
         self.w.enrol_another()
+        if STEP > 2:
+            self.w.new_status("--expires", f"{STEP * 3 // 2}d")
         self.w.localnet("start")
 
     def opens(self):

@@ -34,7 +34,7 @@ def factors(ca):
 
 
 def enrol_row(w, name, chip):
-    """As release 0.2 could: through a table. The key comes from an enrolment that is never signed."""
+    """Enrols through a table, which takes any chip. The key comes from an enrolment that is never signed."""
     out = w.net / "devices" / name
     w.run("device", "enroll", "local", "--id", name, "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
           "--ca-key", w.net / "ca/device-ca.key", "--inventory", w.net / "config/inventory.note")
@@ -53,7 +53,7 @@ def try_open(w, device, formats, variant="usual"):
 class Chip(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("chip", 1, domain="chip.example", mirrors=False, policy=None, owners=["owner"], sealed_to=(), level=2)
+        cls.w = w = testnet.Network("chip", 1, domain="chip.example", mirrors=False, policy=None, owners=["owner"], sealed_to=())
         cls.addClassCleanup(w.close)
         (w.dir / "ca").mkdir()
         cls.ca = pki.Ca(every.ORGANISATION, w.dir / "ca")
@@ -64,7 +64,7 @@ class Chip(unittest.TestCase):
         cls.policy = w.sign_policy(testnet.stages(testnet.stage("gate", testnet.all_of(testnet.ENROLLED, some))), "tees")
         w.publish(cls.policy)
         w.localnet("start")
-        w.new_status("--level", 2)
+        w.new_status()
         w.seal(to=["gate:1:n1"], policy=cls.policy, out=w.dir / "envelope.note")
         w.publish(w.dir / "envelope.note")
         collateral = [item for item in every.collateral(cls.ca) if item[0] != "nvidia"]
@@ -79,12 +79,9 @@ class Chip(unittest.TestCase):
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         self.assertIn(words, self.w.enfilade("audit", "explain", world.denial_ids(done.err)[0]).out)
 
-    def step_0_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
-        """The later steps run at the level of a new network."""
-        self.opens("label", "snp")
+    def step_0_a_value_that_no_evidence_can_name_is_compared_too(self):
+        self.opens("web-1", "snp")
         self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.policy).out)
-        self.w.run("document", "status", "--network", self.w.net, "--level", world.LEVEL)
-        world.until(lambda: try_open(self.w, "label", "snp").code == 3, 10, "the node has the new level")
         self.refused("label", "snp")
 
     def step_1_a_stolen_key_fails_on_another_machine(self):

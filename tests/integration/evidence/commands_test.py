@@ -46,7 +46,7 @@ class Commands(unittest.TestCase):
         self.assertRegex(factor.stdout, r"# refused without allow: \[debug\].*\n  # refused without max_vmpl")
 
     def test_computed_measurements(self):
-        for name, text in (("snp", M + "\n"), ("snp", f"0x{M.upper()}\r\n".encode("utf-16")), ("snp", base64.b64encode(every.MEASUREMENT)),
+        for name, text in (("snp", M + "\n"), ("snp", f"0x{M.upper()}\r\n".encode("utf-8-sig")), ("snp", base64.b64encode(every.MEASUREMENT)),
                            ("tdx", json.dumps({"MRTD": M, "rtmr0": "00" * 48})), ("nitro", json.dumps({"Measurements": {"PCR0": M}}))):
             factor = run("policy", "reference", "--format", name, "--from", file(text)).stdout
             self.assertEqual(verify(name, folder(made(name)), "--trust-given", "--policy", file(factor))["reason"], "ok")

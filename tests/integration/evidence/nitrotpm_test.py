@@ -5,7 +5,6 @@ import unittest
 
 from evidence_cases import M, VECTORS, file, folder, made, run, verify
 from fake_evidence import every
-import testnet
 import wording
 
 SAMPLE = VECTORS.parent / "samples/nitrotpm"
@@ -59,18 +58,6 @@ class NitroTpm(unittest.TestCase):
         for other in (computed(PCR4=M), computed(PCR4=M, PCR7=M), computed()):
             done = run(*call, *other)
             self.assertEqual((done.returncode, done.stdout, wording.SAMPLES_DIFFER in done.stderr), (2, "", True), done.stderr)
-
-    def test_such_a_policy_waits_for_level_3(self):
-        w = testnet.Network("nitrotpm", 1, mirrors=False, level=2, sealed_to=())
-        self.addCleanup(w.close)
-        note, factor = w.dir / "instance.note", f"{{evidence: {{format: nitrotpm, pcrs: [{{index: 4, values: [{M}]}}]}}}}"
-        head = w.policy.read_text().partition("stages:")[0].replace("plain", "instance").replace("unlock", "instance")
-        note.write_text(f"{head}stages:\n  - {{name: gate, need: 1, audit: local, factors: {factor}}}\n"
-                        "  - {name: final, need: 1, audit: local, factors: {device: enrolled}}\n")
-        for key, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
-            w.run("document", "sign", "--key", w.net / f"keys/{key}.pem", "--name", f"{w.domain}/{name}", note, note)
-        w.run("network", "publish", w.net, note)
-        self.assertIn(f"policy instance {wording.NEEDS_LEVEL} 3", w.new_status(code=None).err)
 
 
 unittest.main(verbosity=2)

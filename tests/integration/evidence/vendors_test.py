@@ -129,9 +129,8 @@ class Intel(unittest.TestCase):
     def test_new_factors_offer_the_checks_and_lint_warns_of_others(self):
         odd = {"fields": {120: le(1 << 28 | 1 << 40, 8)}}
         for name, more in (("tdx", {}), ("azure", {"is_tdx": True})):
-            factor = reference(folder(made(name, **more))).stdout
-            self.assertIn("intel-checks", codes(factor))  # this machine is not connected, so the level is unknown
-            factor = factor.replace("# checks:", "checks:")
+            factor = reference(folder(made(name, **more))).stdout.replace("# checks:", "checks:")
+            self.assertIn("intel-checks", codes(factor.replace("checks:", "# checks:")))
             self.assertEqual([verify(name, folder(made(name, **more, **change)), "--trust-given", "--policy", file(factor))["reason"]
                               for change in ({}, odd)], ["ok", "tcb"])
             self.assertEqual(codes(factor) & {"intel-checks", "amd-minimum"}, set())

@@ -25,11 +25,9 @@ GPUS = f"""{{all: [{{evidence: {{format: nitro, pcrs: [{{index: 0, values: [{M}]
 
 @story
 class Walk(unittest.TestCase):
-    """The steps numbered 1 test older levels. The others run at the level of a new network."""
-
     @classmethod
     def setUpClass(cls):
-        cls.w = world.World("tees", mirrors=False, level=1)
+        cls.w = world.World("tees", mirrors=False)
         cls.addClassCleanup(cls.w.close)
 
     def must(self, *words, config=None):
@@ -48,7 +46,7 @@ class Walk(unittest.TestCase):
         text = text.replace("kind: command,", f"kind: command, formats: [{formats}],")
         self.w.config("gpus").write_text(text.replace(", make, ", ", make, " + "".join(f"--gpu={card}, " for card in cards)))
 
-    def step_1a_such_a_policy_waits_for_the_networks_level(self):
+    def step_1_a_secret_for_gpus_needs_the_collateral_of_each(self):
         net, note = self.w.net, self.w.dir / "gpus.note"
         head = (net / "config/policy-db-policy.note").read_text().partition("stages:")[0].replace("db-policy", "gpus").replace("unlock-db", "gpus")
         note.write_text(f"{head}stages:\n  - {{name: gate, need: 1, audit: local, factors: {GPUS}}}\n"
@@ -56,35 +54,16 @@ class Walk(unittest.TestCase):
         for key, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
             self.must("document", "sign", "--key", net / f"keys/{key}.pem", "--name", f"quickstart.example/{name}", note, note)
         self.must("network", "publish", net, note)
-        self.assertIn(f"policy gpus {wording.NEEDS_LEVEL} 2", self.w.enfilade("document", "status", "--network", net, config=None).err)
-
-    def step_1b_below_level_3_the_collateral_that_release_0_2_fetched_is_enough(self):
         self.w.tool("deploy/examples/add-tees", self.w.dir, "snp")
         self.use_gpus(0, 1, 8)
         (self.w.dir / "weights").write_text("weights")
         self.must("seal", "--operation", "gpus", "--policy", self.w.dir / "gpus.note", "--stage", "gate:1:n1", "--stage", "final:1:n2", "--owner-key",
                   self.w.net / "keys/owner-dba.pem", "--in", self.w.dir / "weights", "--out", self.w.dir / "envelope.note", config="gpus")
         self.must("network", "publish", self.w.net, self.w.dir / "envelope.note")
-        self.assertEqual(self.must("open", "gpus", config="gpus"), "weights")
+        self.assertEqual(self.w.enfilade("open", "gpus", config="gpus").out, "")
         world.until(lambda: "nvidia-" in self.must("collateral", "missing", config="client"), 60, "the GPU's missing response is noted")
 
-    def step_1c_below_level_5_early_collateral_is_dropped(self):
-        ca = pki.Ca(every.ORGANISATION, self.w.dir / "tee/ca")
-        self.assertIn("0 new, 1 known", self.must("collateral", "import", file(pki.pack(("tdx", intel.early(ca)))), config="client"))
-        self.assertNotIn("early-", self.must("collateral", "list", config="client"))
-
-    def step_1d_the_keys_of_level_5_wait_for_it(self):
-        net, note = self.w.net, self.w.dir / "late.note"
-        text = (self.w.dir / "gpus.note").read_text().partition("\n\n")[0].replace("gpus", "late") + "\n"
-        note.write_text(text.replace(GPUS, f"{{evidence: {{format: tdx, mrtd: [{M}], tcb_grace_days: 730}}}}"))
-        for key, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
-            self.must("document", "sign", "--key", net / f"keys/{key}.pem", "--name", f"quickstart.example/{name}", note, note)
-        self.must("network", "publish", net, note)
-        self.assertIn(f"policy late {wording.NEEDS_LEVEL} 5", self.w.enfilade("document", "status", "--network", net, config=None).err)
-
     def step_2_snp_tdx_and_a_tpm_open(self):
-        self.must("document", "status", "--network", self.w.net, "--level", world.LEVEL)
-        world.until(lambda: {row.get("network_level") for row in self.w.status().values()} == {world.LEVEL}, 20, "all nodes have the level")
         for name in ("mixed", "guest"):
             self.assertEqual(self.must("open", name, config=name), f"the secret of {name}\n")
 

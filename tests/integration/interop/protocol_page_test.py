@@ -34,8 +34,8 @@ def table(heading):
 
 
 def signed_lines():
-    """{key: its levels}, for each line `# KEY` that the page lists."""
-    return {key: row[2].split(", ") for row in table("Signed lines") for key in re.findall(r"`# ([a-z0-9 -]+)[:`]", row[0])}
+    """The key of each line `# KEY` that the page lists."""
+    return {key for row in table("Signed lines") for key in re.findall(r"`# ([a-z0-9 -]+)[:`]", row[0])}
 
 
 class Tables(unittest.TestCase):
@@ -49,7 +49,7 @@ class Tables(unittest.TestCase):
         real = [(str(int(number, 16)), name.title().replace("_", ""), str(eval(most))) for name, number, most in rows]
         self.assertEqual(re.findall(r"^\| (\d+) \| (\w+) \| (\d+) \|", PAGE, re.M), real)
 
-    def test_frames_of_level_3(self):
+    def test_frames_of_people_and_peers(self):
         rows = re.findall(r"X\((\w+), (0x[67]\w), \w+, ([\d *]+)\)", source("proto/message_table.h"))
         real = [(number, name.title().replace("_", ""), str(eval(most))) for name, number, most in rows]
         self.assertEqual(re.findall(r"^\| (0x\w+) \| (\w+) \| (\d+) \|", PAGE, re.M), real)
@@ -83,16 +83,7 @@ class Tables(unittest.TestCase):
         real = set(re.findall(r'"(?: |\\n)?# ([a-z][a-z -]*[a-z])[:"]', text)) | set(re.findall(r'read_comment\(r, "([a-z-]+)"', text))
         kinds = re.findall(r'\{"([a-z0-9-]+)", REVOKED_', source("common/documents/status.c"))
         real |= {f"revoked-{kind}" for kind in kinds[kinds.index("approver"):]}
-        self.assertEqual(set(signed_lines()), real - {"spread"})  # that one is in a chain, which nobody signs
-
-    def test_levels_of_signed_lines(self):
-        levels = re.split(r"(?m)^ \* +(\d+) +release ", source("proto/level.h").split("*/")[0])[1:]
-        real = {}
-        for level, text in zip(levels[::2], levels[1::2]):
-            for key in set(re.findall(r"`# ([a-z0-9-]+)`", text)):
-                real.setdefault(key, []).append(level)
-        self.assertIn("signed-by", real)
-        self.assertEqual({key: signed_lines().get(key) for key in real}, real)
+        self.assertEqual(signed_lines(), real - {"spread"})  # that one is in a chain, which nobody signs
 
     def test_the_subject_of_a_repair_omits_the_lines_that_a_renewal_changes(self):
         body = re.search(r"bool repair_record_may_renew_line.*?\n}", source("common/documents/repair_record.c"), re.S)[0]

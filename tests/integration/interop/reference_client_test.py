@@ -104,7 +104,6 @@ def past_gate(w, name, template, **given):
     ours.fetch(name)
     text = chain.make(ours.shelf.get("policy", "both"), ours.shelf.get("envelope", id_of(w, name)), client.now_ms() + 3600000, template, **given)
     session = ours.session(name, chain=text)
-    session.level = session.status.level
     session.check_documents()
     session.share(session.visit("n1", 1, 1))
     return session

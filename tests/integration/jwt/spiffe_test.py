@@ -29,10 +29,6 @@ class Spiffe(unittest.TestCase):
         self.w.config("svid").write_text(re.sub(r"[^\s\"]*/device\.pem", str(certificate), text))
         return self.w.enfilade("open", "unlock", config="svid", seconds=150)
 
-    def test_the_policy_needs_level_3(self):
-        with Network("spiffe-level", 1, mirrors=False, rules=gate_and_final(NAMES, NAMES), sealed_to=(), level=1) as w:
-            self.assertRegex((w.served / "status.note").read_text(), r"level: 3")
-
     def test_a_listed_id_opens(self):
         for uri in ("spiffe://example.org/web", "spiffe://example.org/batch/a/b"):
             done = self.workload(uri)

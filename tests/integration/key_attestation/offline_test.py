@@ -1,14 +1,15 @@
 #!/usr/bin/python3
-# offline_test: a node's key attestation is admitted and sealed to with copied files, and the owner does not rely on the roster's signers.
+# offline_test: a node's key attestation is sealed to with copied files, and the owner does not rely on the roster's signers.
 import hashlib
+import json
 import re
 import shutil
 import unittest
 
+import rosters
 import testnet
 import wording
 from enfilade_ref import documents
-from hosts import Hosts
 from hsm_vendors import Luna, YubiHSM, new_key, node_keys
 
 DEVICE = YubiHSM(2001)
@@ -18,24 +19,22 @@ STAGES = {"plain": testnet.stage("gate"), "attested": testnet.stage("gate", hsm_
 class Offline(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.f = f = Hosts()
-        cls.w = w = f.w
-        cls.addClassCleanup(w.close)
-        f.do(f.join("n2", 12), "pending")
-        cls.keys = node_keys(f.host("n2"))
+        cls.w = w = cls.enterClassContext(testnet.Network("attested", 1, mirrors=False, rules=testnet.stages(STAGES["plain"]), sealed_to=()))
+        w.localnet("start")
+        rosters.join(w, "n2")
+        cls.keys = node_keys(rosters.host(w, "n2"))
         cls.files = DEVICE.attest(w.dir / "statements", cls.keys)
-        f.do(["node", "attest", "--dir", f.host("n2"), *cls.files, "--vendor", "yubihsm"], "pending")
-        f.refuses(f.signer("admit", "n2.entry"), 3, f"{wording.UNKNOWN_VENDOR_ROOT} yubihsm")
+        printed = json.loads(w.run("node", "attest", "--dir", rosters.host(w, "n2"), *cls.files, "--vendor", "yubihsm", "--json").out)
+        attestation, = rosters.host(w, "n2").rglob("*.attestation")
+        shutil.copy(attestation, w.dir / "carried")
+        shutil.copytree(attestation.parent, w.served / attestation.parent.name)
+
         cls.policies = {}
         for name, stage in STAGES.items():
             signed = w.sign_policy(f"hsm_roots: [{DEVICE.root_hash}]\n" + testnet.stages(stage), name=f"{name}-keys")
-            cls.policies[name] = shutil.copy(signed, f.documents / f"policy-{name}-keys.note")
-        (w.dir / "n2.entry.attestation").rename(w.dir / "carried")
-        f.refuses(f.signer("admit", "n2.entry"), 3, "copy n2.entry.attestation here too")
-        shutil.copy(w.dir / "carried", w.dir / "n2.entry.attestation")
-        f.do(f.signer("admit", "n2.entry"), "admitted")
-        note = max((path.read_text() for path in f.documents.glob("roster*.note")), key=len)
-        cls.roster = note[:note.index("\n\n") + 1]
+            cls.policies[name] = shutil.copy(signed, w.served / f"policy-{name}-keys.note")
+        rosters.admit(w, printed)
+        cls.roster = rosters.text(w)
 
     def seal(self, policy, node, roster=None, attestation="carried", code=0):
         """As an owner who has only the root, a roster that the roster's role has signed, and the files that somebody brought."""
@@ -43,17 +42,17 @@ class Offline(unittest.TestCase):
         draft.write_text(roster or self.roster)
         self.w.sign(draft, "roster")
         return self.w.run("seal", "--operation", "unlock", "--policy", self.policies[policy], "--stage", f"gate:1:{node}", "--new", "--in", draft,
-                          "--owner-key", self.w.owner_key, "--documents", self.f.documents / "root.note", "--documents", draft,
+                          "--owner-key", self.w.owner_key, "--documents", self.w.served / "root.note", "--documents", draft,
                           *(("--attestation", attestation) if attestation else ()), code=code).err
 
     def test_the_roster_grows_by_one_comment(self):
         line, = re.findall(r"(?m)^.*attestation.*\n", self.roster)
         self.assertEqual(line, f"# key-attestation: n2 2001 {hashlib.sha256((self.w.dir / 'carried').read_bytes()).hexdigest()}\n")
-        documents.parse(self.roster.encode())  # it refuses unknown keys, as older workloads do
+        documents.parse(self.roster.encode())  # it refuses unknown keys
 
     def test_a_renewal_keeps_the_line_and_a_malformed_one_is_refused(self):
         line, draft = re.search(r"# key-attestation: .*\n", self.roster)[0], self.w.dir / "other-roster.note"
-        self.w.run("document", "renew", self.f.documents / "roster.note", "--key", self.w.key_file("roster"), "--out", draft)
+        self.w.run("document", "renew", self.w.served / "roster.note", "--key", self.w.key_file("roster"), "--out", draft)
         self.assertIn(line, draft.read_text())
         for wrong in (line * 2, line.replace("n2", "n9"), line.replace(" 2001", ""), line[:-2] + "\n", line.replace("2001", "A/b")):
             draft.write_text(self.roster.replace(line, wrong))
@@ -81,7 +80,7 @@ class Offline(unittest.TestCase):
 
     def test_the_operator_is_told_what_is_wrong(self):
         def attest(files, code):
-            return self.w.run("node", "attest", "--dir", self.f.host("n2"), *files, code=code).err
+            return self.w.run("node", "attest", "--dir", rosters.host(self.w, "n2"), *files, code=code).err
         others = self.w.dir / "others"
         self.assertIn("key `peer`", attest(DEVICE.attest(others, self.keys | {"peer": new_key().public_key()}), 5))
         self.assertIn("add --vendor luna", attest(Luna(1).attest(others, self.keys), 2))
@@ -89,7 +88,8 @@ class Offline(unittest.TestCase):
         self.assertIn("different devices", attest(two, 5))
 
     def test_the_signers_directory_has_the_file(self):
-        self.w.run("attestation", "list", "--config", self.f.desk, "--out", "exported")
+        self.w.config("desk").write_text(self.w.config().read_text().replace("documents: documents", "documents: ../config"))
+        self.w.run("attestation", "list", "--out", "exported", config="desk")
         self.assertEqual((self.w.dir / "exported/n2.attestation").read_bytes(), (self.w.dir / "carried").read_bytes())
 
 

@@ -49,7 +49,6 @@ class ThreeRegions(unittest.TestCase):
         ours.fetch("unlock")
         documents = ours.shelf.get("policy", "plain"), ours.shelf.get("envelope", bytes.fromhex(self.w.secrets["unlock"].id))
         session = ours.session("unlock", chain=chain.make(*documents, client.now_ms() + 3600000))
-        session.level = session.status.level
         session.check_documents()
         return session
 
@@ -116,15 +115,6 @@ class ThreeRegions(unittest.TestCase):
         w.localnet("start", *LOST)
         world.until(lambda: copies.audit(w, "n1")[0]["confirmed_size"] >= before["signed_size"], 30, "n1's log is confirmed")
         self.open("strict")
-
-
-class BelowLevelThree(unittest.TestCase):
-    def test_no_status_names_such_a_policy(self):
-        with Network("majority-old", level=2) as w:
-            w.publish_next_policy(gate_and_final(audit="majority"))
-            done = w.new_status(code=None)
-            self.assertNotEqual(done.code, 0)
-            self.assertIn("level 3", done.err)
 
 
 if __name__ == "__main__":

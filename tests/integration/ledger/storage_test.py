@@ -17,6 +17,7 @@ from story import story
 
 FACTORS = ["device: enrolled"]
 NODE = "n1"
+SPARSER = 1 if world.IS_LONG else 3  # Step 1 always fails every call. The later steps repeat some of them with a restart.
 
 
 @story
@@ -137,10 +138,10 @@ class StorageTest(unittest.TestCase):
         self.assertEqual(told["meta page"][0], "storage, restart", "LMDB does not know what the disk holds")
 
     def step_2_one_call_fails_and_the_node_is_killed(self):
-        self.every_call(1, self.restart, 2)
+        self.every_call(1, self.restart, 2 * SPARSER)
 
     def step_3_all_calls_fail_from_one_on(self):
-        self.every_call(EVER, self.restart, 3)
+        self.every_call(EVER, self.restart, 3 * SPARSER)
 
     def step_4_a_node_cannot_start_on_a_failing_store(self):
         self.w.localnet("kill", NODE)

@@ -15,7 +15,7 @@ enf_test(library.embedded.quick PYTHON embedded_test.py ARGS Requests Changes.te
 if(LONG)
   enf_test(library.soak PYTHON soak_test.py UNSANITIZED ARGS 3600 TIMEOUT 4200 ENV ${env})
 endif()
-enf_test(library.many PYTHON many_test.py TIMEOUT 300 ENV ${LIBRARY})
+enf_test(library.many PYTHON many_test.py UNSANITIZED TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.names PYTHON names_test.py TIMEOUT 300 ENV ${LIBRARY})
 enf_test(library.old_image PYTHON old_image_test.py TIMEOUT 180 ENV ${LIBRARY} ${SHIFT})
 enf_test(library.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})

@@ -80,7 +80,7 @@ class EmbedTest(unittest.TestCase):
         major, minor, patch = (int(header[f"VERSION_{part}"]) for part in ("MAJOR", "MINOR", "PATCH"))
         self.assertEqual(ctypes.CDLL(LIBRARY).enf_version(), major * 10000 + minor * 100 + patch)
         self.assertIn(f" {major}.{minor}.{patch}", world.execute([world.BIN / "enfilade", "--version"]).out)
-        self.assertIn("[libenfilade.so.0]", world.execute(["readelf", "-d", LIBRARY]).out)  # what programs of release 0.1 ask for
+        self.assertIn("[libenfilade.so.0]", world.execute(["readelf", "-d", LIBRARY]).out)  # what installed programs ask for
 
     def step_1_later_walks_make_no_new_connections(self):
         first = self.workload.unseal()

@@ -287,8 +287,7 @@ class LeakTest(unittest.TestCase):
         key = ("--key", net / "keys/status.pem", "--name", "quickstart.example/status")
         for words in (("document", "sign", *key, status, new), ("document", "vkey", *key), ("document", "key", "--name", "x/y", new),
                       ("document", "status", "--network", net), ("device", "enroll", "local", "--id", "web-9", "--network", net),
-                      ("device", "enroll", "accept", new, new, "--secret", new, "--ca-cert", new, "--ca-key", new, "--certificate", new,
-                       "--inventory", new, "--inventory-out", new), ("network", "init", new)):
+                      ("network", "init", new)):
             with self.subTest(words[:3]):
                 done = world.execute([*bare, *words], self.w.env)
                 self.assertEqual(done.code, 1, done.err)

@@ -7,10 +7,11 @@ import shutil
 import signal
 import sys
 
-import procedures_test
 import world
+from procedures_test import admit, assert_holds, network
 
 STRIDE = int(sys.argv[1]) if sys.argv[1:] else 1
+GIVES_UP = "is not in force yet"  # `rotate` always waits for its change
 
 
 def mirror(source, target):
@@ -19,80 +20,81 @@ def mirror(source, target):
         shutil.copytree(source, target, ignore=shutil.ignore_patterns("control", "*.sock*"))
 
 
-def repeats(f, words, state):
+def run(w, host, words, prefix=()):
+    w.hosts.setdefault(host, "operator.yaml")
+    return world.execute([*prefix, world.BIN / "enfilade", "node", *words, "--dir", w.etc(host), "--json"], w.env_of(host), cwd=w.dir)
+
+
+def has_succeeded(done):
+    return done.code == 0 or GIVES_UP in done.err
+
+
+def repeats(w, host, words, state):
     """False while a dying child still holds a lock."""
-    done = world.execute([world.BIN / "enfilade", *words, "--json"], f.w.env, cwd=f.w.dir)
+    done = run(w, host, words)
     if "another command" in done.err:
         return False
-    assert done.code == 0 and json.loads(done.out)["state"] == state, done
+    assert has_succeeded(done) and json.loads(done.out)["state"] == state, done
     return True
 
 
-def survives(f, words, state, *folders, is_done=lambda: False):
+def survives(w, host, words, state, *others, is_done=lambda: False):
+    folders = (w.etc(host), *others)
+
     def keep(name):
         for number, folder in enumerate(folders):
-            mirror(folder, f.w.tmp / f"{name}-{number}")
+            mirror(folder, w.tmp / f"{name}-{number}")
 
     def put_back(name):
         for number, folder in enumerate(folders):
-            mirror(f.w.tmp / f"{name}-{number}", folder)
+            mirror(w.tmp / f"{name}-{number}", folder)
     keep("before")
     kills = 0
     for call in ("wait4", "fsync"):
         for when in itertools.count(1, STRIDE):
             put_back("before")
-            done = world.execute(["strace", "-o", "/dev/null", "-e", f"trace={call}", "-e",
-                                  f"inject={call}:signal=KILL:when={when}", world.BIN / "enfilade",
-                                  *words], f.w.env, cwd=f.w.dir)
-            if done.code == 0:
+            done = run(w, host, words, ["strace", "-o", "/dev/null", "-e", f"trace={call}", "-e", f"inject={call}:signal=KILL:when={when}"])
+            if has_succeeded(done):
                 break
             assert done.code == -signal.SIGKILL, done
             if not is_done():
-                world.until(lambda: repeats(f, words, state), 10, "the locks are free")
+                world.until(lambda: repeats(w, host, words, state), 10, "the locks are free")
             keep("after")
             kills += 1
     put_back("after")
     assert kills > 0
-    print(f"{words[1]}: killed {kills} times")
+    print(f"{words[0]}: killed {kills} times")
 
 
-def admit(f, node, host):
-    f.do(f.signer("admit", f.host(host) / "pending.entry"), "admitted")
-    f.start(node, host)
+def join(w):
+    survives(w, "n5", ["join", "n5", w.invitation, *w.place("n5"), "--wait", 0], "pending")
+    admit(w, "n5", "start")
 
 
-def join(f):
-    f.start("n1")
-    survives(f, f.join("n2", 12), "pending", f.host("n2"))
-    survives(f, f.signer("admit", f.host("n2") / "pending.entry"), "admitted", f.documents)
-    f.start("n2")
-    f.seal(1, "n2")
+def rotate(w):
+    w.node("n2", "stop")
+    survives(w, "n2", ["rotate", "identity", "--wait", "1s"], "pending")
+    admit(w, "n2", "start")
 
 
-def rotate(f):
-    f.stop("n2")
-    survives(f, f.on("n2", "rotate", "identity"), "pending", f.host("n2"))
-    admit(f, "n2", "n2")
-
-
-def move(f):
+def move(w):
     def is_packed():
-        packed = (f.w.dir / "moved/SHA256SUMS").exists()
-        assert not (packed and (f.host("n2") / "node.yaml").exists()), "two copies could start"
+        packed = (w.dir / "moved/SHA256SUMS").exists()
+        assert not (packed and (w.etc("n2") / "node.yaml").exists()), "two copies could start"
         return packed
-    f.stop("n2")
-    survives(f, f.on("n2", "move", "moved"), "moved", f.host("n2"), f.w.dir / "moved", is_done=is_packed)
-    survives(f, f.on("n2b", "restore", "moved"), "pending", f.host("n2b"))
-    admit(f, "n2", "n2b")
+    w.node("n2", "stop")
+    survives(w, "n2", ["move", "moved"], "moved", w.dir / "moved", is_done=is_packed)
+    survives(w, "n2b", ["restore", "moved", w.invitation, "--wait", 0], "pending")
+    admit(w, "n2b", "start")
 
 
-def replace_one_of_two(f):
-    f.stop("n1", "kill")
-    f.do(f.join("n3", 13), "pending")
-    admitted = f.do(f.signer("admit", "n3.entry", "--replace", "n1"), "admitted")
-    assert admitted["next"].startswith("first run `enfilade node remove n1`")
-    survives(f, f.signer("remove", "n1"), "removed", f.documents)
-    f.start("n3")
+def main():
+    with network("interrupted") as w:
+        logs = {}
+        for drill in (join, rotate, move):
+            drill(w)
+            assert_holds(w, logs)
 
 
-procedures_test.run((join, rotate, move, replace_one_of_two))
+if __name__ == "__main__":
+    main()

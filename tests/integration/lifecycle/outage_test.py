@@ -5,6 +5,7 @@ import re
 import shutil
 import unittest
 
+import rosters
 import separate_keys as keys
 import testnet
 import wording
@@ -16,10 +17,7 @@ class Case(unittest.TestCase):
     keeps_keys = False
 
     def setUp(self):
-        self.create_network()
-
-    def create_network(self, level=None):
-        self.w = keys.network("outage", self.keeps_keys, level)
+        self.w = keys.network("outage", self.keeps_keys)
         self.addCleanup(self.w.close)
         self.policy = self.w.served / "policy-plain.note"
 
@@ -37,59 +35,6 @@ class Case(unittest.TestCase):
         seals = re.findall(r"seal: (\S+)", text)
         text = text.replace(seals[2], "@").replace(seals[3], seals[2]).replace("@", seals[3])
         return keys.signed(self.w, "next-roster", text, "roster")
-
-
-class Replacing(Case):
-    def join(self, name, number):
-        self.w.run("node", "join", name, "--dir", self.w.net / "nodes" / name, "--documents", self.w.served,
-                   "--address", f"{self.w.subnet}.{number}:7600", "--region", "east", "--operator", f"op{number}",
-                   "--root-hash", self.w.root_hash, "--out", self.w.dir / f"{name}.entry")
-
-    def signer(self, *words):
-        return "node", *words, "--config", keys.signer_config(self.w), "--keys", self.w.dir / "roster"
-
-    def test_every_open_works_while_a_dead_node_is_replaced(self):
-        w = self.w
-        w.localnet("start")
-        w.localnet("kill", "n4")
-        keys.opens(w)
-        self.join("n5", 15)
-        for _ in range(3):  # the status key is with somebody else
-            done = w.run(*self.signer("admit", "n5.entry", "--replace", "n4"), code=None)
-            keys.opens(w)
-            if done.code == 0:
-                break
-            self.assertEqual(done.code, 4, done)
-            keys.sign_status(w, *re.search(r"`enfilade document status(.*?)`", done.err)[1].split())
-            keys.spread(w)
-            keys.opens(w)
-        self.assertEqual(done.code, 0, done)
-        self.assertEqual(re.findall(r"name: (n\d)", (w.served / "roster.note").read_text()), ["n1", "n2", "n3", "n5"])
-        w.run("node", "start", "--dir", w.net / "nodes/n5", "--documents", w.served)
-        w.localnet("start", "n5")
-        keys.opens(w)
-
-    def test_a_roster_that_breaks_the_quorum_is_refused(self):
-        w = self.w
-        w.localnet("start")
-        w.localnet("kill", "n4")
-        self.join("n5", 15)
-        self.refused(self.signer("admit", "n5.entry"), r"secret unlock \(envelope \w{32}\) of owner year.example/owner/dba",
-                     "the log of n1 would need 3 mirrors and have 2; not serving: n4 n5", "--allow-outage")
-        self.refused(self.signer("remove", "n2"), "the log of n1 would need 2 mirrors and have 1")
-        self.refused(self.signer("remove", "n2", "--lose-secrets"), "--allow-outage")
-        done = w.run(*self.signer("admit", "n5.entry", "--allow-outage"), code=None)
-        self.assertIn("`enfilade document status --allow-outage`", done.err)
-        self.assertIn(f"{wording.HELD_BACK}: roster, version 2", keys.sign_status(w).err)
-        keys.sign_status(w, "--allow-outage")
-        self.assertEqual(keys.named(w, "roster"), 2)
-
-    def test_a_signer_who_reaches_no_node_and_has_no_envelope(self):
-        for envelope in self.w.served.glob("envelope-*"):
-            envelope.unlink()
-        self.join("n5", 15)
-        self.refused(self.signer("admit", "n5.entry", "--down", "n4"), "would need 3 mirrors and have 2")
-        self.assertIn("n4 is removed first", self.w.run(*self.signer("admit", "n5.entry", "--replace", "n4"), code=None).err)
 
 
 class Policies(Case):
@@ -184,19 +129,6 @@ class Statuses(Case):
         self.assertIn(words, done.err)
         self.assertNotEqual(self.status(), before)
 
-    def test_a_policy_of_a_higher_level_stops_no_revocation_or_renewal(self):
-        self.create_network(level=2)
-        owner = re.search(r'"year.example/owner/dba[^"]*"', self.policy.read_text())[0]
-        text = next_version_text(self.policy, ("device: enrolled", f"vouched: {{count: 1, by: [{owner}]}}"))
-        for name, text in ((self.policy.name, text), ("policy-new.note", text.replace("name: plain", "name: new"))):
-            shutil.copy(keys.signed(self.w, "draft", text, "policy", "owner-web", "owner-dba"), self.w.served / name)
-        self.refused(("document", "status", "--config", keys.signer_config(self.w), *self.w.key_options("status"), "--out",
-                      self.w.served / "status.note"),
-                     f"{wording.NEEDS_LEVEL} 3", code=3)
-        self.is_not_stopped(f"{wording.HELD_BACK}: policy plain {wording.NEEDS_LEVEL} 3")
-        self.assertEqual(keys.named(self.w, "policy"), 1)
-        self.assertNotIn("name: new", self.status())
-
     def test_an_owners_bad_envelopes_stop_no_revocation_or_renewal(self):
         envelope = next(self.w.served.glob("envelope-*"))
         text = envelope.read_text().partition("\n\n")[0] + "\n"
@@ -267,6 +199,23 @@ class RostersAndRoots(Case):
         self.assertIn("id: lost", (host / "documents/status.note").read_text())
         w.run("document", "renew", "--network", w.net)
         self.assertEqual(keys.named(w, "roster"), 1)
+
+    def test_a_roster_that_breaks_the_quorum_is_refused(self):
+        w = self.w
+        w.localnet("start")
+        entry = rosters.entry(w, rosters.join(w, "n5"))
+        w.localnet("kill", "n4")
+        roster = next_version_text(w.served / "roster.note")
+        smaller = keys.signed(w, "smaller", rosters.without(roster, "n2"), "roster")
+        self.refused(("network", "publish", w.net, smaller), "the log of n1 would need 2 mirrors and have 1")
+        larger = keys.signed(w, "larger", rosters.with_entry(roster, "n5", entry), "roster")
+        self.refused(("network", "publish", w.net, larger), r"secret unlock \(envelope \w{32}\) of owner year.example/owner/dba",
+                     "the log of n1 would need 3 mirrors and have 2; not serving: n4 n5", "--allow-outage")
+
+        shutil.copy(larger, w.served / "roster.note")
+        self.assertIn(f"{wording.HELD_BACK}: roster, version 2", keys.sign_status(w).err)
+        keys.sign_status(w, "--allow-outage")
+        self.assertEqual(keys.named(w, "roster"), 2)
 
     def test_network_publish(self):
         w, roster, status = self.w, self.roster_without_final_stage(), self.w.dir / "next-status"

@@ -1,7 +1,5 @@
-# procedures_test: takes one network through the procedures of deploy/manual/nodes.md, with files.
-"""Each procedure builds on those before it, and is followed by the checks of Hosts.holds. The secret is sealed so that it needs the node that the
-procedure changes."""
-import hashlib
+# procedures_test: takes one network through the procedures of deploy/manual/nodes.md. The cases are the steps, in order.
+"""The secret needs all four nodes. After each step it opens, the ledgers verify, and each log continues what it was."""
 import json
 import os
 import secrets
@@ -9,15 +7,19 @@ import select
 import shutil
 import subprocess
 import termios
-import time
+import unittest
 
-import only_case
+import yaml
+
+import rosters
+import testnet
 import wording
 import world
-from hosts import Hosts
+from founded import Founded
+from story import story
 
 OWN_TOKEN = """enfilade: tokend/v1
-network: life.example
+network: example.net
 module: /usr/lib/softhsm/libsofthsm2.so
 softhsm_conf: own.conf
 pin_file: own.pin
@@ -26,147 +28,6 @@ token: own
 profile: 1
 socket: own.sock
 """
-
-
-def a_single_node_moves_with_its_log(f):
-    f.start("n1")
-    f.seal(1, "n1")
-    f.holds()
-    f.refuses(f.on("n1", "move", "n1.moved"), 4, "n1 is running")
-    f.stop("n1")
-    with open(f.host("n1") / "node.yaml", "a", encoding="utf-8") as file:
-        file.write("limits:\n  denial_days: 7")
-    salts = [world.BIN / "enfilade-node", "export-salts", "--config"]
-    before = world.execute([*salts, f.host("n1") / "node.yaml"]).out
-    f.do(f.on("n1", "move", "n1.moved"), "moved")
-    f.refuses(f.on("n1", "start"), 2, "has moved away")
-    f.refuses(f.join("n1", 11), 2, "has moved away")
-    f.do(f.on("n1b", "restore", "n1.moved", *f.at(21)), "pending")
-    assert "denial_days: 7" in (f.host("n1b") / "node.yaml").read_text()
-    assert world.execute([*salts, f.host("n1b") / "node.yaml"]).out == before != ""
-    f.admit("n1", "n1b")
-
-
-def an_outdated_store_is_never_used(f):
-    f.stop("n1")
-    f.refuses(f.on("n1c", "restore", "n1.moved"), 2, "no node mirrors the log of n1")
-    f.do(f.on("n1c", "restore", "n1.moved", "--lose-log"), "pending")
-    assert not (f.w.state("n1c") / "store").exists()
-    f.start("n1", "n1b")
-
-
-def refuses_edited_entry(f, was, now, why):
-    (f.w.dir / "odd.entry").write_text((f.w.dir / "n2.entry").read_text().replace(was, now))
-    f.refuses(f.signer("admit", "odd.entry"), 2, why)
-
-
-def a_second_node_joins(f):
-    f.refuses(f.join("n2", 12, "--root-hash", "0" * 64), 2, "no root document with the pinned hash")
-    f.refuses(f.join("n2", 12, "--address", "n2.test:7600"), 2, "--listen")
-    f.refuses(f.join("n2", 12, "--existing"), 2, "tokend.yaml")
-    f.refuses(f.join("n2", 12, "--replace", "n1"), 2, "unknown option")
-    f.refuses(f.join("n1", 12, "--dir", f.host("n2")), 2, "new name")
-    assert not list(f.host("n2").iterdir())
-    f.do(f.join("n2", 21), "pending")
-    f.refuses(f.signer("admit", "n2.entry"), 2, "has an address of n1")
-    joined = f.do(f.join("n2", 12), "pending")
-    assert joined == f.do(f.join("n2", 12), "pending")
-    assert joined["fingerprint"] == hashlib.sha256((f.w.dir / "n2.entry").read_bytes()).hexdigest()
-    f.refuses(f.join("n9", 12, "--dir", f.host("n2")), 2, wording.ONE_NODE_PER_HOST)
-    f.refuses(f.on("n2", "start"), 4, "the roster lacks")
-    refuses_edited_entry(f, "nodes:", "nodez:", "nodez")
-    f.admit("n2")
-    before = f.signed()
-    assert f.do(f.signer("admit", "n2.entry"), "admitted")["fingerprint"] == joined["fingerprint"]
-    assert f.signed() == before
-    f.do(f.join("n2", 12), "ready")
-    f.seal(2, "n1", "n2")
-
-
-def a_third_waits_while_keys_are_apart(f):
-    (f.w.dir / "online").mkdir()
-    shutil.copy(f.w.net / "keys/status.pem", f.w.dir / "online")
-    admit, draft = f.signer("admit", "n3.entry", "--keys", "online"), f.documents / "roster.draft"
-    join = [world.BIN / "enfilade", *f.join("n3", 13, "--wait", "10m", "--json")]
-    with subprocess.Popen(join, cwd=f.w.dir, env=f.w.env, stdout=subprocess.PIPE) as waiting:
-        try:
-            assert json.loads(world.read_line(waiting))["state"] == "pending"
-            f.refuses(f.on("n3", "start"), 4, "another command is running")
-            f.refuses(admit, 4, "1 more of life.example/roster")
-            f.refuses(f.signer("remove", "n2", "--lose-secrets"), 2, "draft of another change")
-            f.w.run("document", "sign", "--key", f.w.net / "keys/roster.pem",
-                    "--name", "life.example/roster", draft, draft)
-            f.do(admit, "admitted")
-            assert json.loads(world.read_line(waiting))["state"] == "ready"
-        finally:
-            waiting.kill()
-    f.start("n3")
-    f.seal(3, "n1", "n2", "n3")
-
-
-def a_configuration_server_joins_and_moves(f):
-    old = f.signed()["roster.note"]
-    f.do(f.join("c1", 18, "--role", "config"), "pending")
-    f.admit("c1")
-    new = f.signed()["roster.note"]
-    f.stop("c1")
-    f.do(f.on("c1", "move", "c1.moved"), "moved")
-    f.do(f.on("c1b", "restore", "c1.moved"), "ready")
-    (f.documents / "roster.note").write_bytes(old)
-    f.refuses(f.signer("admit", "c1.entry"), 3, "the status names another roster")
-    (f.documents / "roster.note").write_bytes(new.replace(b"region: east", b"region: evil"))
-    assert "skipped" in f.w.run(*f.on("c1b", "start")).err
-    assert (f.host("c1b") / "documents/roster.note").read_bytes() == new
-    (f.documents / "roster.note").write_bytes(new)
-    f.start("c1", "c1b")
-    line = world.Line(f.w, "c1")
-    assert line.ask_status_document() == f.signed()["status.note"]
-    line.close()
-
-
-def keys_rotate_under_the_same_name(f):
-    f.do(f.on("n2", "backup", "n2.saved"), "saved")
-    f.refuses(f.on("n2", "rotate", "log"), 2, "n2 needs a new name")
-    f.do(f.on("n2", "rotate", "pin"), "rotated")
-    assert (f.host("n2") / "pin").read_bytes() != (f.w.dir / "n2.saved/pin").read_bytes()
-    for key, other in (("mirror", "identity"), ("identity", "mirror")):
-        f.stop("n2")
-        rotate = f.on("n2", "rotate", key)
-        assert f.do(rotate, "pending") == f.do(rotate, "pending")
-        f.refuses(f.on("n2", "rotate", other), 2, "is not finished")
-        assert f": new {key}\n" in f.w.run(*f.signer("admit", "n2.entry")).err
-        f.start("n2")
-
-
-def an_old_backup_is_restored(f):
-    restore = f.on("n2b", "restore", "n2.saved", *f.at(22))
-    f.refuses(f.on("n2", "backup", "n2.saved"), 2, "holds a finished backup")
-    f.refuses(f.on("n3", "restore", "n2.saved"), 2, "never overwrites a node")
-    shutil.copytree(f.w.dir / "n2.saved", f.w.dir / "n2.cut")
-    (f.w.dir / "n2.cut/tokens.tar").write_bytes(b"")
-    f.refuses(f.on("n2b", "restore", "n2.cut"), 5, "is damaged")
-    f.refuses(restore, 4, f"n2 {wording.STILL_ANSWERS}")
-    f.do(f.on("n2c", "restore", "n2.saved", "--down", "n2"), "pending")
-    f.refuses(f.signer("admit", "n2.entry"), 4, f"n2 {wording.STILL_ANSWERS}")
-    f.stop("n2", "kill")
-    f.stop("n3")
-    f.refuses(restore, 4, "mirror n3 does not answer")
-    f.w.starts_waiting("n3")  # of three nodes, each needs both others
-    f.serving["n3"] = "n3"
-    assert f.do(restore, "pending") == f.do(restore, "pending")
-    mirror = (f.w.dir / "n2.entry").read_text().split("mirror: ")[1]
-    assert mirror.encode() not in (f.w.dir / "n2.saved/documents.tar").read_bytes(), "a retired key"
-    f.admit("n2", "n2b")
-    f.w.localnet("start", "n3")
-
-
-def the_old_copy_comes_back_and_is_shut_out(f):
-    seen = len(f.w.log("n2"))
-    f.w.starts_waiting("n2")
-    f.holds()
-    assert "ready: " not in f.w.log("n2")[seen:]
-    f.w.localnet("kill", "n2")
-    f.refuses(f.on("n2", "start"), 2, "this copy must stay off")
 
 
 def init_token(env, pin):
@@ -184,102 +45,178 @@ def init_token(env, pin):
     assert tool.returncode == 0, said
 
 
-def bring_own_token(f, node):
-    """A partition that the operator made, and his tokend.yaml for it."""
-    host, pin = f.host(node), secrets.token_hex(8)
-    (host / "own").mkdir(parents=True)
-    (host / "own.conf").write_text(f"directories.tokendir = {host}/own\n")
-    (host / "own.pin").touch(0o600)
-    (host / "own.pin").write_text(pin)
-    init_token(f.w.env | {"SOFTHSM2_CONF": str(host / "own.conf")}, pin)
-    for more, why in (("node: n9", "must say"), (f"node: {node}\ntag_profile: 2", "tag_profile: 1")):
-        (host / "tokend.yaml").write_text(OWN_TOKEN + more)
-        f.refuses(f.join(node, 13, "--existing"), 2, why)
-    (host / "tokend.yaml").write_text(f"{OWN_TOKEN}node: {node}", newline="\r\n")
+def network(name):
+    w = Founded(name, tpm=False)
+    draft, = (w.home("c1") / "policies").iterdir()
+    policy = yaml.safe_load(draft.read_text())
+    draft.write_text(yaml.safe_dump(policy | {"stages": [stage | {"need": 2} for stage in policy["stages"][:2]]}, sort_keys=False))
+    w.change("grace", "frank")
+    w.on("frank", "secret", "put", "shop/db", stdin=testnet.SECRET.encode())
+    return w
 
 
-def a_dead_node_is_replaced(f):
-    f.refuses(f.signer("remove", "n3"), 2, wording.NEVER_OPENS_AGAIN)
-    f.refuses(f.signer("remove", "n9"), 2, "has no node n9")
-    f.seal(2, "n3", "n1", "n2")
-    f.stop("n3", "kill")
-    f.w.run("open", "unlock", "--config", f.desk)  # entries that wait for the dead mirror
-    bring_own_token(f, "n4")
-    f.do(f.join("n4", 13, "--existing"), "pending")
-    for _ in range(2):
-        f.do(f.signer("admit", "n4.entry", "--replace", "n3"), "admitted")
-    assert b"name: n3" not in f.signed()["roster.note"]
-    assert b"# successor: n3 n4\n" in f.signed()["roster.note"]
-    f.refuses(f.signer("admit", "n3.entry"), 2, "new name")
-    f.start("n4")
-    f.holds()
-    f.w.run("reseal", "--config", f.desk, "--owner-key", f.w.net / "keys/owner-dba.pem",
-            "--out", "resealed", *f.documents.glob("envelope-*"))
-    (envelope,) = (f.w.dir / "resealed").glob("*.note")
-    assert "node: n4" in envelope.read_text()
-    shutil.copy(envelope, f.documents)
-    f.generation += 1
+def admit(w, host, *words):
+    """Runs a command that waits for a change, and has that change signed."""
+    w.describe_node(w.begin(host, "node", *words))
+    w.plan("dave", "--allow-outage")
+    w.sign("dave")
+    w.finish(host)
+    w.settle("dave")
 
 
-def a_mirrored_node_moves(f):
-    f.stop("n4")
-    f.do(f.on("n4", "move", "n4.moved"), "moved")
-    f.do(f.on("n4b", "restore", "n4.moved", *f.at(24)), "pending")
-    f.admit("n4", "n4b")
-    f.seal(1, "n4")
+def assert_holds(w, logs):
+    """`logs` has each node's log as it was seen last."""
+    world.until(lambda: w.on("web-1", "secret", "get", "shop/db", code=None).out == testnet.SECRET, 10, "the secret opens")
+    for node in ("n1", "n2", "n3", "n4"):
+        was, logs[node] = logs.get(node, ""), w.on("alice", "audit", "show", node, "--from", 0, "--count", 1000).out
+        assert logs[node].startswith(was), f"{node}:\n{was}\n{logs[node]}"
+    w.on("alice", "audit", "verify")
+    w.on("alice", "audit", "evidence")  # a fork is exit code 5
 
 
-def one_of_four_is_replaced_in_two_rosters(f):
-    f.do(f.join("n5", 15), "pending")
-    f.admit("n5")
-    f.settle()
-    f.stop("n5", "kill")
-    f.do(f.join("n6", 15), "pending")
-    admitted = f.do(["node", "admit", "n6.entry", "--replace", "n5", "--network", f.w.net], "admitted")
-    assert "node remove n5" in admitted["next"]
-    f.start("n6")
-    f.settle()
-    f.do(["node", "remove", "n5", "--network", f.w.net], "removed")
-    assert "# successor: n5 n6\n" in (f.w.served / "roster.note").read_text()
-    f.spread()
-    f.seal(2, "n4", "n6")
+@story
+class Procedures(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w, cls.logs = cls.enterClassContext(network("procedures")), {}
+        assert_holds(cls.w, cls.logs)
+
+    def tearDown(self):
+        assert_holds(self.w, self.logs)
+
+    def refuses(self, host, words, code, why):
+        self.assertIn(why, self.w.node(host, *words, code=code).err)
+
+    def result(self, host, *words):
+        return json.loads(self.w.node(host, *words, "--json").out)
+
+    def without_waiting(self):
+        return self.w.invitation, "--wait", 0
+
+    def join(self, name, like, *options):
+        return "join", name, *self.without_waiting(), *self.w.place(like), *options
+
+    def step_1_a_node_moves_with_its_log(self):
+        w, moved = self.w, self.w.dir / "n1.moved"
+
+        def salts(host):
+            return world.execute([world.BIN / "enfilade-node", "export-salts", "--config", w.etc(host) / "node.yaml"]).out
+        w.node("n1", "stop")
+        with open(w.etc("n1") / "node.yaml", "a", encoding="utf-8") as file:
+            file.write("limits:\n  denial_days: 7")
+        before = salts("n1")
+        self.assertEqual(self.result("n1", "move", moved)["state"], "moved")
+        self.refuses("n1", ["start"], 2, "has moved away")
+        self.refuses("n1", self.join("n1", "n1"), 2, "has moved away")
+
+        restore = "restore", moved, w.invitation, "--address", w.address("n11")
+        self.assertEqual(self.result("n1b", *restore, "--wait", 0)["state"], "pending")
+        self.assertIn("denial_days: 7", (w.etc("n1b") / "node.yaml").read_text())
+        self.assertTrue(salts("n1b") == before != "")
+        admit(w, "n1b", *restore)
+
+    def step_2_an_outdated_store_is_never_used(self):
+        w = self.w
+        w.node("n1b", "stop")
+        self.assertEqual(self.result("n1c", "restore", w.dir / "n1.moved", *self.without_waiting())["state"], "pending")
+        self.assertFalse((w.state("n1c") / "store").exists())
+        w.node("n1b", "start")
+
+    def step_3_join_can_be_repeated_and_refuses_mistakes(self):
+        w = self.w
+        self.refuses("n5", ["join", "n5", *self.without_waiting(), "--address", "n5.test", "--region", "r5", "--operator", "op5"], 2, "--listen")
+        self.refuses("n5", self.join("n5", "n5", "--existing"), 2, "tokend.yaml")
+        self.refuses("n5", self.join("n2", "n5"), 2, "new name")
+        self.assertEqual(list(w.etc("n5").iterdir()), [])
+        self.assertEqual(*(self.result("n5", *self.join("n5", "n5"))["fingerprint"] for _ in range(2)))
+        self.refuses("n5", self.join("n9", "n5"), 2, wording.ONE_NODE_PER_HOST)
+
+    def step_4_keys_rotate_under_the_same_name(self):
+        w = self.w
+        self.assertEqual(self.result("n2", "backup", w.dir / "n2.saved")["state"], "saved")
+        self.refuses("n2", ["rotate", "log"], 2, "n2 needs a new name")
+        self.assertEqual(self.result("n2", "rotate", "pin")["state"], "rotated")
+        self.assertNotEqual((w.etc("n2") / "pin").read_bytes(), (w.dir / "n2.saved/pin").read_bytes())
+
+        for key, other in (("mirror", "identity"), ("identity", "mirror")):
+            first = w.begin("n2", "node", "rotate", key)["fingerprint"]
+            w.interrupt("n2")
+            self.refuses("n2", ["rotate", other], 2, "is not finished")
+            admit(w, "n2", "rotate", key)
+            self.assertIn({"name": "n2", "fingerprint": first}, w.described["nodes"])
+
+    def step_5_an_old_backup_is_restored_and_the_old_copy_is_shut_out(self):
+        w, saved = self.w, self.w.dir / "n2.saved"
+        restore = "restore", saved, w.invitation, "--address", w.address("n12")
+        self.refuses("n2", ["backup", saved], 2, "holds a finished backup")
+        self.refuses("n3", ["restore", saved], 2, "never overwrites a node")
+        shutil.copytree(saved, w.dir / "n2.cut")
+        (w.dir / "n2.cut/tokens.tar").write_bytes(b"")
+        self.refuses("n2b", ["restore", w.dir / "n2.cut"], 5, "is damaged")
+        self.refuses("n2b", restore, 4, f"n2 {wording.STILL_ANSWERS}")
+        w.kill("n2")
+        w.node("n3", "stop")
+        self.refuses("n2b", restore, 4, "mirror n3 does not answer")
+        w.node("n3", "start")
+
+        self.assertEqual(*(self.result("n2b", *restore, "--wait", 0)["fingerprint"] for _ in range(2)))
+        mirror = (w.etc("n2b") / "pending.entry").read_text().split("mirror: ")[1]
+        self.assertNotIn(mirror.encode(), (saved / "documents.tar").read_bytes(), "a retired key")
+        admit(w, "n2b", *restore)
+        self.refuses("n2", ["start"], 2, "this copy must stay off")
+
+    def step_6_a_node_joins_with_a_token_that_its_operator_has_made(self):
+        w, etc, pin = self.w, self.w.etc("n6"), secrets.token_hex(8)
+        (etc / "own").mkdir(parents=True)
+        (etc / "own.conf").write_text(f"directories.tokendir = {etc}/own\n")
+        (etc / "own.pin").touch(0o600)
+        (etc / "own.pin").write_text(pin)
+        init_token(w.env | {"SOFTHSM2_CONF": str(etc / "own.conf")}, pin)
+        for more, why in (("node: n9\ntag_profile: 2", "must say"), ("node: n6", "tag_profile: 2")):
+            (etc / "tokend.yaml").write_text(OWN_TOKEN + more)
+            self.refuses("n6", self.join("n6", "n6", "--existing"), 2, why)
+
+        (etc / "tokend.yaml").write_text(f"{OWN_TOKEN}node: n6\ntag_profile: 2", newline="\r\n")
+        admit(w, "n6", "join", "n6", w.invitation, *w.place("n6"), "--existing")
+        self.assertEqual(self.result("n6", "start")["state"], "serving")
 
 
-def a_network_of_level_1_gets_no_newer_formats(_):
-    f = Hosts(level=1)
-    with f.w:
-        f.start("n1")
-        f.refuses(f.on("n1", "rotate", "seal"), 2, f"{wording.NEEDS_LEVEL} 3")
-        f.do(f.join("n2", 12), "pending")
-        refuses_edited_entry(f, "profile: 1", "profile: 4", "--level 2")
-        f.admit("n2")
+class NotConnected(unittest.TestCase):
+    """The hosts get their documents as files, as in deploy/manual/guides/air-gapped.md."""
 
-        f.stop("n1", "kill")
-        f.do(f.join("n3", 13), "pending")
-        f.do(f.signer("admit", "n3.entry", "--replace", "n1"), "admitted")
-        f.do(f.signer("remove", "n1"), "removed")
-        assert b"# successor:" not in f.signed()["roster.note"]
+    def setUp(self):
+        self.w = self.enterContext(testnet.Network("files", 1, mirrors=False, rules=testnet.stages(testnet.stage("gate")), sealed_to=["gate:1:n1"]))
 
+    def node(self, host, *words, code=0):
+        return self.w.run("node", *words, "--dir", rosters.host(self.w, host), code=code)
 
-DRILLS = (a_single_node_moves_with_its_log, an_outdated_store_is_never_used, a_second_node_joins,
-          a_third_waits_while_keys_are_apart, a_configuration_server_joins_and_moves,
-          keys_rotate_under_the_same_name, an_old_backup_is_restored,
-          the_old_copy_comes_back_and_is_shut_out, a_dead_node_is_replaced, a_mirrored_node_moves,
-          one_of_four_is_replaced_in_two_rosters, a_network_of_level_1_gets_no_newer_formats)
+    def test_a_node_without_mirrors_is_restored(self):
+        w, documents = self.w, ("--documents", self.w.served)
+        w.localnet("start")
+        self.assertIn("n1 is running", self.node("n1", "move", "moved", code=4).err)
+        self.node("n1", "backup", "saved")
+        w.localnet("stop")
+        shutil.rmtree(rosters.host(w, "n1"))
 
+        self.assertIn("no node mirrors the log of n1", self.node("n1", "restore", "saved", *documents, code=2).err)
+        self.node("n1", "restore", "saved", *documents, "--lose-log", code=None)
+        self.assertIn("the roster lacks", self.node("n1", "start", *documents, code=4).err)
+        rosters.publish(w, rosters.with_entry(rosters.text(w), "n1", (rosters.host(w, "n1") / "pending.entry").read_text()))
+        self.node("n1", "start", *documents)
+        w.localnet("start")
+        self.assertEqual(w.run("open", "unlock", config="client").out, testnet.SECRET)
 
-def run(drills):
-    drills = only_case.select_steps(drills, lambda drill: drill.__name__)
-    hosts = Hosts()
-    try:
-        for drill in drills:
-            began = time.monotonic()
-            drill(hosts)
-            hosts.holds()
-            print(f"{time.monotonic() - began:5.1f} s  {drill.__name__}", flush=True)
-    finally:
-        hosts.w.close()
+    def test_a_configuration_server_moves_and_skips_a_forged_roster(self):
+        w, documents, roster = self.w, ("--documents", self.w.dir / "carried"), (self.w.served / "roster.note").read_bytes()
+        shutil.copytree(w.served, w.dir / "carried")
+        self.node("c1", "move", "moved")
+        self.node("c1b", "restore", "moved", *documents)
+        (w.dir / "carried/roster.note").write_bytes(roster.replace(b"region: west", b"region: evil"))
+        self.assertIn("skipped", self.node("c1b", "start", *documents).err)
+        self.assertEqual((rosters.host(w, "c1b") / "documents/roster.note").read_bytes(), roster)
+        w.localnet("start")
+        self.assertEqual(w.run("open", "unlock", config="client").out, testnet.SECRET)
 
 
 if __name__ == "__main__":
-    run(DRILLS)
+    unittest.main(verbosity=2)

@@ -1,13 +1,12 @@
 #!/usr/bin/python3
 # replace_test: a node whose ledger is dated far ahead is replaced by a node with a new name.
 import contextlib
-import re
-import shutil
 import unittest
 
+import rosters
 import wording
 from testnet import DAY, Network
-from world import BIN, Late, execute, until, within
+from world import Late, until, within
 
 SETTLED_S = 301  # CLOCK_SETTLE_MS: a clock that has held for so long is believed
 
@@ -37,30 +36,6 @@ class Replace(unittest.TestCase):
                 return passed_s
         self.fail("n1 does not trust its clock again")
 
-    def publish(self, name, text):
-        """The next version of a document that a role signs."""
-        version = int(re.search(r"\nversion: (\d+)\n", text)[1])
-        path = self.w.tmp / f"{name}.note"
-        path.write_text(text.replace(f"\nversion: {version}\n", f"\nversion: {version + 1}\n"))
-        self.w.run("document", "sign", "--key", self.w.net / f"keys/{name}.pem", "--name", f"year.example/{name}", path, path)
-        self.w.run("network", "publish", self.w.net, path)
-        self.w.run("document", "status", "--network", self.w.net)
-
-    def roster(self):
-        return (self.w.net / "config/roster.note").read_text().partition("\n\n")[0] + "\n"
-
-    def make_node(self):
-        """n4, with what n1 has, but for keys and state. -> its lines in the roster"""
-        w = self.w
-        old, new = w.net / "nodes/n1", w.net / "nodes/n4"
-        shutil.copytree(old / "documents", new / "documents")
-        for name in ("tokend.yaml", "node.yaml"):
-            text = (old / name).read_text().replace("n1", "n4").replace(w.address("n1"), w.address("n4"))
-            (new / name).write_text(text)
-        done = execute([BIN / "enfilade-tokend", "init", "--config", new / "tokend.yaml"], w.env)
-        self.assertEqual(done.code, 0, done.err)
-        return w.tool("deploy/roster-entry", new, "year.example", f"{w.address('n4')}:7600", "west", "op1", "softhsm")
-
     def test_another_takes_its_place(self):
         w = self.w
         own = {"ENFILADE_SHIFT_FILE": str(self.clock)}
@@ -78,10 +53,10 @@ class Replace(unittest.TestCase):
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
         self.assertIn(f"n1: refused: {wording.NODE_CLOCK_WRONG}", done.err)
 
-        self.publish("roster", self.roster() + self.make_node())
+        rosters.admit(w, rosters.join(w, "n4"))
         w.localnet("start", "n4")
         w.localnet("stop", "n1")
-        self.publish("roster", re.sub(r"  - name: n1\n(?:    .*\n)+", "", self.roster()))
+        rosters.publish(w, rosters.without(rosters.text(w), "n1"))
         w.seal(generation=2, to=("gate:1:n4", "final:1:n3"))
         w.run("document", "status", "--network", w.net)
         until(lambda: w.enfilade("open", "unlock").out == "open sesame", 20, "n4 grants")

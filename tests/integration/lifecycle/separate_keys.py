@@ -21,9 +21,9 @@ def next_version_text(path, *changes):
     return text
 
 
-def network(name, keeps_keys=False, level=None):
+def network(name, keeps_keys=False):
     """keeps_keys: net/keys keeps a copy of every key."""
-    w = testnet.Network(name, len(HSM), owners=["dba", "web"], sealed_to=("gate:1:n1,n2", "final:1:n3,n4"), fake_clock=True, level=level)
+    w = testnet.Network(name, len(HSM), owners=["dba", "web"], sealed_to=("gate:1:n1,n2", "final:1:n3,n4"), fake_clock=True)
     w.enrol_another()
     for key in list((w.net / "keys").glob("*.pem")):
         w.move_key(key.stem, w.dir / key.stem, keeps_keys)

@@ -7,6 +7,7 @@ import time
 import unittest
 
 import many_envelopes
+import rosters
 import testnet
 import wording
 
@@ -48,16 +49,14 @@ class Case(unittest.TestCase):
 
 
 class Commands(Case):
-    def test_node_remove_counts_those_that_have_no_template_left(self):
+    def test_a_roster_without_a_node_counts_those_that_have_no_template_left(self):
         self.put("either.note", self.with_templates(ENVELOPES, "n1", "n2"))
         self.put("neither.note", self.with_templates(1, "n1", "n1"))
         self.copied.file_of(1).rename(self.w.tmp / "aside")
         self.addCleanup((self.w.tmp / "aside").rename, self.copied.file_of(1))
         self.put("forged.note", self.forged(2, id=many_envelopes.name_of(1), generation=2))  # would hide the one that is closed
-        done = self.w.enfilade("node", "remove", "n1", "--network", self.w.net, config=None)
-        self.assertEqual(done.code, 2, done.err)
-        self.assertIn(f"without n1, 1 of the envelopes here {wording.NEVER_OPENS_AGAIN}", done.err)
-        self.assertRegex(done.err, "skipped in the envelopes directory: 1; the first: .*forged.note")
+        said = rosters.publish(self.w, rosters.without(rosters.text(self.w), "n1"), code=2).err
+        self.assertEqual(re.findall(r"envelope (\w{32})", said), [many_envelopes.name_of(1)], said)
 
     def test_lint_and_diff_judge_all_of_a_policy(self):
         policy, count = self.documents / "policy-p0.note", ENVELOPES - BRIEF + 1

@@ -10,9 +10,8 @@ import unittest
 import zoneinfo
 
 import testnet
-import wording
 from drafts import A, tpm, vkey, warnings
-from world import BIN, LEVEL, execute, until
+from world import BIN, execute, until
 
 ZERO = "00" * 32
 ZONE = "Pacific/Kiritimati"  # 14 hours from UTC
@@ -50,15 +49,13 @@ class Walks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = w = testnet.Network("policy", 2, entries={"n2": {"operator": "op1"}}, domain="policy.example", mirrors=False, tpm=True,
-                                    policy=None, owners=["owner"], sealed_to=(), level=1)  # for `too_early`; it is raised below
+                                    policy=None, owners=["owner"], sealed_to=())
         cls.addClassCleanup(w.close)
         cls.cases = cases(w)
         notes = {name: signed(w, name, policy_text(w, name, factors)) for name, (factors, _) in cls.cases.items()}
-        w.publish(notes["ca"])
-        cls.too_early = w.new_status(code=3).err
         w.publish(*notes.values())
         w.localnet("start", env={"TZDIR": str(w.tmp), "TZ": "UTC+5"})  # nodes have no tzdata
-        w.new_status("--level", LEVEL)
+        w.new_status()
         w.secrets.clear()
         for number, name in enumerate([*cls.cases, "unsealed"], 1):
             w.add_secret(name, id_=f"{number:032x}")
@@ -87,9 +84,6 @@ class Walks(unittest.TestCase):
         self.assertEqual([self.w.enfilade("list", *names).code for names in (["good"], ["good", "ca"], ["nothing"])], [0, 3, 2])
         self.w.config("bare").write_text(re.sub(r"attester:.*\n( .*\n)+", "", self.w.config().read_text()))
         self.assertIn("no configured attester produces it", self.listed("good", config="bare")["good"]["remarks"][0]["text"])
-
-    def test_new_keys_wait_for_the_level(self):
-        self.assertIn(f"policy ca {wording.NEEDS_LEVEL} 2", self.too_early)
 
     def test_a_time_counts_only_with_its_own_quote_and_before_any_sleep(self):
         def take(name):

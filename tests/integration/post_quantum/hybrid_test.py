@@ -15,6 +15,7 @@ import unittest
 
 import connected
 import post_quantum
+import rosters
 import testnet
 import world
 from enfilade_ref import client, documents, envelope, mlkem, wrap
@@ -31,16 +32,8 @@ net = connected.Connected("hybrid", 4, mirrors=False, tpm=True)  # n4 gets no ML
 w = net.w
 
 
-def host(node):
-    return w.net / "nodes" / node
-
-
 def add_key(node, code=0):
-    return w.run("node", "post-quantum", "--dir", host(node), "--json", code=code)
-
-
-def admit(entry, code=0):
-    return w.run("node", "admit", entry, "--network", w.net, code=code)
+    return w.run("node", "post-quantum", "--dir", rosters.host(w, node), "--json", code=code)
 
 
 def spread():
@@ -74,8 +67,8 @@ def signed_by_owner(text):
 
 def unwrap_seed(tokens):
     (w.dir / "thief.conf").write_text(f"directories.tokendir = {tokens}\n")
-    module = re.search(r"module: (.*)", (host("n1") / "tokend.yaml").read_text())[1]
-    return post_quantum.unwrap_seed(module, w.dir / "thief.conf", (host("n1") / "pin").read_bytes().strip())
+    module = re.search(r"module: (.*)", (rosters.host(w, "n1") / "tokend.yaml").read_text())[1]
+    return post_quantum.unwrap_seed(module, w.dir / "thief.conf", (rosters.host(w, "n1") / "pin").read_bytes().strip())
 
 
 def flags_of_regions_with(pid, needles):
@@ -103,26 +96,24 @@ class Hybrid(unittest.TestCase):
         net.person("owner-dba").run("secret", "put", "old", stdin=b"an old value")
         w.add_secret("resealed", "unlock")
         w.seal(name="resealed", out=w.client_envelope("resealed"))
-        w.run("node", "backup", w.dir / "early-backup", "--dir", host("n1"))
+        for node in testnet.NODES:
+            rosters.connect_host(w, node)
+        w.run("node", "backup", w.dir / "early-backup", "--dir", rosters.host(w, "n1"))
         pids = [w.pid(node, "tokend") for node in testnet.NODES]
         for node in testnet.NODES:
             first, again = (json.loads(add_key(node).out) for _ in range(2))
             self.assertEqual((first["state"], first["fingerprint"]), ("pending", again["fingerprint"]))
-            admit(f"{node}.entry")
+            rosters.admit(w, first)
         spread()
         self.assertEqual(set(w.document("roster").mlkem_keys()), set(testnet.NODES))
         self.assertEqual(pids, [w.pid(node, "tokend") for node in testnet.NODES])
         self.assertEqual(opened("unlock").out, testnet.SECRET)
 
-    def step_02_an_entry_cannot_drop_the_key(self):
-        (w.dir / "dropped.entry").write_text(re.sub(r"# mlkem: .*\n", "", (w.dir / "n1.entry").read_text()))
-        self.assertIn("shares depend on it", admit("dropped.entry", code=2).err)
-
     def step_02_a_new_node_joins_with_its_key_and_keeps_it(self):
-        join = ["node", "join", "n5", "--dir", w.dir / "n5", "--documents", w.served, "--root-hash", w.root_hash, "--address",
-                f"{w.address('n5')}:{world.PORT}", "--region", "east", "--operator", "op5", "--json"]
-        first, again = (json.loads(w.run(*join, *option).out)["fingerprint"] for option in (["--post-quantum"], []))
-        self.assertEqual((first, set(documents.parse((w.dir / "n5.entry").read_bytes()).mlkem_keys())), (again, {"n5"}))
+        first, again = (rosters.join(w, "n5", *option) for option in (["--post-quantum"], []))
+        self.assertEqual(first["fingerprint"], again["fingerprint"])
+        self.assertEqual(set(documents.parse(rosters.entry(w, again).encode()).mlkem_keys()), {"n5"})
+        shutil.rmtree(rosters.host(w, "n5"))
 
     def step_03_lint_and_diff_name_what_stays_classical(self):
         self.assertIn(("classical", ""), remarks("lint", w.policy, code=0))
@@ -228,7 +219,7 @@ class Hybrid(unittest.TestCase):
         self.denied("token", "stripped")
 
     def step_15_the_backup_has_the_key_and_only_locked_memory_has_it_in_the_clear(self):
-        w.run("node", "backup", w.dir / "backup", "--dir", host("n1"))
+        w.run("node", "backup", w.dir / "backup", "--dir", rosters.host(w, "n1"))
         with tarfile.open(w.dir / "backup/tokens.tar") as archive:
             archive.extractall(w.dir / "tokens-after", filter="data")
         seed = unwrap_seed(w.dir / "tokens-after")
@@ -245,11 +236,11 @@ class Hybrid(unittest.TestCase):
     def step_16_a_token_from_before_the_key_is_noticed(self):
         w.localnet("stop", "n1")
         for backup, is_noticed in (("early-backup", True), ("backup", False)):
-            done = w.run("node", "restore", w.dir / backup, "--dir", w.dir / f"from-{backup}", "--documents", w.served, "--lose-log")
+            done = w.run("node", "restore", w.dir / backup, net.invitation, "--dir", w.dir / f"from-{backup}", "--wait", 0, "--lose-log")
             self.assertEqual("cannot release hybrid shares" in done.err, is_noticed, done.err)
-        shutil.rmtree(host("n1") / "tokens")
+        shutil.rmtree(rosters.host(w, "n1") / "tokens")
         with tarfile.open(w.dir / "early-backup/tokens.tar") as archive:
-            archive.extractall(host("n1") / "tokens", filter="data")
+            archive.extractall(rosters.host(w, "n1") / "tokens", filter="data")
         w.localnet("start", "n1")
         self.assertIn("restore a backup that has it", add_key("n1", code=2).err)
         self.assertIn("has no ML-KEM key", str(w.explain(world.denial_ids(opened("new", code=4).err)[0])))

@@ -13,6 +13,7 @@ import key_rotation
 import pkcs11_tokens
 import post_quantum
 import repairs
+import rosters
 import testnet
 import world
 from enfilade_ref import mlkem, repair
@@ -67,10 +68,11 @@ class Lifetime(unittest.TestCase):
 
     def step_1_a_rotated_key(self):
         w, before = self.w, self.w.document("roster").mlkem_keys()
+        rosters.connect_host(w, "n3")
         key_rotation.step(w, "n3", "rotate", "keys")
         self.assertEqual(self.repaired(), 1)
         world.until(lambda: key_rotation.result(w, "n3", "retire-keys")["envelopes"] == [], 10, "n3 has the record")
-        key_rotation.admit(w, "n3")
+        key_rotation.step(w, "n3", "retire-keys")
         self.assertEqual(key_rotation.result(w, "n3", "destroy-keys", "--yes")["state"], "destroyed")
         self.assertEqual(w.document("roster").mlkem_keys(), before)
         self.check_records("n3")

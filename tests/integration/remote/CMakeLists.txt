@@ -1,5 +1,6 @@
-foreach(name connect status commands envelopes lying replaced consent)
+foreach(name connect status commands lying replaced consent)
   enf_test(remote.${name} PYTHON ${name}_test.py LABELS integration TIMEOUT 300)
 endforeach()
+enf_test(remote.envelopes PYTHON envelopes_test.py UNSANITIZED TIMEOUT 300)
 enf_test(remote.layouts PYTHON layouts_test.py LABELS integration TIMEOUT 600 ENV ENFILADE_COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(remote.upkeep PYTHON upkeep_test.py LABELS integration TIMEOUT 300 ENV ${TEST_BIN})

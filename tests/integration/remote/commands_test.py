@@ -6,6 +6,7 @@ import unittest
 
 import connected
 import many_devices
+import rosters
 import testnet
 import wording
 import world
@@ -104,14 +105,14 @@ class Commands(unittest.TestCase):
 
     def step_f_removing_a_node(self):
         holder = self.net.person("roster")
-        self.assertIn(wording.NEVER_OPENS_AGAIN, holder.run("node", "remove", "n3", code=2).err)  # its machine had no envelope
-        self.assertIn("document status --revoke-node n4", holder.run("node", "remove", "n4", code=4).err)
-        self.assertIn("name: n4", self.net.document("n1", "roster"))
-        keys = holder.home / "keys"
-        keys.mkdir()
-        for role in ("roster", "status"):
-            shutil.copy(self.w.key_file(role), keys)
-        self.assertNotIn("copy the documents", holder.run("node", "remove", "n4", "--keys", keys).out)
+
+        def sign_without(node, code):
+            (holder.home / "next").write_text(rosters.without(many_devices.next_version_text(self.net.document("n1", "roster")), node))
+            return holder.run("document", "sign", "next", code=code)
+        self.assertIn("would close", sign_without("n3", 2).err)  # its machine had no envelope
+        self.signer.run("document", "status", "--revoke-node", "n4")
+        sign_without("n4", 0)
+        self.signer.run("document", "status")
         self.net.nodes.remove("n4")
         self.arrives("status", "type: roster\n    version: 3")
         self.assertNotIn("name: n4", self.net.document("n1", "roster"))

@@ -9,7 +9,6 @@ import unittest
 
 import connected
 import many_devices
-import testnet
 import wording
 import world
 from story import story
@@ -170,14 +169,6 @@ class Connect(unittest.TestCase):
         self.w.localnet("start", "c1")
         self.assertIn(f"1 of 3 {wording.NODES_HAVE_IT}, which is not a majority", person.run("network", "publish", "halt", code=4).err)
         self.assertEqual(self.net.document("c1", "status"), (person.home / "halt").read_text())
-
-
-class OlderLevel(unittest.TestCase):
-    def test_the_message_says_how_to_raise_the_level(self):
-        with testnet.Network("level", 1, config_server=False, mirrors=False, sealed_to=(), level=2) as w:
-            w.localnet("start")
-            invitation = w.run("invite", config="client").out.strip()
-            self.assertIn("document status --level 3", w.run("connect", invitation, code=3).err)
 
 
 if __name__ == "__main__":

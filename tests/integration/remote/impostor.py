@@ -31,7 +31,7 @@ def server_context(w):
     path.write_bytes(leaf.public_bytes(PEM) + key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(path)
-    context.set_alpn_protocols([f"enfilade/{world.LEVEL}"])
+    context.set_alpn_protocols([world.ALPN])
     context.num_tickets = 0
     return context
 

@@ -145,16 +145,5 @@ class Status(unittest.TestCase):
         self.assertIn(wording.NOT_A_STATUS_KEY, self.net.person("policy").run("document", "status", code=2).err)
 
 
-class AtLevel4(unittest.TestCase):
-    def test_revoked_nodes_shrink_the_majority_only_below_level_5(self):
-        net = self.enterContext(connected.Connected("revoke-old", level=4))
-        signer = net.person("status")
-        for node in ("n2", "n3"):
-            net.w.localnet("kill", node)
-            signer.run("document", "status", "--revoke-node", node, "--allow-outage")
-        self.assertIn("remove them from the roster", signer.run("document", "status", "--level", "5", code=2).err)
-        self.assertIn(f"2 of 2 {wording.NODES_HAVE_IT}", signer.run("document", "status").err)
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# upkeep_test: key holders admit a node, compact the inventory and import collateral from their own machines.
+# upkeep_test: key holders compact the inventory and import collateral from their own machines.
 import json
 import shutil
 import unittest
@@ -57,19 +57,6 @@ class Upkeep(unittest.TestCase):
             following.run("document", "sign", "next")
         self.signer.run("document", "status")
         self.assertNotIn(ids[0], self.held("status"))
-        self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
-
-    def step_c_admitting_a_node(self):
-        holder = self.net.person("roster")
-        self.w.run("node", "join", "n5", "--dir", self.w.net / "nodes/n5", "--documents", self.w.served, "--address", f"{self.w.subnet}.15:7600",
-                   "--region", "east", "--operator", "op5", "--root-hash", self.w.root_hash, "--out", holder.home / "n5.entry")
-        self.assertIn("enfilade plan", self.net.person("policy").run("node", "admit", holder.home / "n5.entry", code=4).err)
-        self.assertNotIn("name: n5", self.held("roster"))
-        self.assertIn("enfilade document status", holder.run("node", "admit", "n5.entry", code=4).err)
-        self.assertIn("name: n5", self.held("roster"))
-        self.signer.run("document", "status")
-        self.assertIn("type: roster\n    version: 2", self.held("status"))
-        self.assertEqual(json.loads(holder.run("node", "admit", "n5.entry", "--json").out)["state"], "admitted")
         self.assertEqual(self.w.enfilade("open", "unlock").code, 0)
 
 

@@ -4,6 +4,7 @@ import unittest
 
 import connected
 import repairs
+import rosters
 import testnet
 import wording
 from story import story
@@ -30,8 +31,7 @@ class Repair(unittest.TestCase):
         w.seal(generation=2, out=w.served / "second.note")
         for number in range(MANY):
             w.seal(id_=f"{number + 1:032x}", to=("gate:1:n1", "vault:2:n2,n3"))
-        repairs.name_successor(w, "n5", "n1")
-        repairs.name_successor(w, "n6", "n4")
+        rosters.name_successors(w, ("n1", "n5"), ("n4", "n6"))
         cls.net = connected.Connected(network=w)
         cls.person = cls.net.person("roster")
         w.owner_key.unlink()

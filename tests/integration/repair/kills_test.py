@@ -6,6 +6,7 @@ import unittest
 import logins
 import metered_token
 import repairs
+import rosters
 import testnet
 import world
 from story import story
@@ -75,7 +76,7 @@ class Kills(unittest.TestCase):
     def step_2_while_a_share_is_rebuilt(self):
         envelopes = [self.seal(f"rebuilt{i}", f"n1,{MEMBER},n3") for i in range(KILLS)]
         self.w.localnet("kill", "n3")
-        self.w.run("node", "remove", "n3", "--network", self.w.net)
+        rosters.remove(self.w, "n3")
         self.interrupt_each_step(envelopes, "n3")
 
     def step_3_every_secret_opens_with_the_successors_share(self):

@@ -7,6 +7,7 @@ import unittest
 
 import connected
 import repairs
+import rosters
 import testnet
 import wording
 import world
@@ -58,7 +59,7 @@ class Named(unittest.TestCase):
     def step_3_the_command_says_what_to_add(self):
         report = repairs.report(self.person.run("repair", "--replace", "n2=n3", "--json", code=3))
         self.assertEqual((report["impossible"], report["consents"], report["needs_level"]), (1, [], False))
-        self.assertRegex(report["shares"][0]["reason"], r"add `succeeds: \[n2\]` to node n3 .* `enfilade node admit n3 --succeeds n2`")
+        self.assertRegex(report["shares"][0]["reason"], r"add `succeeds: \[n2\]` to node n3")
 
     def step_4_the_network_file_names_a_spare_node(self):
         def succeeding(name):
@@ -68,8 +69,7 @@ class Named(unittest.TestCase):
         self.assertIn(f"must be {wording.OTHER_HSM_NODE}", self.planned(succeeding("n3"), code=2))
 
     def step_5_a_named_successor_and_its_operator_get_no_other_stage(self):
-        for replaced, successor in (("n2", "n3"), ("n1", "n3"), ("n1", "n4")):
-            repairs.name_successor(self.w, successor, replaced)
+        rosters.name_successors(self.w, ("n2", "n3"), ("n1", "n3"), ("n1", "n4"))
         self.w.run("repair", "--network", self.w.net, "--dry-run")  # it sends the documents to the nodes
         world.until(lambda: NO_CONSENT in self.verdict("n2", "n3"), 10, "n2 has the roster")
         world.until(lambda: "same operator, op3" in self.verdict("n1", "n4"), 10, "n1 has the roster")

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""released_test ARCHIVE: replaces every HSM node of a network that release 0.1 or 0.2 has left, and then opens its secrets and a new one.
+"""released_test ARCHIVE: replaces HSM nodes of a network that release 0.1 or 0.2 has left, and then opens its secrets and a new one.
+
+It replaces one member of each stage, or every node with ENFILADE_LONG=ON.
 
 The archive has the directory of a quickstart network, which must be unpacked under /srv and used on the day on which it was made. The test
 therefore has its own mounts and addresses, and sets the clock back. It needs root."""
@@ -13,12 +15,16 @@ import sys
 import time
 
 import repairs
+import rosters
 import world
 
 SKIPPED = 77
 # The dead member of the 2-of-3 stage comes last in it, because a rebuilt share of these releases keeps the other members from being retired
 # until a walk has verified it, and one of the secrets opens only at night.
 REPLACEMENTS = (("n1", "dead"), ("n2", "living"), ("n4", "living"), ("n5", "living"), ("n3", "dead"), ("n7", "dead"), ("n6", "living"))
+OTHER_MEMBERS = ("n14",)  # Without each of these, a walk needs a repaired share.
+if not world.IS_LONG:
+    REPLACEMENTS, OTHER_MEMBERS = (("n1", "dead"), ("n3", "dead"), ("n6", "living")), ("n2", "n4", "n7")
 OPENED = {"unlock-db": "secret", "large": None, "pinned": None, "rotated": None, "tiered": None}  # entry of client.yaml: another name in kept/
 TODAY = "sealed today"
 
@@ -45,7 +51,7 @@ def unpack(archive):
 
 def allow_repair(w):
     """The owner's last act: to sign the policies, and to seal one more secret."""
-    w.run("document", "status", "--network", w.net, "--level", 3)
+    w.run("document", "status", "--network", w.net, "--level", 6)
     for file in sorted(w.net.glob("config/policy-*.note")):
         text = file.read_text().partition("\n\n")[0] + "\n"
         draft = w.tmp / file.name
@@ -83,28 +89,19 @@ def openers(w):
     return found
 
 
-def add_node(w, name, like):
-    region, operator = re.search(rf"name: {like}\n(?: .*\n)*? +region: (\S+)\n +operator: (\S+)", (w.net / "config/roster.note").read_text()).groups()
-    host = "--dir", w.net / "nodes" / name, "--documents", w.net / "config"
-    w.run("node", "join", name, *host, "--address", f"{w.address(name)}:{world.PORT}", "--region", region, "--operator", operator,
-          "--root-hash", re.search(r"root_hash: (\w+)", w.config().read_text())[1], "--out", w.tmp / f"{name}.entry")
-    return host
-
-
 def replace(w, old, how):
     new = f"n{int(old[1:]) + 10}"
-    host = add_node(w, new, like=old)
+    joined = rosters.join(w, new, **dict(re.findall(r"(region|operator): (\S+)", rosters.block(rosters.text(w), old))))
     if how == "dead":
         w.localnet("kill", old)
-        w.run("node", "remove", old, "--network", w.net)
-    w.run("node", "admit", w.tmp / f"{new}.entry", "--network", w.net)
-    w.run("node", "start", *host)
+        rosters.remove(w, old)
+    rosters.admit(w, joined)
     w.localnet("start", new)
     done = repairs.report(w.run("repair", "--network", w.net, "--replace", f"{old}={new}", "--json", code=None))
     keys = [row for row in done["shares"] if "holds a key in its tokens" in row["reason"]]
     assert done["repaired"] >= 2 and done["shares"] == keys and not done["consents"] and (old == "n6" or not keys), done
     if how == "living":
-        w.run("node", "remove", old, "--network", w.net, *["--lose-secrets"] * bool(keys))
+        rosters.remove(w, old, *["--allow-outage"] * bool(keys))
         w.localnet("kill", old)
     subprocess.run(["rm", "-rf", w.net / "nodes" / old], check=True)
     print(f"{old} ({how}) -> {new}: shares repaired: {done['repaired']}, token keys listed: {len(keys)}", flush=True)
@@ -119,10 +116,12 @@ def drill(archive):
             for old, how in REPLACEMENTS:
                 replace(w, old, how)
             workload.await_round()
-        w.localnet("kill", "n14")  # so that the rebuilt share of n13 is needed
-        for one in opens:
-            one()
-        print(f"{len(opens)} walks succeed without any original node; {workload.count} succeeded meanwhile")
+        for member in OTHER_MEMBERS:
+            w.localnet("kill", member)
+            for one in opens:
+                one()
+            w.localnet("start", member)
+        print(f"{len(opens)} walks succeed with the repaired shares; {workload.count} succeeded meanwhile")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # rules_test: repairs keep the stages apart, owners see them coming, and a node keeps its log key. The cases share one network, and run in order.
-"""Steps 1 to 9 test level 3, at which only consents keep the stages apart. named_test tests the roster's lines that do so in a new network."""
 import base64
 import hashlib
 import os
@@ -10,6 +9,7 @@ import unittest
 import connected
 import logins
 import repairs
+import rosters
 import testnet
 import wording
 import world
@@ -43,10 +43,11 @@ class Rules(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         entries = {node: {"operator": operator} for node, operator in OPERATORS.items()}
-        cls.w = w = testnet.Network("repair-rules", 7, mirrors=False, entries=entries, rules=RULES, sealed_to=SEALED_TO, level=3)
+        cls.w = w = testnet.Network("repair-rules", 7, mirrors=False, entries=entries, rules=RULES, sealed_to=SEALED_TO)
         cls.addClassCleanup(w.close)
         (sealed,) = (file for file in w.served.rglob("*.note") if "envelope/v1" in file.read_text())
         cls.envelope = text_of(sealed.read_text())
+        rosters.name_successors(w, ("n1", "n7"), ("n2", "n6"))
         cls.net = connected.Connected(network=w)
         cls.person, cls.owner = cls.net.person("roster"), cls.net.person(w.owner_role)
         cls.first_roster = text_of(cls.net.document("n2", "roster"))
@@ -98,7 +99,7 @@ class Rules(unittest.TestCase):
 
     def step_02_nor_for_two_successors_of_one_operator(self):
         pairs, reasons = self.asked("n1=n4", "n2=n6")
-        self.assertEqual(pairs, {("n1", "n4")})
+        self.assertEqual(pairs, {("n2", "n6")})
         self.assertIn("same operator, op4", reasons)
 
     def step_03_an_owner_sees_a_repair_from_its_first_consent(self):
@@ -110,10 +111,7 @@ class Rules(unittest.TestCase):
         self.assertEqual(self.repair(code=0)["repaired"], 0)  # a consent alone moves nothing
 
     def step_04_the_status_shows_it_too(self):
-        said = self.owner.run("network", "status", code=None).out
-        self.assertIn("consented to give shares of n1 to n7", said)
-        self.assertIn("below level 4, whoever runs a repair", said)
-        self.assertIn("Below level 4, whoever runs a repair", self.person.run("repair", "--dry-run", "--replace", "n1=n7").out)
+        self.assertIn("consented to give shares of n1 to n7", self.owner.run("network", "status", code=None).out)
 
     def step_05_a_consent_from_an_earlier_run_keeps_its_successor(self):
         """n1 has no share of the other secret, but a consent for that one would cover the first too."""
@@ -121,6 +119,7 @@ class Rules(unittest.TestCase):
         self.w.seal(id_="cd" * 16, to=("gate:1:n5", "vault:2:n2,n3"), out=other)
         self.owner.run("network", "publish", other)
         self.assertEqual(self.asked("n2")[0], {("n2", "n6")})
+        self.publish_roster(lambda text: text + "# successor: n2 n7\n")
         pairs, reasons = self.asked("n2=n7")
         self.assertEqual(pairs, set())
         self.assertIn("n7 is to get the shares of n1", reasons)
@@ -133,12 +132,8 @@ class Rules(unittest.TestCase):
 
     def step_07_nor_after_that_node_has_left_the_roster(self):
         self.w.localnet("kill", "n1")
-        keys = self.person.home / "keys"
-        keys.mkdir()
-        for role in ("roster", "status"):
-            (keys / f"{role}.pem").write_bytes(self.w.key_file(role).read_bytes())
-            (keys / f"{role}.pem").chmod(0o600)
-        self.person.run("node", "remove", "n1", "--keys", keys)
+        self.net.person("status").run("document", "status", "--revoke-node", "n1")
+        self.publish_roster(lambda text: rosters.without(text, "n1"))
         world.until(lambda: "# former-node: n1 " in self.net.document("n2", "roster"), 10, "n2 has the roster")
         self.w.localnet("kill", "n2")
         self.w.localnet("start", "n2")
@@ -150,9 +145,7 @@ class Rules(unittest.TestCase):
 
     def step_08_the_roster_reserves_a_successor(self):
         gate = GATE | {"replaced": "n7", "members": ("n7",)}
-        self.assertIn(wording.NO_CONSENT, self.verdict("n6", **gate))
-        self.publish_roster(lambda text: text + "# successor: n2 n6\n")
-        world.until(lambda: f"n6 {wording.RESERVED_FOR_SHARE} n2" in self.verdict("n6", **gate), 10, "n7 refuses")
+        self.assertIn(f"n6 {wording.RESERVED_FOR_SHARE} n2", self.verdict("n6", **gate))
         self.assertIn("same operator, op4", self.verdict("n4", **gate))
         self.assertIn(wording.NO_CONSENT, self.verdict("n6", **VAULT))
 
@@ -163,9 +156,6 @@ class Rules(unittest.TestCase):
         self.net.person("status").run("document", "status", "--withdraw-older")
         repairs.consent(self.w, *self.repair("--replace", "n2=n6")["consents"])
         self.assertEqual(self.repair("--replace", "n2=n6", code=0)["repaired"], 2)  # with the other secret
-
-    def step_09b_the_level_is_raised(self):
-        self.net.person("status").run("document", "status", "--level", world.LEVEL)
 
     def step_10_an_owner_cannot_lower_need_by_editing_the_envelope(self):
         edited = self.envelope.replace("need: 2", "need: 1").replace(self.w.secrets["unlock"].id, "ab" * 16)

@@ -1,3 +1,3 @@
-foreach(name files connected token)
+foreach(name steps connected token)
   enf_test(rotation.${name} PYTHON ${name}_test.py TIMEOUT 600)
 endforeach()

@@ -11,7 +11,7 @@ from fake_evidence import boot, pki
 import testnet
 import wording
 from story import story
-from world import LEVEL, denial_ids, until
+from world import denial_ids, until
 
 NETWORK = "builds.example"
 MEASURE = "/usr/lib/systemd/systemd-measure"
@@ -60,8 +60,7 @@ def text_of(signed):
 class Tpm(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = testnet.Network("signed-builds", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=(),
-                                    level=1)  # for step 1; it is raised below
+        cls.w = w = testnet.Network("signed-builds", 1, domain=NETWORK, mirrors=False, tpm=True, policy=None, owners=["owner"], sealed_to=())
         cls.addClassCleanup(w.close)
         pcr_key = cls.build_image("old")
         signers = ", ".join(note.vkey_text(KEYS[name][1]) for name in ("alice", "bob", "carol"))
@@ -75,8 +74,7 @@ class Tpm(unittest.TestCase):
                  for name, keys in factors.items()}
         w.publish(*notes.values())
         w.localnet("start")
-        cls.too_early = w.new_status("--level", 2, code=3).err
-        w.new_status("--level", LEVEL)
+        w.new_status()
         w.secrets.clear()
         for name, policy in notes.items():
             w.add_secret(name)
@@ -143,9 +141,6 @@ class Tpm(unittest.TestCase):
     def revoke(self, *options):
         self.w.new_status(*options)
         self.settle()
-
-    def step_1_the_keys_wait_for_level_3(self):
-        self.assertIn(f"{wording.NEEDS_LEVEL} 3", self.too_early)
 
     def step_2_two_signers_must_agree_on_version_and_measurements(self):
         self.boot("five")

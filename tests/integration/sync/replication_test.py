@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # replication_test: a document that one node gets reaches all others, in any order, and also a node that starts without it.
-import contextlib
 import hashlib
 import re
 import time
@@ -12,7 +11,6 @@ import many_envelopes
 import replicas
 import status_keys
 import testnet
-import world
 from replicas import text_hash
 from story import story
 from world import until
@@ -23,11 +21,6 @@ RUNNING = ("n1", "n2", "n3", "c1")  # n4 starts in the last case
 
 def date(seconds):
     return time.strftime("%FT%TZ", time.gmtime(time.time() + seconds))
-
-
-def status_of(w, node):
-    with contextlib.closing(world.Line(w, node)) as line:
-        return line.ask_status_document().decode()
 
 
 @story
@@ -178,21 +171,6 @@ class LargeNetwork(unittest.TestCase):
             w.localnet("stop", "n4", "n5")
             r.publish("n6", r.envelope(0))
             r.await_everywhere(r.envelope(0), nodes=[node for node in w.entries if node not in ("n4", "n5")])
-
-
-class BelowLevel(unittest.TestCase):
-    def test_nodes_copy_only_after_the_raise_even_if_they_miss_it(self):
-        with testnet.Network("raise", level=2, mirrors=False) as w:
-            w.localnet("start")
-            status = status_of(w, "n1")
-            self.assertNotIn("caught up", w.log("n1"))
-            r = replicas.Replicas(w)
-            raised = r.signed(many_devices.next_version_text(status).replace("network-level: 2", "network-level: 3"), "status")
-            (w.net / "nodes/n1/documents/status.note").write_text(raised)
-            until(lambda: status_of(w, "c1") == raised, 5, "c1, which polls nobody, has the new status")
-            until(lambda: all(status_of(w, node) == raised for node in w.entries), 5, "all nodes have it, and accept logins")
-            r.await_caught_up()
-            self.assertEqual([len(r.secrets(node)) for node in w.entries], [1] * 4)
 
 
 if __name__ == "__main__":

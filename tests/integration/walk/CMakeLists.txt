@@ -6,7 +6,7 @@ enf_test(walk.round_trips PYTHON round_trips_test.py LABELS integration quick TI
 enf_test(walk.balancer PYTHON balancer_test.py TIMEOUT 180 ENV ${SHIFT})
 enf_test(walk.guests PYTHON guests_test.py TIMEOUT 180 ENV ${TEST_BIN} ${SHIFT})
 enf_test(walk.host_names PYTHON host_names_test.py TIMEOUT 180 ENV ${SHIFT})
-enf_test(walk.old_image PYTHON old_image_test.py TIMEOUT 300 ENV ${TEST_BIN} ${SHIFT})
+enf_test(walk.old_image PYTHON old_image_test.py UNSANITIZED TIMEOUT 300 ENV ${TEST_BIN} ${SHIFT})
 enf_test(walk.one_flight PYTHON one_flight_test.py TIMEOUT 300 ENV ${SHIFT})
 enf_test(walk.proxy PYTHON proxy_test.py TIMEOUT 240)
 enf_test(walk.slow_attester PYTHON slow_attester_test.py TIMEOUT 400)

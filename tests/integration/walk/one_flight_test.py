@@ -16,7 +16,6 @@ import unittest
 import quote_hook
 import testnet
 import tpm_checks
-import wording
 import world
 from enfilade_ref import documents
 from enfilade_ref.client import Client
@@ -109,9 +108,7 @@ class OneFlight(unittest.TestCase):
 
     def reference_session(self):
         chain = self.w.run("chain", "generate", "--operation=unlock", config="client").out
-        session = self.reference.session("unlock", chain=documents.parse(chain.encode()))
-        session.level = world.LEVEL
-        return session
+        return self.reference.session("unlock", chain=documents.parse(chain.encode()))
 
     def test_a_new_process_gets_its_nonces_with_the_handshakes(self):
         self.assertEqual(self.count(lambda: self.new_process("unlock")), {"quotes": 3, "challenges": 0, "releases": 4})
@@ -172,11 +169,6 @@ class OneFlight(unittest.TestCase):
         self.assertEqual(self.remarks("lint", loose), ["factors"])
         self.assertEqual(self.remarks("diff", strict, loose), ["weaker"])
         self.assertEqual(self.remarks("diff", loose, strict), ["stricter"])
-
-    def test_the_key_needs_level_3(self):
-        with testnet.Network("flight-level", 1, mirrors=False, level=2, rules=testnet.stages(testnet.stage("gate")), sealed_to=()) as w:
-            w.publish_next_policy("quotes: per_walk\n" + w.rules)
-            self.assertIn(f"{wording.NEEDS_LEVEL} 3", w.new_status(code=None).err)
 
 
 if __name__ == "__main__":

@@ -82,9 +82,7 @@ class Repaired(unittest.TestCase):
         envelope = client.session(e.name, chain=True).envelope
         stages = [dict(stage, members=[m for m in stage["members"] if m["node"] != "n3"]) for stage in envelope["stages"]]
         envelope.fields = {**envelope.fields, "stages": stages}
-        session = client.session(e.name, chain=chains.make(e.policy, envelope, now_ms() // 1000 * 1000 + 600000))
-        session.level = world.LEVEL
-        return session
+        return client.session(e.name, chain=chains.make(e.policy, envelope, now_ms() // 1000 * 1000 + 600000))
 
     def assert_denied(self, code, call, *arguments):
         with self.assertRaises(Denied) as caught:
@@ -146,17 +144,6 @@ class Repaired(unittest.TestCase):
         self.assertEqual(self.assert_opens(e, knowing=e.note)[1], ["n1", "n2", "n4"])
 
     # ---- the replaced member
-
-    def test_a_client_without_records_opens_with_the_remaining_members(self):
-        e = self.envelope({"vault": (2, ["n1", "n2", "n6"]), "final": (1, ["n4"])})
-        session = self.session(e, e.note)
-        session.level = 2
-        e.move(1, 2, "n5", ["n1", "n2"])
-        self.publish(e)
-        self.assert_denied("stage", session.visit, "n2", 1, 2)
-        for visit in (("n1", 1, 1), ("n6", 1, 3), ("n4", 2, 1)):
-            session.share(session.visit(*visit))
-        self.assertEqual(session.open(), testnet.SECRET.encode())
 
     def test_the_link_of_a_replaced_member_does_not_count(self):
         e = self.envelope(ALL_ALIVE)

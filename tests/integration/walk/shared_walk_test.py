@@ -13,7 +13,6 @@ import logins
 import node_relay
 import repair_records
 import secret_sets
-import testnet
 import wording
 import world
 import yaml
@@ -239,22 +238,6 @@ class MissingQuorum(unittest.TestCase):
         self.assertEqual(done.code, 4)
         self.assertIn(wording.TOO_FEW_COSIGNATURES, done.err)
         self.assertNotIn("within", done.err)  # the word with which a walk reports its deadline
-
-
-class LowerLevel(unittest.TestCase):
-    def test_each_secret_walks_alone(self):
-        with testnet.Network("shared-level-3", mirrors=False, level=3) as w:
-            w.add_secret("second", "unlock")
-            w.seal(name="second", secret="another")
-            w.localnet("start")
-            opened = parse(world.execute([world.PROGRAMS / "open_many", w.config(), "walk", "unlock", "second"], w.env).out)
-            self.assertEqual((opened.results, opened.walks), ([testnet.SECRET, "another"], 2))
-            w.new_status("--level", "4")
-            w.localnet("kill", *w.entries)
-            w.localnet("start")
-            for _ in range(2):  # the first call learns of the new level
-                opened = parse(world.execute([world.PROGRAMS / "open_many", w.config(), "walk", "unlock", "second"], w.env).out)
-            self.assertEqual((opened.results, opened.walks), ([testnet.SECRET, "another"], 1))
 
 
 if __name__ == "__main__":

@@ -124,7 +124,7 @@ class Session:
         self.client_nonce = client_nonce or os.urandom(32)
         self.certificate, self.device_key, self.source = config.certificate, config.key, config.source
         self.visits, self.records, self.tags, self.secrets = [], [], {}, []
-        self.level = 1  # of its connections
+        self.level = None  # a test may offer another level than that of wire.ALPN
         self.others = []  # the envelopes of the chain's other_envelopes
         self.reason, self.vouchers, self.approvals = "", b"", {}  # approvals: {stage: notes}
 
@@ -171,8 +171,8 @@ class Session:
         """TLS to a node of the roster, by name."""
         entry = self.nodes[node]
         arguments = {"certificate": self.certificate, "key": self.device_key, "source": self.source, **changes}
-        if self.level > 1:
-            arguments.setdefault("tune", lambda tls: tls.set_alpn_protos([b"enfilade/%d" % n for n in range(self.level, 0, -1)]))
+        if self.level:
+            arguments.setdefault("tune", lambda tls: tls.set_alpn_protos([b"enfilade/%d" % self.level]))
         return wire.Connection(entry["addresses"][0], entry["identity"], **arguments)
 
     def versions(self):
@@ -213,7 +213,7 @@ class Session:
         return {**self.attest(walk.bindings(binds)), "bindings": b"".join(binds)}
 
     def ask_at_once(self, connection, begin, nonce, attest):
-        """Sends Begin and Attest in one flight (level 3). Returns the name and the fields of the answer."""
+        """Sends Begin and Attest in one flight. Returns the name and the fields of the answer."""
         connection.send("Begin", {**begin, "nonce": nonce, "attest": attest})
         while (got := connection.receive_any())[0] == "Nonce" and not got[1]["acknowledges"]:
             pass
@@ -275,7 +275,7 @@ class Session:
         return self.take(node, stage, slot, release)
 
     def attest_for(self, stage, bind):
-        """With what levels 2 and 3 add."""
+        """The evidence, with the approvals, the reason and the vouchers."""
         more = {"approvals": [{"text": text} for text in self.approvals.get(stage, ())], "reason": self.reason, "vouchers": self.vouchers}
         return {**self.attest(bind), **{field: value for field, value in more.items() if value}}
 
@@ -404,7 +404,6 @@ class Client:
         """-> (plaintext, session). Members in the chain's order; who fails is passed over."""
         self.fetch(operation)
         session = self.session(operation)
-        session.level = session.status.level
         session.check_documents()
         for number, stage in enumerate(session.chain["stages"], 1):
             self.walk_stage(session, number, stage, say)

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-# files_test: both members of a secret rotate their keys with files, while workloads open it. The cases are the steps, in order.
+# steps_test: both members of a secret rotate their keys, while workloads open it. The cases are the steps, in order.
 import os
 import re
 import shutil
 import unittest
 
 import key_rotation as rotation
+import rosters
 import testnet
 import wording
 import world
@@ -18,12 +19,14 @@ MEMBERS = ("n1", "n2")  # one in each stage, so that no other member can hide a 
 
 
 @story
-class Files(unittest.TestCase):
+class Steps(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.w = w = testnet.Network("rotation", 2, mirrors=False, tpm=True, sealed_to=("gate:1:n1", "final:1:n2"))
         cls.addClassCleanup(w.close)
         w.localnet("start")
+        for node in MEMBERS:
+            rosters.connect_host(w, node)
         rotation.spread(w)
         cls.client = Client(w.config())
         cls.first_pids = [w.pid(node, program) for node in MEMBERS for program in ("node", "tokend")]
@@ -47,22 +50,21 @@ class Files(unittest.TestCase):
         return done.out
 
     def step_1_a_walk_is_recorded_and_the_token_is_copied(self):
-        Files.recorded = self.session()
+        Steps.recorded = self.session()
         self.recorded.visit("n1", 1, 1)
-        Files.early_copy = self.steal("early")
+        Steps.early_copy = self.steal("early")
         self.w.run("node", "backup", "early.backup", "--dir", self.w.net / "nodes/n1")
         self.refuses("n1", "retire-keys", why="has no old keys")
 
     def step_2_a_malformed_line_or_a_key_that_is_used_twice_is_refused(self):
-        rotation.result(self.w, "n1", "rotate", "keys")
-        entry = (self.w.dir / "n1.entry").read_text()
-        line, kem, seal = re.search(r"# next-keys: n1 (\S+) (\S+) .*\n", entry).group(0, 1, 2)
-        current = re.search(r" seal: (\S+)", entry)[1]
+        entry = rosters.entry(self.w, rotation.result(self.w, "n1", "rotate", "keys"))
+        roster, draft = rosters.with_entry(rosters.text(self.w), "n1", entry), self.w.dir / "draft"
+        line, kem, seal = re.search(r"# next-keys: n1 (\S+) (\S+) .*\n", roster).group(0, 1, 2)
+        current = re.search(r" seal: (\S+)", roster)[1]
         for wrong in (line * 2, line.replace(" n1 ", " n9 "), line.replace(f" {kem}", ""), line[:-1] + f" {kem}\n", line.replace(seal, kem),
                       line.replace(seal, current), line.replace(seal, "B" + "A" * 86 + "=")):
-            (self.w.dir / "n1.entry").write_text(entry.replace(line, wrong))
-            self.assertIn("n1.entry: line", rotation.admit(self.w, "n1", code=2).err)
-            self.assertNotIn("next-keys", rotation.roster_text(self.w))
+            draft.write_text(roster.replace(line, wrong))
+            self.assertIn("draft: line", self.w.sign(draft, "roster", code=2).err)
 
     def step_2_the_old_key_goes_on_serving(self):
         w = self.w
@@ -72,16 +74,17 @@ class Files(unittest.TestCase):
         for node in MEMBERS:
             rotation.step(w, node, "rotate", "keys")
             self.opens()
-        self.assertEqual(len(re.findall(r"(?m)^# next-keys: n[12]( \S{88}){3}$", rotation.roster_text(w))), 2)
+        self.assertEqual(len(re.findall(r"(?m)^# next-keys: n[12]( \S{88}){3}$", rosters.text(w))), 2)
         self.assertEqual(rotation.result(w, "n1", "rotate", "keys")["state"], "rotated")
         self.refuses("n1", "destroy-keys", "--yes", why="still lists the old keys")
 
     def step_3_a_secret_that_would_close_is_listed_and_protected(self):
         w, id_ = self.w, self.w.secrets["unlock"].id
-        listed, = rotation.result(w, "n1", "retire-keys")["envelopes"]
+        retiring = rotation.result(w, "n1", "retire-keys")
+        listed, = retiring["envelopes"]
         self.assertEqual((listed["id"], listed["generation"], listed["closes"]), (id_, 1, True))
-        self.assertIn(id_, rotation.admit(w, "n1", code=2).err)
-        rotation.admit(w, "n1", "--allow-outage", "--lose-secrets")
+        self.assertIn(id_, rotation.admit(w, retiring, code=2).err)
+        rotation.admit(w, retiring, "--allow-outage")
         self.assertIn("n1 has a different seal key", w.run("open", "unlock", config="client", code=4).err)
         said = self.refuses("n1", "destroy-keys", "--yes", why=f"1 {wording.LISTED_ENVELOPES_LOST}")
         self.assertRegex(said, f"envelope {id_} .* would close\n.*never published cannot be known")
@@ -90,11 +93,10 @@ class Files(unittest.TestCase):
 
     def step_4_a_new_generation_is_sealed_to_the_new_keys(self):
         w = self.w
-        self.assertIn("0.1 and 0.2 cannot open this envelope until", w.seal(id_="11" * 16, out=w.dir / "unpublished.note").err)
         rotation.reseal(w)
         self.opens()
         for node in MEMBERS:
-            self.assertIn(re.search(rf"# next-keys: {node} \S+ (\S+)", rotation.roster_text(w))[1],
+            self.assertIn(re.search(rf"# next-keys: {node} \S+ (\S+)", rosters.text(w))[1],
                           "".join(path.read_text() for path in w.served.glob("envelope-*.note")))
             world.until(lambda: rotation.result(w, node, "retire-keys")["envelopes"] == [], 10, f"{node} has the new generation")
             self.assertEqual([row["generation"] for row in rotation.result(w, node, "retire-keys")["removed"]], [1])
@@ -106,12 +108,12 @@ class Files(unittest.TestCase):
             begin = interrupted.begin("n1", 1, 1)
             bind = interrupted.bind(connection, begin, interrupted.ask_begin(connection, begin)["nonce"])
             attest = interrupted.attest(bind)
-            rotation.admit(w, "n1")
+            rotation.step(w, "n1", "retire-keys")
             with self.assertRaises(Denied) as denied:
                 interrupted.ask_attest(connection, "n1", attest)
             self.assertEqual(denied.exception.code, "stale")
         self.opens()
-        rotation.admit(w, "n2")
+        rotation.step(w, "n2", "retire-keys")
         spanning.nodes = self.session().nodes
         spanning.visit("n2", 2, 1)
         self.assertEqual(spanning.open().decode(), testnet.SECRET)
@@ -165,8 +167,8 @@ class Files(unittest.TestCase):
         w.localnet("stop", "n1")
         self.assertIn("with other keys", rotation.on_host(w, "n1b", "restore", "early.backup", "--lose-log", code=2).err)
         shutil.rmtree(w.net / "nodes/n1b")
-        rotation.on_host(w, "n1b", "restore", "late.backup", "--lose-log")
-        self.assertIn(re.search(r"# next-keys: n1 .*\n", rotation.roster_text(w))[0], (w.dir / "n1.entry").read_text())
+        printed = rotation.result(w, "n1b", "restore", "late.backup", "--lose-log", rosters.invitation(w), "--wait", 0)
+        self.assertIn(re.search(r"# next-keys: n1 .*\n", rosters.text(w))[0], rosters.entry(w, printed))
 
 
 if __name__ == "__main__":
