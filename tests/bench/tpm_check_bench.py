@@ -2,7 +2,7 @@
 """tpm_check_bench: what tokend's TPM check costs while it is enforced.
 
 `lists` grows a network, and measures the list's program at each size. It fails unless a new workload opens at its first try after `add`.
-`visits` compares the CPU time of a node and its tokend with that of an earlier release. It fails if a visit needs more messages or HSM calls."""
+`visits` compares the CPU time of a node and its tokend with that of the last release. It fails if a visit needs more messages or HSM calls."""
 import argparse
 import contextlib
 import os
@@ -162,7 +162,7 @@ def visits(options: argparse.Namespace) -> None:
     with contextlib.ExitStack() as cleanups:
         sides = [Side(programs, cleanups) for programs in (old, world.BIN)]
         pairs = [[side.visit_ms() for side in sides] for _ in range(options.slices)]
-        assert [side.tokend.has_checked() for side in sides] == [False, True]
+        assert [side.tokend.has_checked() for side in sides] == [True, True]
 
     low, middle, high = statistics.quantiles(after / before for before, after in pairs)
     before_ms, after_ms = map(statistics.median, zip(*pairs))
@@ -177,7 +177,7 @@ def main() -> None:
     parser.add_argument("--workloads", type=int, nargs="*", default=[10_000], help="of the last network; their rows must fit into one request")
     parser.add_argument("--rounds", type=int, default=3, help="of the list's program")
     parser.add_argument("--slices", type=int, default=300, help=f"each side makes so many times {SLICE} visits, in turn")
-    parser.add_argument("--old", default="0.9", help="the release to compare with, or the directory of its optimised programs")
+    parser.add_argument("--old", default="0.10", help="the release to compare with, or the directory of its optimised programs")
     options = parser.parse_args()
 
     for part in (lists, visits):

@@ -68,5 +68,4 @@ def quotes_with_one_allowed(options):
 
 def measure(out, options):
     with_default_policy(out, options)
-    if labs.has_level_3():
-        out.attempt("quotes.walk", lambda: quotes_with_one_allowed(options))
+    out.attempt("quotes.walk", lambda: quotes_with_one_allowed(options))

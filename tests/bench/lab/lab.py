@@ -35,10 +35,6 @@ def regions(source, target):
     return BETWEEN_REGIONS_MS.get(tuple(sorted((REGION[source], REGION[target]))), WITHIN_REGION_MS)
 
 
-def has_level_3():
-    return bool(world.level_option(3))
-
-
 def rules(stages, has_tpm):
     factors = [testnet.ENROLLED] + [testnet.pcr(14, "00" * 32)] * has_tpm
     network = f'{{network: {{cidrs: ["{links.SUBNET}.0/24"]}}}}'
@@ -47,7 +43,7 @@ def rules(stages, has_tpm):
 
 
 class Lab:
-    """A network of the programs in world.BIN, at their newest level. Its nodes are not running yet.
+    """A network of the programs in world.BIN. Its nodes are not running yet.
     Only one Lab can exist at a time.
 
     profile     the PKCS#11 profile of the metered tokens

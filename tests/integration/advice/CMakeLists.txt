@@ -12,10 +12,6 @@ endforeach()
 foreach(case workloads secrets members operators approvers new_owners)
   enf_test(advice.people.${case} PYTHON people_test.py ARGS People.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-enf_test(advice.hosts.dates PYTHON hosts_test.py ARGS Upgraded TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77) # may have to build release 0.6
-foreach(case finished given_up old_signer_service) # may have to build release 0.8
-  enf_test(advice.upgrade.${case} PYTHON upgrade_test.py ARGS Upgrade.test_${case} TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
-endforeach()
 enf_test(advice.messages PYTHON messages_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(advice.outdated PYTHON outdated_test.py TIMEOUT 600)
 enf_test(advice.follower PYTHON follower_test.py)

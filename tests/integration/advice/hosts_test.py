@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# hosts_test: people who only follow `network status` recover from mishaps of nodes, signers, backups, clocks and dates.
+# hosts_test: people who only follow `network status` recover from mishaps of nodes, signers, backups and clocks.
 """Each test builds its own network, so run one at a time: `hosts_test.py Hosts.test_services`."""
 import re
 import unittest
@@ -11,13 +11,17 @@ import setup_page
 import wording
 from follower import BACK_UP_DATA, Follower, Harmed, becomes_true, cures
 from status_keys import DAY_S
-from world import BIN, until
+from world import until
 
 FIVE_MINUTES_S = 310
 FRAGILE = r"secrets? tolerates? no further node failure(;|$)"
 
 
-class Case(unittest.TestCase):
+class Hosts(unittest.TestCase):
+    def setUp(self):
+        self.net = setup_page.Network()
+        self.people = Follower(self.net)
+
     def clear(self, finding):
         steps = self.people.clear(finding)
         self.assertTrue(steps, f"'{finding}' has gone without any advice")
@@ -28,12 +32,6 @@ class Case(unittest.TestCase):
 
     def assert_recovered(self):
         self.await_true(lambda: set(self.people.tolerances().values()) == {1} and not self.people.findings("^(degraded|outage):"))
-
-
-class Hosts(Case):
-    def setUp(self):
-        self.net = setup_page.Network()
-        self.people = Follower(self.net)
 
     def put(self, name, value, options=""):
         self.net.do("carol", f"secret put {name} {options}", stdin=value.encode())
@@ -194,23 +192,6 @@ class Hosts(Case):
         self.clear("the system clock is behind")
         self.clear("a clock that was ahead has dated")
         self.clear("because it is dated in the future")
-        self.assert_recovered()
-
-
-class Upgraded(Case):
-    @cures("document-date-unchosen", "secret-date-unchosen")
-    def test_dates(self):
-        """Release 0.6 has made the network, in which Frank owns the secret."""
-        with setup_page.programs_of("0.6"):
-            net = setup_page.Network(setup_page.page_of("0.6"))
-        setup_page.replace_programs(net.programs, BIN)
-        for host in setup_page.ADDRESSES:
-            net[host].run("enfilade node stop; enfilade node start", seconds=90)
-        net.await_agreement("alice")
-
-        self.people = Follower(net, owner="frank")
-        self.clear("an earlier release gave an expiry date to (the root|policy)")
-        self.clear("an earlier release gave an expiry date to secret")
         self.assert_recovered()
 
 

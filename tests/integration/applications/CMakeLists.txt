@@ -3,7 +3,6 @@ enf_test(applications.second.further_policy PYTHON second_test.py ARGS FurtherPo
 enf_test(applications.second.enrolled PYTHON second_test.py ARGS Enrolled TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.second.weaker PYTHON second_test.py ARGS Weaker TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.second.incidents PYTHON second_test.py ARGS Incidents TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(applications.upgrade PYTHON upgrade_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77) # may have to build release 0.7
 enf_test(applications.choice PYTHON choice_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.status PYTHON status_test.py ARGS Status TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(applications.status.workload PYTHON status_test.py ARGS Workload TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
@@ -19,7 +18,5 @@ endforeach()
 foreach(case growth stray_value_and_new_owner retired_prefix namesake_of_an_approver lost_removal)
   enf_test(applications.years.${case} PYTHON years_test.py ARGS Years.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-enf_test(applications.many PYTHON many_test.py ARGS Sixty TIMEOUT 900)
+enf_test(applications.many PYTHON many_test.py ARGS Many UNSANITIZED TIMEOUT 900 ENV ENFILADE_LONG=${LONG})
 enf_test(applications.many.withheld_root PYTHON many_test.py ARGS WithheldRoot TIMEOUT 600)
-enf_test(applications.many.earlier_release PYTHON many_test.py ARGS EarlierRelease TIMEOUT 1800) # may have to build release 0.8
-enf_test(applications.earlier_signer PYTHON earlier_signer_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77) # may have to build release 0.8

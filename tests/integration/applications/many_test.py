@@ -19,11 +19,12 @@ import logins
 import world
 from enfilade_ref import wire
 from founded import ADMINS, DOMAIN
-from many_applications import Applications, programs_of, with_grants
+from many_applications import Applications, with_grants
 from root_chain import RootChain
 from story import story
 
 KIB = 1024
+COUNT = 60 if world.IS_LONG else 24
 FIRST_OWNERS = ("carol", "bob", "alice")
 
 
@@ -58,10 +59,10 @@ def join_server(w, node):
 
 
 @story
-class Sixty(unittest.TestCase):
+class Many(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Applications("many", 60, secrets=3, first_owners=FIRST_OWNERS)
+        cls.w = Applications("many", COUNT, secrets=3, first_owners=FIRST_OWNERS)
         cls.addClassCleanup(cls.w.close)
 
     def step_1_an_open_without_state_downloads_only_the_newest_root(self):
@@ -74,15 +75,15 @@ class Sixty(unittest.TestCase):
 
     def step_2_people_still_get_every_root(self):
         with self.w.line() as line:
-            page = line.get("GetDocuments", {"wants": [{"type": "root", "name": "from-50"}]}, "Documents")["notes"]
-        self.assertEqual([version_of(one["text"].decode()) for one in page], list(range(50, 63)))
+            page = line.get("GetDocuments", {"wants": [{"type": "root", "name": f"from-{COUNT - 10}"}]}, "Documents")["notes"]
+        self.assertEqual([version_of(one["text"].decode()) for one in page], list(range(COUNT - 10, COUNT + 3)))
 
     def step_3_a_repeated_status_downloads_no_envelope_again(self):
         """The limit is this network's share of 1 MiB for 200 applications."""
         cost, done = self.w.measure("alice", "network", "status", "--json", code=None)
         self.assertEqual([node["documents_state"] for node in json.loads(done.out)["nodes"]], ["current"] * 5)
         self.assertNotIn("it is unknown", done.out)
-        self.assertLess(cost.bytes, 1024 * KIB * 60 // 200)
+        self.assertLess(cost.bytes, 1024 * KIB * COUNT // 200)
 
     def step_4_a_waiting_workload_downloads_only_news(self):
         w = self.w
@@ -182,35 +183,6 @@ class WithheldRoot(unittest.TestCase):
         self.chain.renew(2)
         w.publish(self.chain.after(10))
         self.assertEqual([version_of(root) for root in roots_for_workload(w, 3)], [7, 10, 12])
-
-
-class EarlierRelease(unittest.TestCase):
-    def check(self, nodes, others):
-        """The hosts run one release, and the workloads and people the other. None stands for the tested build."""
-        with programs_of(nodes):
-            w = self.enterContext(Applications("earlier", 3, secrets=3))
-        with programs_of(others):
-            w.forget_state()
-            self.assertEqual(w.on("web-1", "secret", "get", "app000/s02").out, "app000/s02")
-
-            w.enroll("mail-1")
-            add_application(w, "mail/", "mail-1")
-            join_server(w, "c2")
-            add_server(w, "c2")
-            w.connect("dave")
-            adding.agree(w, ("alice", "carol"), "add --admins dave", "dave")
-            w.enroll("news-1")
-            add_application(w, "news/", "news-1")
-
-            self.assertEqual(w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
-            w.forget_state()
-            self.assertEqual(w.on("web-1", "secret", "get", "shop/db").out, "open sesame")
-
-    def test_earlier_workloads_and_signers(self):
-        self.check(nodes=None, others="0.8")
-
-    def test_earlier_nodes(self):
-        self.check(nodes="0.8", others=None)
 
 
 unittest.main()

@@ -35,7 +35,6 @@ class SameOwner(Case):
         net.learn_owners("web-1")
         self.assertFalse(net.can_open("web-1", "mail/smtp"))
         self.assertIn("No workload can open mail/ (policy mail)", read[0])
-        self.assertNotIn("release 0.7", read[0])
         self.assertIn("nothing to sign", net.attempt("add --team mail/=carol", "bob").out)
 
     def step_2_no_enrolment_satisfies_the_empty_policy(self):

@@ -2,9 +2,9 @@ enf_test(approvals.approvals PYTHON approvals_test.py TIMEOUT 600 ENV ${SHIFT} $
 enf_test(approvals.links PYTHON links_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(approvals.connected PYTHON connected_test.py TIMEOUT 300)
 enf_test(approvals.obsolete PYTHON obsolete_test.py TIMEOUT 600)
-enf_test(approvals.endings PYTHON endings_test.py ARGS Endings TIMEOUT 900 ENV ${SHIFT})
+enf_test(approvals.endings PYTHON endings_test.py ARGS Endings UNSANITIZED TIMEOUT 900 ENV ${SHIFT})
 enf_test(approvals.endings.revoked PYTHON endings_test.py ARGS Revoked TIMEOUT 300 ENV ${SHIFT})
-enf_test(approvals.endings.earlier PYTHON endings_test.py ARGS Earlier EarlierReader TIMEOUT 1800 ENV ${SHIFT}) # may have to build release 0.9
+enf_test(approvals.endings.restarted PYTHON endings_test.py ARGS Restarted TIMEOUT 300 ENV ${SHIFT})
 enf_test(approvals.watch PYTHON watch_test.py TIMEOUT 600)
 enf_test(approvals.question PYTHON question_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(approvals.places PYTHON places_test.py TIMEOUT 300 ENV ${SHIFT})

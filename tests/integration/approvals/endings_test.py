@@ -1,21 +1,17 @@
 #!/usr/bin/python3
 # endings_test: the audit says how each request for approval has ended and who had answered, and an ended request frees its place.
-"""It runs on the network of setup.md, whose clock it moves. `Earlier` and `EarlierReader` need the real release 0.9."""
+"""It runs on the network of setup.md, whose clock it moves."""
 import itertools
 import json
-import pathlib
 import re
 import subprocess
 import time
 import unittest
-from unittest import mock
 
 import yaml
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-import founded
 import logins
-import releases
 from enfilade_ref import note, wire
 from three_people import ThreePeople
 from world import BIN, LONG_S, execute, read_line, until
@@ -82,20 +78,20 @@ class Network(unittest.TestCase):
         """The budgets are counted for each minute of the clock."""
         self.w.jump(61 + 60 - int(time.time() + self.w.ahead_s) % 60)
 
-    def audit(self, *options, programs=BIN, code=0):
-        done = execute([programs / "enfilade", "audit", "report", *options], self.w.env_of("alice"), cwd=self.w.home("alice"))
+    def audit(self, *options, code=0):
+        done = execute([BIN / "enfilade", "audit", "report", *options], self.w.env_of("alice"), cwd=self.w.home("alice"))
         self.assertIn(code, (None, done.code), done.err)
         return done
 
-    def rows(self, name, **how):
-        return [row for row in json.loads(self.audit("--json", "--secret", name, **how).out) if row["walk"]]
+    def rows(self, name):
+        return [row for row in json.loads(self.audit("--json", "--secret", name).out) if row["walk"]]
 
-    def assert_reported(self, name, *expected, **how):
+    def assert_reported(self, name, *expected):
         """Each expected row is (outcome, ending, reason, {approver: approved}), the newest first."""
         def summary():
             return [(row["outcome"], row.get("ending"), row.get("reason"),
                      {who["name"].rpartition("/")[2]: who["approved"] for who in row["approvers"] if who["signature"] == "ok"})
-                    for row in self.rows(name, **how)]
+                    for row in self.rows(name)]
         deadline = time.monotonic() + 10
         while summary() != list(expected) and time.monotonic() < deadline:
             time.sleep(0.2)
@@ -110,9 +106,9 @@ class Network(unittest.TestCase):
         events = map(json.loads, self.audit("--follow", "--since", "1h", "--until", until_text).out.splitlines())
         return [event for event in events if event.get("secret") == name and event["event"] in ("grant", "deny")]
 
-    def proven(self, name, policy="asked", **how):
+    def proven(self, name, policy="asked"):
         """Returns how many walks of the secret a complete proof counts as granted, and as denied."""
-        done = self.audit("--policy", policy, "--since", "1h", "--proof", "made.proof", "--json", **how)
+        done = self.audit("--policy", policy, "--since", "1h", "--proof", "made.proof", "--json")
         return [(total["granted"], total["denied"]) for total in json.loads(done.out)[0]["totals"] if total["secret"] == name]
 
     def granted(self, name, reason):
@@ -252,7 +248,7 @@ class Endings(Network):
             self.assertIn("Attempts that every node refused are not listed.",
                           self.audit("--policy", "asked", "--since", "1h", "--proof", "made.proof", code=None).out)
 
-    def test_a_board_keeps_a_refusal_and_shows_it_only_from_level_10_on(self):
+    def test_a_board_keeps_a_refusal(self):
         workload = self.ask(self.secrets(), "kept")
         node = self.listed()["kept"]["members"][0]["node"]
         self.answer(workload, bob="no")
@@ -260,11 +256,10 @@ class Endings(Network):
         self.let_requests_end()
         self.w.jump(301)  # any other ended request is forgotten by now
 
-        for level, expected in ((9, ([], 0)), (10, ([2], 1))):
-            with logins.Line(self.w, node, level=level) as line:
-                board = watch(self.w, "alice", line)
-            self.assertEqual(([request["ending"] for request in board["ended"] if request["reason"] == "kept"],
-                              sum(b"'kept'" in one["text"] for one in board["notes"])), expected)
+        with logins.Line(self.w, node) as line:
+            board = watch(self.w, "alice", line)
+        self.assertEqual([request["ending"] for request in board["ended"] if request["reason"] == "kept"], [2])
+        self.assertEqual(sum(b"'kept'" in one["text"] for one in board["notes"]), 1)
 
     def test_a_refusal_stays_the_ending_when_it_has_expired(self):
         workload = self.ask(self.secrets(), "stays", "--wait-for-approval", "50s")
@@ -406,51 +401,21 @@ class Revoked(Network):
             self.assertNotIn("Other members were used", self.page(opened))
 
 
-class Earlier(Network):
-    def restart(self, programs, nodes=NODES):
-        for node in nodes:
-            self.w.node(node, "stop")
-            with mock.patch.object(founded, "BIN", programs), mock.patch.dict(self.w.env, PATH=f"{programs}:{self.w.env['PATH']}"):
-                self.w.node(node, "start")
-            self.assertEqual((programs / "enfilade-node").resolve(), pathlib.Path(f"/proc/{self.w.pid(node)}/exe").resolve())
-
-    def test_a_watch_says_what_nodes_of_release_0_9_have_not_told_it(self):
-        name, = self.secrets()
-        self.restart(releases.programs("0.9"))
-        self.addCleanup(self.restart, BIN)
-        watching = subprocess.Popen([BIN / "enfilade", "approve", "--watch", "--json", "--endings"], env=self.w.env_of("carol"),
-                                    stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        self.enterContext(watching)
-        self.addCleanup(watching.kill)
-
-        workload = self.ask([name], "on old nodes")
-        self.assertEqual(json.loads(read_line(watching))["id"], workload.id)
-        self.answer(workload, alice="yes", bob="yes")
-        self.assertEqual(workload.wait(LONG_S), 0)
-        self.let_requests_end()
-        ending = json.loads(read_line(watching))
-        self.assertEqual((ending["id"], ending["ending"]), (workload.id, "unknown"))
-
-    def test_readers_and_nodes_of_release_0_9(self):
-        old = releases.programs("0.9")
+class Restarted(Network):
+    def test_endings_are_copied_and_erased(self):
         opened, expired = self.secrets(2)
-        self.restart(old, ["n4"])
 
         # A member that restarts no longer knows of the others' grants, and so logs a denial for the granted walk.
         self.granted(opened, "granted")
         self.answer(self.ask([expired], "expired", "--wait-for-approval", "30s"), alice="yes")
-        self.restart(BIN, NODES[:3])
+        for node in NODES:
+            self.w.node(node, "stop")
+            self.w.node(node, "start")
         self.let_requests_end()
-        granted_row = ("granted", None, "granted", {"alice": True, "bob": True})
 
-        def check(programs, expired_row):
-            self.assert_reported(opened, granted_row, programs=programs)
-            self.assert_reported(expired, expired_row, programs=programs)
-            self.assertEqual(self.proven(opened, programs=programs), [(1, 0)])
-
-        known, unknown = ("refused", "expired", "expired", {"alice": True}), ("refused", None, None, {})
-        check(BIN, known)
-        check(old, unknown)
+        self.assert_reported(opened, ("granted", None, "granted", {"alice": True, "bob": True}))
+        self.assert_reported(expired, ("refused", "expired", "expired", {"alice": True}))
+        self.assertEqual(self.proven(opened), [(1, 0)])
         self.assertIn("deny", [entry["type"] for entry in self.rows(opened)[0]["entries"]])
 
         # The copies have the ending too.
@@ -458,40 +423,14 @@ class Earlier(Network):
         row = until(lambda: copied_row(self.w, "n1" if "n1" not in authors else "n2", authors), 20, "another node has copied the ending")
         self.assertIn(b"expired", row["ending"])
 
-        self.restart(old)
-        check(BIN, unknown)
-        check(old, unknown)
-        self.restart(BIN)
-        check(BIN, known)
-
-        # Release 0.9 erases what it cannot read.
         for node in NODES:
             self.w.node(node, "stop")
             until_text = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.w.ahead_s + 1))
             time.sleep(1)
-            done = execute([old / "enfilade-node", "erase-salts", "--config", self.w.etc(node) / "node.yaml", "--before", until_text], self.w.env)
+            done = execute([BIN / "enfilade-node", "erase-salts", "--config", self.w.etc(node) / "node.yaml", "--before", until_text], self.w.env)
             self.assertEqual(done.code, 0, done.err)
             for file in (self.w.state(node) / "store").glob("*"):
                 self.assertFalse(b"\x12\x07expired" in file.read_bytes(), file)
-
-
-class EarlierReader(Network):
-    def test_a_grant_that_a_revoked_key_had_approved_stays_a_grant(self):
-        old = releases.programs("0.9")
-        name, = self.secrets()
-        workload = self.ask([name], "stolen key")
-        self.answer(workload, bob="yes")
-        self.w.on("c1", "revoke", "--approver", "bob")
-        self.w.settle()
-        self.answer(workload, alice="yes", carol="yes")
-        self.assertEqual(workload.wait(LONG_S), 0)
-        self.let_requests_end()
-
-        self.assert_reported(name, ("granted", None, "stolen key", {"alice": True, "bob": True, "carol": True}))
-        self.assert_reported(name, ("granted", None, "stolen key", {"alice": True, "carol": True}), programs=old)
-        self.assertEqual(self.proven(name, programs=old), [(1, 0)])
-        without_names = execute([old / "enfilade", "audit", "report", "--json"], self.w.env_of("c1"), cwd=self.w.home("c1"))
-        self.assertEqual([row["outcome"] for row in json.loads(without_names.out) if row["walk"] == self.rows(name)[0]["walk"]], ["granted"])
 
 
 def copied_row(w, holder, authors):

@@ -13,7 +13,6 @@ from fake_evidence import every, jwt, tokens
 import guest_visits
 import logins
 from platform_page import PageTest
-import releases
 from story import story
 import world
 
@@ -33,12 +32,12 @@ def pod(name, node="worker-2"):
 
 
 class Line(logins.Line):
-    """A connection to the node at this address, which offers one level."""
+    """A connection to the node at this address."""
 
-    def __init__(self, network, address, level):
+    def __init__(self, network, address):
         self.w = types.SimpleNamespace(domain=network, ahead_s=0)
         wire.Connection.__init__(self, address, None, *guest_visits.self_signed(), None,
-                                 tune=lambda context: context.set_alpn_protos([b"enfilade/%d" % level]))
+                                 tune=lambda context: context.set_alpn_protos([world.ALPN.encode()]))
         self.key_hash = wire.spki_hash(self.certificate)
 
 
@@ -68,14 +67,14 @@ class Callers(PageTest):
     def opens_with(self, secret, address, *claims):
         self.opens(secret, address, {"jwt": lambda bind: [jwt.token(self.ca, bind, one) for one in claims]})
 
-    def rows(self, level=6):
-        """Returns the details of all HSM nodes' entries, as a program of this level asks for them."""
+    def rows(self):
+        """Returns the details of all HSM nodes' entries."""
         key, rows = load_pem_private_key(self.key_of("alice").read_bytes(), None), []
         for node in self.nodes():
             if node["node"] != "c1":
-                with Line(self.network, node["address"], level) as line:
+                with Line(self.network, node["address"]) as line:
                     line.log_in(key)
-                    rows += line.get("SaltsGet", {"with_details": 3 if level >= 6 else 1}, "Salts")["salts"]
+                    rows += line.get("SaltsGet", {"with_details": 3}, "Salts")["salts"]
         return [proto.unpack("EntryDetails", row["details"]) for row in rows if row["details"]]
 
     def evidence(self, secret):
@@ -138,16 +137,7 @@ class Callers(PageTest):
             self.assertRegex("\n".join(lines[f"127.0.9.{number}"]), f"^{name} {LINES[name]}$")
         self.assertRegex("\n".join(lines["127.0.9.99"]), f"^nitro {LINES['nitro']}\n(nvidia {LINES['nvidia']}\n){{6}}4 more pieces$")
 
-    def step_4_release_5_reads_the_details_that_it_knows(self):
-        omitted = {"address": "", "evidence": [], "stage": 0}
-        self.assertEqual(self.rows(level=5), [details | omitted for details in self.rows() if not details["type"]])
-
-        old = releases.programs("0.5") / "enfilade"
-        done = self.on("carol", f"{old} audit report --secret shop/tokens --json")
-        self.assertEqual([row["subject"] for row in json.loads(done.out) if row.get("outcome") == "granted"].count(ACCOUNT), 5)
-        self.on("carol", f"{old} audit report --out report.html; {old} secret show shop/tokens; {old} secret list")
-
-    def step_5_the_report_names_the_callers(self):
+    def step_4_the_report_names_the_callers(self):
         def granted(secret):
             rows = json.loads(self.on("carol", f"enfilade audit report --secret shop/{secret} --json").out)
             return {row["address"]: "\n".join(row["evidence"]) for row in rows if row.get("outcome") == "granted"}

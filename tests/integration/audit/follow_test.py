@@ -9,12 +9,10 @@ import subprocess
 import time
 import unittest
 
-import connected
 import control_proxy
 import copies
 import following
 import installed
-import testnet
 import world
 from enfilade_ref import proto
 from following import AUDITOR, once, select
@@ -204,12 +202,6 @@ class Follow(unittest.TestCase):
         self.assertEqual({(one["node"], one["cause"]) for one in select(events, event="gap")}, {("n1", "unnamed")})
         self.assertIn("loss", following.alerts(events))
         self.assertEqual(once(w, "--cursor", self.feed.cursor), [])
-
-
-class OldLevel(unittest.TestCase):
-    def test_it_is_refused(self):
-        with connected.Connected(network=testnet.Network("follow-old", level=5)) as net:
-            self.assertIn("needs level 6", net.person("root-a").run("audit", "report", "--follow", code=3).err)
 
 
 if __name__ == "__main__":

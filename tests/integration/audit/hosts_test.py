@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 # hosts_test: every host of setup.md's network is lost in turn, twice, and the ledger still says who opened and signed what.
-"""Nobody saves a log or a proof. The people only wait for `network status` before they lose the next host.
-
-`Upgraded` begins with release 0.7, and returns to it once, while the workload keeps opening its secret."""
+"""Nobody saves a log or a proof. The people only wait for `network status` before they lose the next host."""
 import hashlib
 import json
 import re
@@ -10,10 +8,8 @@ import time
 import unittest
 
 import machines
-import releases
 import renewing
 import setup_page
-import world
 from renewing import moment
 from setup_page import NAME, VALUE
 from story import story
@@ -24,9 +20,11 @@ POLICY = ("enfilade plan --export network.yaml && enfilade policy new --defaults
           ">policies/release.yaml && enfilade plan network.yaml --sign")
 
 
-class Years:
+@story
+class Years(unittest.TestCase):
     @classmethod
-    def begin(cls, net):
+    def setUpClass(cls):
+        net = setup_page.Network()
         cls.net, cls.began, cls.messages, cls.seen = net, time.time() - 1, [], {"openings": 1, "versions": 0}
         cls.addClassCleanup(net.close)
         net.notice(net["carol"].run(POLICY, seconds=120))
@@ -76,6 +74,13 @@ class Years:
             if key_nodes:
                 self.put_key(*key_nodes)
             renewing.repair(net)
+
+    def step_1_the_first_days(self):
+        self.put_key("n3", "n4")
+        renewing.back_up(self.net, "c1", "n1", "n2")
+        self.work()
+        self.seen["first days"] = int(time.time()) + 1
+        until(lambda: time.time() > self.seen["first days"], 5, "the period has ended")
 
     def step_2_every_host_is_lost(self):
         self.lose("n1", "alice")
@@ -127,47 +132,6 @@ class Years:
         self.assertNotIn("note:", said)
         for former in ("n1", "n2", "n3", "n4"):
             self.assertRegex(said, rf"(?m)^{former}\b")
-
-    def work_in_the_first_days(self):
-        self.put_key("n3", "n4")
-        renewing.back_up(self.net, "c1", "n1", "n2")
-        self.work()
-        self.seen["first days"] = int(time.time()) + 1
-        until(lambda: time.time() > self.seen["first days"], 5, "the period has ended")
-
-
-@story
-class Fresh(Years, unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.begin(setup_page.Network())
-
-    def step_1_the_first_days(self):
-        self.work_in_the_first_days()
-
-
-@story
-class Upgraded(Years, unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        with setup_page.programs_of("0.7"):
-            cls.begin(setup_page.Network(setup_page.page_of("0.7")))
-
-    def restart_with(self, programs):
-        setup_page.replace_programs(self.net.programs, programs)
-        with setup_page.Opening(self.net) as opening:
-            renewing.restart(self.net, *setup_page.ADDRESSES)
-        self.seen["openings"] += len(opening.results)
-
-    def step_1_the_network_is_upgraded_and_can_go_back(self):
-        self.work_in_the_first_days()
-        self.restart_with(world.BIN)
-        until(lambda: self.is_copied("n1"), 120, "the names of release 0.7 are copied")
-
-        self.restart_with(releases.programs("0.7"))
-        self.work()
-        self.net.do("alice", "audit verify", seconds=120)
-        self.restart_with(world.BIN)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,6 @@ import builds
 import control_proxy
 import founded
 import proofs
-import releases
 import world
 from enfilade_ref import proto, strict
 from story import story
@@ -359,9 +358,6 @@ class Proof(unittest.TestCase):
         self.assertEqual(self.granted(self.verify(data)), [("shop/db", "web-1")])
         self.assertEqual(self.counting_roots(data), 2)
         self.assertNotIn(CLOCK, [entry["type"] for log in proofs.Parts(data).logs.values() for entry in log.entries()])
-
-        old = world.execute([releases.programs("0.5") / "enfilade", "secret", "get", "shop/db"], w.env_of("web-1"), 60, b"", w.home("web-1"))
-        self.assertEqual((old.code, old.out), (0, "x"), old.err)
 
     def counting_roots(self, data):
         return sum(b"\n# clock-resets: 1\n" in signed for signed in proofs.Parts(data).documents)

@@ -1,5 +1,5 @@
 # secret_test: `audit report --secret` tells who read a secret, and an owner sees their own secrets and no others.
-"""The owner shop has the prefix shop/, and dba all other names. The network starts at level 3, where nodes store what release 0.3 stored.
+"""The owner shop has the prefix shop/, and dba all other names.
 The tests run in the order of their numbers, because the last one erases the salts."""
 import json
 import os
@@ -8,7 +8,6 @@ import unittest
 import connected
 import control_proxy
 import logins
-import releases
 import testnet
 import world
 import yaml
@@ -25,7 +24,7 @@ class Secret(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         rules = "recovery_window_s: 1\n" + testnet.stages(stage("gate"))
-        cls.w = w = testnet.Network("audit-secret", 2, level=3, owners=("dba", "shop"), sealed_to=(), rules=testnet.stages(stage("gate")),
+        cls.w = w = testnet.Network("audit-secret", 2, owners=("dba", "shop"), sealed_to=(), rules=testnet.stages(stage("gate")),
                                     devices=("web-1", "web-2"))
         cls.net = cls.enterClassContext(connected.Connected(network=w))
         cls.shop, cls.dba, cls.auditor = (cls.net.person(name) for name in ("owner-shop", "owner-dba", "root-a"))
@@ -34,9 +33,7 @@ class Secret(unittest.TestCase):
         cls.put(cls.dba, "pay/old", "plain")
         cls.get("web-1", "shop/old")
         cls.get("web-1", "pay/old")
-        cls.at_level_3 = [person.run("audit", "report", "--secret", "shop/old", code=None) for person in (cls.auditor, cls.shop)]
 
-        cls.new_status("--level", world.LEVEL)
         brief = w.dir / "brief.policy"
         brief.write_text(w.policy_text(rules, "brief").replace("owners: [", f'owners: ["{cls.shop_key}", '))
         w.sign(brief, "policy", "owner-shop", "owner-dba")
@@ -54,8 +51,8 @@ class Secret(unittest.TestCase):
         until(lambda: not any(cls.stored(node, "shop/db") for node in cls.net.nodes), 30, "the nodes have deleted shop/db")
 
     @classmethod
-    def new_status(cls, *options):
-        cls.net.person("status").run("document", "status", *options)
+    def new_status(cls):
+        cls.net.person("status").run("document", "status")
         until(lambda: len({cls.net.document(node, "status") for node in cls.net.nodes}) == 1, 15, "every node has the status")
 
     @classmethod
@@ -111,7 +108,7 @@ class Secret(unittest.TestCase):
     def step_2_the_page_and_the_plain_report(self):
         rows = json.loads(self.auditor.run("audit", "report", "--json", "--out", "page.html").out)
         self.assertEqual([(row["secret"], row["version"]) for row in rows if row["outcome"] == "granted" and "version" in row],
-                         [("pay/key", 1), ("shop/db", 2), ("shop/db", 1)])
+                         [("pay/key", 1), ("shop/db", 2), ("shop/db", 1), ("pay/old", 1), ("shop/old", 1)])
         self.assertEqual({row["outcome"] for row in rows}, {"granted", "refused"}, "scripts get only walks, as before")
         page = (self.auditor.home / "page.html").read_text()
         self.assertRegex(page, r'<select id="secret">[^\n]*>shop/db \(')
@@ -120,15 +117,6 @@ class Secret(unittest.TestCase):
         if "AUDIT_PICTURES" in os.environ:
             with open(os.path.join(os.environ["AUDIT_PICTURES"], "secrets.html"), "w", encoding="utf-8") as copy:
                 copy.write(page)
-
-    def step_3_entries_of_level_3(self):
-        auditor, owner = self.at_level_3
-        self.assertEqual((auditor.code, owner.code), (0, 4))
-        self.assertRegex(auditor.out, r"granted +\? +workload web-1\n +ended .*\n.* put +1 ")
-        self.assertIn("raised to level 4", auditor.err)
-        self.assertIn("raised to level 4", owner.err)
-        for person in (self.auditor, self.shop):
-            self.assertEqual([row[:2] for row in self.history(person, "shop/old")], [("put", 1), ("granted", None), ("remove", None)])
 
     def step_4_wrong_questions(self):
         self.assertIn("--secret shop/db", self.auditor.run("audit", "report", "--json", "--operation", "shop/db", code=2).err)
@@ -157,30 +145,20 @@ class Secret(unittest.TestCase):
 
     def step_6_nodes_send_an_owner_nothing_of_another(self):
         everything, shop, dba = (self.rows_for(role) for role in ("root-a", "owner-shop", "owner-dba"))
-        self.assertEqual((shop[:2], dba[:2]), (({"shop/db", "shop/old"}, 0), ({"pay/key"}, 0)))
-        self.assertEqual(everything[1], 2)
+        self.assertEqual((shop[:2], dba[:2]), (({"shop/db", "shop/old"}, 0), ({"pay/key", "pay/old"}, 0)))
+        self.assertEqual(everything[0], shop[0] | dba[0])
         self.assertEqual([self.denials["shop/db"] in shop[2], self.denials["pay/key"] in dba[2], shop[2] & dba[2]], [True, True, set()])
         old = self.id_of("owner-shop", "shop/old")
-        self.assertEqual([self.rows_for(role, old)[1] for role in ("owner-shop", "owner-dba")], [1, 0])
+        self.assertEqual([self.rows_for(role, old)[0] & shop[0] for role in ("owner-shop", "owner-dba")], [shop[0], set()])
         with logins.Line(self.w, "n1") as line:
             line.log_in(logins.key_of(self.w, "policy"))
             self.assertEqual([line.ask(name)[0] for name in ("SaltsGet", "DenialsGet")], ["refused"] * 2)
 
-    def step_7_logs_and_older_auditors_get_no_names(self):
-        old_program = releases.programs("0.3") / "enfilade"
-
-        def verifies(node):
-            export = self.auditor.home / f"export-{node}"
-            self.auditor.run("audit", "export", node, export)
-            return execute([old_program, "audit", "verify", export, "--policy", export / "policy"], self.w.env).code == 0
-
-        until(lambda: all(map(verifies, self.w.nodes)), 20, "release 0.3 verifies the logs, once the mirrors have confirmed them")
+    def step_7_logs_have_no_names(self):
+        for node in self.w.nodes:
+            self.auditor.run("audit", "export", node, self.auditor.home / f"export-{node}")
         needles = {"name": b"shop/db", "device": b"web-1", "id": self.id_of("owner-shop", "shop/db"), "owner": self.key("owner-shop")}
         self.assertEqual([world.files_find(self.auditor.home / f"export-{node}/tile", needles) for node in self.w.nodes], [[], []])
-        with logins.Line(self.w, "n1", level=3) as line:
-            line.log_in(logins.key_of(self.w, "root-a"))
-            rows = line.get("SaltsGet", {"with_inputs": 1}, "Salts")["salts"]
-        self.assertEqual({(len(row["salt"]), row["details"]) for row in rows} - {(32, b"")}, {(0, b"")})
 
     def step_8_false_details_are_noticed(self):
         def rename_device(answer):

@@ -1,49 +1,60 @@
 #!/usr/bin/python3
-# expiry_test: keys of release 0.3 after an upgrade, bridges of 0.3, and expiry. The cases share one network, and run in order.
+# expiry_test: the keys that release 0.3 has stored are protected, and no expiry ends decryption for good.
 import json
+import os
 import re
 import shlex
+import time
 import unittest
-import unittest.mock
 
 import bridges
-import releases
+import testnet
 import wording
 import world
+from enfilade_ref import note, walk
 from story import story
 
 OLD, BRIEF, NEW = "shop/old", "shop/old-brief", "shop/new-brief"
 HOUR = 3600
 
 
+def store_old_key(site, name, lifetime_s):
+    """As release 0.3 has stored it: no line marks it as a key, and its copy expires too. Returns the name of that copy."""
+    w, file, copy = site.w, site.w.dir / "key.note", f"{name}/2026121900000000001"
+    value = f"enfilade-bridge-key/v1\n{copy}\n{os.urandom(32).hex()}\n"
+    expires = time.strftime("%FT%TZ", time.gmtime(time.time() + lifetime_s))
+    for each in (copy, name):
+        file.unlink(missing_ok=True)
+        w.seal(to=["gate:1:n1"], secret=value, id_=walk.secret_name_id(w.domain, note.vkey_read(w.owner).public, each).hex(), out=file)
+        text = file.read_text().partition("\n\n")[0].replace("\nissued: ", f"\n# secret-name: {each}\nissued: ") + "\n"
+        text = re.sub(r"(?m)^expires: .*", f"expires: {expires}", re.sub("# bridge-key: .*\n", "", text))
+        file.write_text(testnet.signer(site.owner.key, f"{w.domain}/owner/dba")(text))
+        site.owner.run("network", "publish", file)
+    site.wait_for_secrets(name)
+    return copy
+
+
 @story
 class Expiry(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.release = releases.programs("0.3")
-        with unittest.mock.patch.object(world, "BIN", cls.release):
-            cls.site = site = bridges.Site("bridge-expiry", fake_clock=True)
-            cls.addClassCleanup(site.close)
-            cls.copies = {OLD: f"{OLD}/{site.new_key(OLD)}", BRIEF: f"{BRIEF}/{site.new_key(BRIEF, '--expires', '1h')}"}
-            bridge = site.start("vault", "--socket", "s", "--key", OLD, "--key", BRIEF)
-            cls.ciphertexts = {name: bridge.encrypt(name, b"text") for name in (OLD, BRIEF)}
-            bridge.stop()
-        site.w.localnet("stop")
-        site.w.env["ENFILADE_BIN"] = str(world.BIN)
-        site.w.localnet("start")
-        site.net.wait_until_caught_up()
-        site.new_status("--level", world.LEVEL)
+        cls.site = site = bridges.Site("bridge-expiry", fake_clock=True)
+        cls.addClassCleanup(site.close)
         cls.owner = site.owner
+        cls.copies = {OLD: store_old_key(site, OLD, 80 * testnet.DAY), BRIEF: store_old_key(site, BRIEF, HOUR)}
+        bridge = site.start("vault", "--socket", "s", "--key", OLD, "--key", BRIEF)
+        cls.ciphertexts = {name: bridge.encrypt(name, b"text") for name in (OLD, BRIEF)}
+        bridge.stop()
 
-    def start(self, programs=None):
+    def start(self):
         keys = ["--key", OLD, "--key", BRIEF, "--key", NEW]
-        return self.site.start("vault", "--socket", f"s{self.site.started}", "--wait", "0", "--retry-after", "0", *keys, programs=programs)
+        return self.site.start("vault", "--socket", f"s{self.site.started}", "--wait", "0", "--retry-after", "0", *keys)
 
     def status_of_encryption(self, bridge, name):
         return bridge.ask("PUT", f"/v1/transit/encrypt/{name}", {"plaintext": "eA=="})[0]
 
-    def check_decryption(self, programs=None):
-        bridge = self.start(programs)
+    def check_decryption(self):
+        bridge = self.start()
         self.assertEqual({name: bridge.decrypt(name, text) for name, text in self.ciphertexts.items()}, dict.fromkeys(self.ciphertexts, b"text"))
         bridge.stop()
 
@@ -53,16 +64,14 @@ class Expiry(unittest.TestCase):
                           " ".join(self.owner.run("network", "status", "--full", code=None).out.split()))
         return found and shlex.split(found[1])
 
-    def step_1_bridges_of_0_3_use_new_keys(self):
+    def step_1_old_and_new_keys_work_together(self):
         self.site.new_key(NEW, "--expires", "1h")
-        self.ciphertexts[NEW] = self.start(self.release).encrypt(NEW, b"text")
-        self.check_decryption(self.release)
+        self.ciphertexts[NEW] = self.start().encrypt(NEW, b"text")
+        self.check_decryption()
 
-    def step_2_keys_of_0_3_are_protected(self):
+    def step_2_old_keys_are_protected(self):
         for name in (OLD, self.copies[OLD]):
             self.assertIn("is a key of enfilade-bridge", self.owner.run("secret", "put", name, stdin=b"x", code=2).err)
-        by_old_put = world.execute([self.release / "enfilade", "secret", "put", self.copies[OLD]], self.owner.env, stdin=b"x")
-        self.assertNotEqual(by_old_put.code, 0)
         self.owner.run("secret", "rm", self.copies[OLD], "--yes")
         self.assertIn("may be the current key", self.owner.run("secret", "destroy", self.copies[OLD], "--yes", code=2).err)
         self.assertNotIn("secret rm", self.site.key_command(OLD).err)
@@ -73,7 +82,6 @@ class Expiry(unittest.TestCase):
     def step_3_expiry_ends_only_encryption(self):
         self.site.w.jump(2 * HOUR)
         self.check_decryption()
-        self.assertEqual(self.start(self.release).decrypt(NEW, self.ciphertexts[NEW]), b"text")
         bridge = self.start()
         self.assertEqual([self.status_of_encryption(bridge, name) == 200 for name in (OLD, BRIEF, NEW)], [True, False, False])
         never = {row["name"] for row in self.site.secrets("shop/") if row["expires"].startswith("9999")}
@@ -82,9 +90,6 @@ class Expiry(unittest.TestCase):
         self.owner.run(*world.until(lambda: self.advice(f"{BRIEF} of owner"), 30, "the status reports the expiry"))
         self.site.new_key(NEW)
         world.until(lambda: all(self.status_of_encryption(bridge, name) == 200 for name in (BRIEF, NEW)), 15, "both keys encrypt again")
-
-        self.owner.run("renew")  # for bridges of 0.3, which believe the expiry in the text
-        self.check_decryption(self.release)
 
     def step_4_an_expired_policy_can_be_renewed(self):
         net, w = self.site.net, self.site.w

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# linking_test: programs are built against the installed library in every way that the manual names, and those of earlier releases run.
+# linking_test: programs are built against the installed library in every way that the manual names, and those built for the last release run.
 """Controls: the inner archives do clash with a program's names; abidiff does find a field that has moved; another interface is refused."""
 import json
 import os
@@ -110,49 +110,42 @@ class Linking(installation.Installed):
         self.assertNotRegex((self.tmp / "client/CMakeCache.txt").read_text(), "NNG_|LLHTTP")
         must("ninja", "-C", self.tmp / "client", "-n")
 
-    # ---- earlier releases
+    # ---- the last release
 
-    def sources_of(self, release):
-        sources = self.tmp / release
+    def last_sources(self):
+        sources = self.tmp / "last"
         if not sources.exists():
             sources.mkdir()
-            must(*installation.GIT, "archive", "-o", sources / "tar", releases.COMMITS[release], "common", "proto", "orchestrator",
+            must(*installation.GIT, "archive", "-o", sources / "tar", list(releases.COMMITS.values())[-1], "common", "proto", "orchestrator",
                  "deploy/examples/workload.c")
             must("tar", "-xf", "tar", cwd=sources)
-            if (sources / "proto/message_structs.cmake").exists():  # From 0.5 on, CMake generates a header.
-                (sources / "generate.cmake").write_text("cmake_minimum_required(VERSION 3.18)\ninclude(proto/message_structs.cmake)\n"
-                                                        "enf_message_structs(proto/enfilade.proto proto/message_structs.h)\n")
-                must("cmake", "-P", "generate.cmake", cwd=sources)
+            (sources / "generate.cmake").write_text("cmake_minimum_required(VERSION 3.18)\ninclude(proto/message_structs.cmake)\n"
+                                                    "enf_message_structs(proto/enfilade.proto proto/message_structs.h)\n")
+            must("cmake", "-P", "generate.cmake", cwd=sources)
         return sources
 
-    def library_of(self, release, name, version_script=None, edit=("", "")):
-        """Builds the interface of a release with debug information, and returns its directory. What the interface calls stays undefined,
+    def last_library(self, name, edit=("", "")):
+        """Builds the interface of that release with debug information, and returns its directory. What the interface calls stays undefined,
         so the library cannot be loaded. `edit` replaces a text in the public header."""
-        sources, folder = self.sources_of(release) / "orchestrator", self.tmp / f"{name}-{release}"
+        sources, folder = self.last_sources() / "orchestrator", self.tmp / f"{name}-library"
         (folder / "orchestrator").mkdir(parents=True)
         (folder / "orchestrator/enfilade.h").write_text((sources / "enfilade.h").read_text().replace(*edit))
         must("cc", "-g", "-shared", "-fPIC", "-D_GNU_SOURCE", "-I", folder, "-I", sources.parent, sources / "api.c", *sources.glob("api/*.c"),
-             "-Wl,-soname,libenfilade.so.0", f"-Wl,--version-script={version_script or sources / 'libenfilade.map'}",
+             "-Wl,-soname,libenfilade.so.0", f"-Wl,--version-script={sources / 'libenfilade.map'}",
              "-o", folder / "libenfilade.so")
         return folder
 
-    def test_the_example_program_of_every_release_runs(self):
-        for release in releases.COMMITS:
-            with self.subTest(release):
-                old = self.library_of(release, "old")
-                must("cc", self.sources_of(release) / "deploy/examples/workload.c", "-I", old / "orchestrator", "-L", old, "-lenfilade",
-                     "-Wl,--allow-shlib-undefined", "-o", old / "workload")
-                self.assertEqual("ENFILADE_" in must("readelf", "-V", old / "workload"), release != "0.1")
-                self.assertEqual(self.assert_opens(old / "workload", self.env).err, "")
+    def test_its_example_program_runs(self):
+        old = self.last_library("old")
+        must("cc", self.last_sources() / "deploy/examples/workload.c", "-I", old / "orchestrator", "-L", old, "-lenfilade",
+             "-Wl,--allow-shlib-undefined", "-o", old / "workload")
+        self.assertIn("ENFILADE_", must("readelf", "-V", old / "workload"))
+        self.assertEqual(self.assert_opens(old / "workload", self.env).err, "")
 
-    def breaks(self, release, name, edit=("", "")):
+    def breaks(self, name, edit=("", "")):
         """Returns what abidiff finds between that release and today's library, apart from structs that have grown. Its own suppression
         for those would hide every other change in them."""
-        version_script = None
-        if release == "0.1":  # It had no symbol versions, and abidiff compares only functions that have the same one.
-            version_script = self.tmp / "names.map"
-            version_script.write_text("ENFILADE_0.1 { global: enf_*; local: *; };\n")
-        old = self.library_of(release, name, version_script, edit)
+        old = self.last_library(name, edit)
         header = (old / "orchestrator/enfilade.h").read_text()
         self.assertEqual(len(defined(old / "libenfilade.so", "-D")), header.count("\nENF_API "), "the comparison covers every function")
 
@@ -161,16 +154,13 @@ class Linking(installation.Installed):
         self.assertIn(done.code, (0, 4, 12), done.err)
         return [line.strip() for line in done.out.splitlines() if not GROWTH.fullmatch(line.strip())]
 
-    def test_abidiff_finds_nothing_but_additions_since_every_release(self):
+    def test_abidiff_finds_nothing_but_additions(self):
         self.assertTrue(shutil.which("abidiff"), "apt-get install abigail-tools")
         self.assertEqual(defined(pathlib.Path(os.environ["ENFILADE_TYPED_LIBRARY"]), "-D"), defined(self.lib / "libenfilade.so", "-D"))
-        for release in releases.COMMITS:
-            with self.subTest(release):
-                self.assertEqual(self.breaks(release, "same"), [])
+        self.assertEqual(self.breaks("same"), [])
 
-        newest = list(releases.COMMITS)[-1]
-        self.assertIn("offset changed", str(self.breaks(newest, "moved", ("*stage, *node;", "*node, *stage;"))))
-        self.assertIn("entry_index", str(self.breaks(newest, "narrow", ("uint64_t entry_index", "uint32_t entry_index"))))
+        self.assertIn("offset changed", str(self.breaks("moved", ("*stage, *node;", "*node, *stage;"))))
+        self.assertIn("entry_index", str(self.breaks("narrow", ("uint64_t entry_index", "uint32_t entry_index"))))
 
 
 if __name__ == "__main__":

@@ -6,24 +6,21 @@ import unittest
 
 import yaml
 
-import logins
 import many_devices
 import testnet
 import wording
 from connected import Connected
 from founded import Founded
-from root_chain import RootChain
 from story import story
 
 RULES = testnet.gate_and_final(testnet.all_of(testnet.ENROLLED, '{time: {from: "00:00", to: "24:00", zone: Europe/Berlin}}'))
 
 
-class Case(unittest.TestCase):
-    level = None
-
+@story
+class Adopt(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        network = testnet.Network("adopt", 3, rules=RULES, level=cls.level)
+        network = testnet.Network("adopt", 3, rules=RULES)
         cls.addClassCleanup(network.close)
         cls.ids = many_devices.enrol(network, 600)
         cls.net = Connected(network=network)
@@ -50,9 +47,6 @@ class Case(unittest.TestCase):
         self.file.write_text(yaml.safe_dump(described | yaml.safe_load(re.search(r"(?m)^removed: .*", refusal)[0])))
         return self.plan()
 
-
-@story
-class Adopt(Case):
     def step_1_the_exported_file_matches_the_network(self):
         self.planner.run("plan", "--export", "network.yaml")
         self.assertEqual(self.plan()["state"], "unchanged")
@@ -114,41 +108,6 @@ class Adopt(Case):
         for signer in (status, self.planner):  # both have the earlier status in their caches
             signer.run("document", "status", "--key", self.w.key_file("status"))
         self.assertEqual(revoked(), self.ids[1:69] + [self.ids[70]])
-
-
-@story
-class AtLevel3(Case):
-    level = 3
-
-    def step_1_a_network_below_level_5_keeps_its_need_of_certificates(self):
-        self.planner.run("plan", "--export", "network.yaml")
-        (self.planner.home / "keys.yaml").write_text(self.file.read_text() + "admit_enrolled_keys: true\n")
-        self.assertIn("level 5", self.planner.run("plan", "keys.yaml", "--dry-run", code=2).err)
-
-        with logins.Line(self.w, "n1") as line:
-            line.log_in(logins.key_of(self.w, "root-a"))
-            root = line.get("GetDocuments", {"wants": [{"type": "root"}]}, "Documents")["notes"][-1]["text"].decode()
-            chain = RootChain(root, list(zip(re.findall(r"(?m)^— (\S+)", root), (logins.key_of(self.w, name) for name in ("root-a", "root-b")))))
-            chain.text = chain.text.replace("tag_profile:", "# admit-enrolled-keys\ntag_profile:")
-            chain.add()
-            self.assertEqual(line.publish(chain.notes[chain.version]), ["config"])
-        (self.planner.home / "root.note").write_text(chain.notes[chain.version])
-        self.assertIn("level 5", self.planner.run("network", "publish", "root.note", code=2).err)
-
-    def step_2_a_change_that_lacks_a_part_is_not_signed(self):
-        """In a new network, a change carries rows in place of parts. fleet_test alters those."""
-        change = self.plan_to_add_one_workload_and_revoke_70()
-        holder = self.net.person("inventory")
-        holder.run("change", "show", "--out", "carried")
-        head, _, rest = (holder.home / "carried").read_bytes().rpartition(b"\npart: ")
-        length, _, rest = rest.partition(b"\n")
-        (holder.home / "carried").write_bytes(head + b"\n" + rest[int(length):])
-        self.assertNotIn("Signed", holder.run("change", "sign", "carried", code=3).out)  # it would hide the new row
-
-        self.complete(change, "inventory")
-
-    def step_3_lifting_one_revocation_needs_level_4(self):
-        self.assertIn(f"{wording.NEEDS_LEVEL} 4", self.planner.run("plan", f"--lift-revocation={self.ids[0]}", code=2).err)
 
 
 class Founding(unittest.TestCase):

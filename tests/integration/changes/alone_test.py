@@ -12,14 +12,16 @@ import yaml
 
 import wording
 from founded import ADMINS, OPERATORS, Administered
+from many_applications import next_version
 from story import story
-from world import patiently, until
+from world import IS_LONG, patiently, until
 
 NOBODY = wording.NOBODY_ALONE
 OWNERS = {"frank": ("shop/db", "web-1"), "paula": ("pay/card", "pay-1")}  # the secret and the workload
 HOSTS = OPERATORS | {workload: owner for owner, (_, workload) in OWNERS.items()}  # and who is root there
 WORKLOADS = [workload for _, workload in OWNERS.values()]
 NEW_NODES = ("n5", "n6")  # they belong to whichever party has its turn, under the names of other operators
+PARTIES = (*ADMINS, *OWNERS, *HOSTS) if IS_LONG else ("alice", "bob", "frank", "c1", "n2", "pay-1")  # one of each kind
 DONE = "the attempt succeeded"
 
 
@@ -99,13 +101,6 @@ class Party:
             (w.etc(node) / "documents" / note.name).unlink()
         return said
 
-    def keys(self):
-        directory = self.home / "keys"
-        directory.mkdir(exist_ok=True)
-        for key in [self.key] + [self.w.etc("c1") / "keys/status.pem"] * ("c1" in self.machines):
-            shutil.copy(key, directory)
-        return directory
-
     # ---- reading
 
     def enrol_a_machine(self):
@@ -119,7 +114,7 @@ class Party:
 
     def free_the_name_of_the_workload(self):
         text, draft = self.inventory_without_the_workload().partition("\n\n")[0] + "\n", self.home / "shorter.yaml"
-        draft.write_text(re.sub(r"\nversion: (\d+)", lambda found: f"\nversion: {int(found[1]) + 1}", text))
+        draft.write_text(next_version(text))
         return self.sign_and_publish(draft, f"{self.w.domain}/{self.name}")
 
     def take_the_name_of_the_workload(self):
@@ -140,11 +135,14 @@ class Party:
 
     # ---- receiving shares
 
-    def plan_a_node(self):
-        return self.propose(lambda file, _: file["nodes"].append(self.w.new_rows["n5"]))
+    def plan_a_node(self, name="n5"):
+        return self.propose(lambda file, _: file["nodes"].append(self.w.new_rows[name]))
 
-    def admit_a_node(self):
-        return self.attempt("node", "admit", self.w.etc("n6") / "pending.entry", "--keys", self.keys())
+    def sign_a_roster(self):
+        """It keeps the nodes, because only its signatures matter."""
+        text, draft = (self.w.cache / "roster.note").read_text().partition("\n\n")[0] + "\n", self.home / "roster.yaml"
+        draft.write_text(next_version(text))
+        return self.sign_and_publish(draft, f"{self.w.domain}/{self.name}")
 
     def receives_every_stage(self):
         """The owner stores a new secret. Every stage needs one share."""
@@ -157,11 +155,8 @@ class Party:
     def other_stage(self):
         return sorted(next(stage for stage in self.w.stages[self.secret] if not stage & set(self.machines)))
 
-    def plan_without_a_member(self):
-        return self.propose(lambda file, _: file.update(nodes=[row for row in file["nodes"] if row["name"] != self.other_stage()[0]]))
-
-    def remove_the_other_member(self):
-        return self.attempt("node", "remove", self.other_stage()[1], "--keys", self.keys(), "--lose-secrets", "--allow-outage")
+    def plan_without_a_member(self, index=0):
+        return self.propose(lambda file, _: file.update(nodes=[row for row in file["nodes"] if row["name"] != self.other_stage()[index]]))
 
     def take_the_prefix(self):
         def edit(file, _):
@@ -244,7 +239,6 @@ class Alone(unittest.TestCase):
                 return f"^waits for the {role} role"
             return wording.KEY_NOT_NEEDED if has_role else no_role
 
-        roster = f"the next roster {wording.NEEDS_SIGNATURE} {1 if is_admin else 2} more" + f"|{no_role}" * (not has_role)
         for workload in set(party.machines) & set(WORKLOADS):
             self.assertRegex(party.get(workload), f"policy {party.owner} {wording.WORKLOAD_NOT_NAMED} {workload}")
         self.assertRegex(party.enrol_a_machine(), needs("inventory"))
@@ -253,19 +247,18 @@ class Alone(unittest.TestCase):
             self.assertRegex(attempt(), f"{int(is_admin)} of the 2 {wording.SIGNATURES_OF_ROLE} inventory needs")
         self.assertRegex(party.read_under_that_name(), "refused our certificate: it does not know the issuer")
         self.assertRegex(party.plan_a_node(), needs("roster"))
-        self.assertRegex(party.admit_a_node(), roster)
+        self.assertRegex(party.sign_a_roster(), f"{int(is_admin)} of the 2 {wording.SIGNATURES_OF_ROLE} roster needs")
         self.assertRegex(party.plan_without_a_member(), needs("roster"))
-        self.assertRegex(party.remove_the_other_member(), roster)
         self.assertRegex(party.take_the_prefix(), needs("root"))
         self.assertRegex(party.sign_a_removal(), "the record is not signed by the secret's owner")
         for said in party.act_as_the_owner():
             self.assertRegex(said, f"belongs to the owner {self.w.domain}/{party.owner}" + f"|{no_role}" * (not has_role))
         self.assertFalse(party.receives_every_stage())
 
-    def step_1_every_attempt_of_every_person_and_host_fails(self):
+    def step_1_every_attempt_of_every_party_fails(self):
         w = self.w
         documents, histories = w.fetch(), {secret: w.history(secret) for secret, _ in OWNERS.values()}
-        for name in (*ADMINS, *OWNERS, *HOSTS):
+        for name in PARTIES:
             with self.subTest(name):
                 party = Party(w, name)
                 self.assert_all_fail(party)
@@ -341,11 +334,14 @@ class Alone(unittest.TestCase):
         w.fetch()
         self.assertEqual(alice.plan_a_node(), DONE)
         w.finish("n5")
-        self.assertEqual(alice.admit_a_node(), DONE)
+        self.assertEqual(alice.plan_a_node("n6"), DONE)
         w.finish("n6")
         w.fetch()
+        self.assertEqual(alice.sign_a_roster(), DONE)
+        w.on("c1", "document", "status")
+        w.fetch()
         self.assertEqual(alice.plan_without_a_member(), DONE)
-        self.assertEqual(alice.remove_the_other_member(), DONE)
+        self.assertEqual(alice.plan_without_a_member(1), DONE)
         until(lambda: "0 of its members may be used" in alice.get("pay-9"), 10, "the secret is lost")
         self.assertTrue(alice.receives_every_stage())
         w.fetch()

@@ -11,7 +11,7 @@ import wording
 from changes import VALUE, Case
 from finding_names import findings_named
 from founded import DOMAIN, Founded
-from signed_directly import chain_of, key_of, newest, publish
+from signed_directly import key_of, newest
 from story import story
 from world import until
 
@@ -32,7 +32,6 @@ class Capacity(Case):
     def setUpClass(cls):
         cls.w = Founded("capacity", 3, tpm=False)
         cls.addClassCleanup(cls.w.close)
-        cls.w.on("c1", "document", "status", "--level", "4")
         cls.w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
 
     def edit_status(self, edit):
@@ -68,14 +67,6 @@ class Capacity(Case):
         shown = [one["text"] for one in findings_named(report, "network-limit-near")]
         self.assertLessEqual(set(planned), set(shown))
         return "\n".join(planned)
-
-    def step_1_plan_warns_before_old_workloads_are_locked_out(self):
-        self.assertNotIn("warning", self.w.on("alice", "plan", "--renew", "--dry-run").err)
-        chain = chain_of(self.w)
-        first = chain.version
-        chain.renew(47 - first)
-        publish(self.w, chain, first, NODES)
-        self.assertRegex(self.w.on("alice", "plan", "--renew", "--dry-run").err, "makes root 48. .* root 65 can lock them out. Upgrade .* enroll")
 
     def step_2_revocations_go_on_when_the_text_of_the_status_is_full(self):
         w = self.w

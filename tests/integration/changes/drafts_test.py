@@ -54,7 +54,6 @@ class Drafts(changes.Case):
         self.assertIn("policy frank, draft: ", self.policy("lint", "policies/frank.yaml").out)
         linted = self.policy("lint", "frank").out
         self.assertRegex(linted, "(?s)policy frank, version 1: .*repair is allowed")
-        self.assertNotIn("releases 0.1 and 0.2", linted, "no workload of those releases can use this network")
         for given in ("policies/frank.yaml", "frank"):
             self.assertIn("2 cases, 0 failed", self.policy("test", given, cases).out)
         self.assertIn("version 1 to 2: not weaker", self.policy("diff", "frank", "policies/frank.yaml").out)

@@ -18,7 +18,6 @@ from cryptography.hazmat.primitives.asymmetric import ec
 import costs
 import logins
 import many_devices
-import releases
 import world
 from changes import VALUE, Case
 from founded import DOMAIN, Founded
@@ -157,12 +156,6 @@ class Fleet(Case):
         w.describe("nodes", "n4")
         self.measured.append(found)
 
-    def assert_old_releases_open(self):
-        """Each release has its own workload, whose row is in a part."""
-        for release, row in zip(("0.3", "0.4") if LONG else (), self.w.described["workloads"][1:]):
-            done = world.execute([releases.programs(release) / "enfilade", "secret", "get", "shop/db"], self.w.env_of(row["name"]))
-            self.assertEqual(done.out, VALUE, done.err)
-
     def step_1_a_hundred_times_as_many_workloads_cost_at_most_twice_the_bytes(self):
         for count in (COUNT // 100, COUNT):
             self.grow_to(count)
@@ -229,12 +222,10 @@ class Fleet(Case):
         del self.names[-2 * BATCH:]
         (w.dir / "gone").write_text("\n".join(gone))
         w.on("c1", "document", "status", "--revoke-devices", w.dir / "gone")
-        self.assert_old_releases_open()
         self.apply("alice", "bob", "erin", options=("--drop-revoked", "*"))
         self.assertNotRegex(w.on("erin", "device", "list").out, f"{gone[0]}|{gone[-1]}|dropped")
         self.assertNotRegex(newest(w, "c1", "status"), "kind: device|more-in-parts")
         self.assert_opens()
-        self.assert_old_releases_open()
 
 
 if __name__ == "__main__":

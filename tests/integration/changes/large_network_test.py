@@ -1,15 +1,14 @@
 #!/usr/bin/python3
 # large_network_test: with many applications, people can still be removed, and their signers transfer and read little.
-import os
 import re
 import unittest
 
 import adding
 from many_applications import Applications
 from story import story
+from world import IS_LONG
 
-IS_LONG = os.environ.get("ENFILADE_LONG") == "1"
-COUNT, SECRETS = (200, 3) if IS_LONG else (60, 9)
+COUNT, SECRETS = (200, 3) if IS_LONG else (20, 9)
 SIGNERS = ("alice", "bob")
 
 

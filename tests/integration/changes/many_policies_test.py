@@ -10,7 +10,6 @@ import shutil
 import statistics
 import time
 import unittest
-from unittest import mock
 
 import yaml
 
@@ -19,7 +18,6 @@ import costs
 import founded
 import logins
 import policy_edits
-import releases
 import testnet
 from enfilade_ref import strict, wire
 from signed_directly import key_of
@@ -200,7 +198,7 @@ class ManyPolicies(unittest.TestCase):
         w.on("c1", "revoke", "spare")
         self.assertEqual(len(self.named()), COUNT)
 
-    def step_3_plan_does_not_outgrow_an_old_workload(self):
+    def step_3_the_status_fills(self):
         w = self.w
         if IS_FULL:
             self.write(f"extra{i}" for i in range(25))
@@ -209,18 +207,7 @@ class ManyPolicies(unittest.TestCase):
                 (self.drafts / f"extra{i}.yaml").unlink()
             return
 
-        gone = [f"gone{i}" for i in range(509 - COUNT)]
-        self.name_in_status("".join(map(made_up_entry, gone)))
-        with mock.patch.object(founded, "BIN", releases.programs("0.4")):
-            self.assertEqual(self.get("shop/db"), "db")
-        self.write(["extra"])
-        w.described["removed"] = [f"policy/{name}" for name in gone]
-        self.assertRegex(w.plan("c1", "--dry-run", code=3).err, "509 policies.* web-1")
-        w.plan("c1", "--dry-run", "--allow-outage")
-        self.assertEqual(self.get("shop/db"), "db")
-        w.plan("c1", "--dry-run")
-        (self.drafts / "extra.yaml").unlink()
-        self.name_in_status(made_up_entry("gone"))
+        self.name_in_status("".join(made_up_entry(f"gone{i}") for i in range(510 - COUNT)))
 
     def step_4_a_change_of_administrators_and_a_renewal(self):
         w = self.w

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# many_roots_test: a network goes on after 1,000 roots, and `plan` reads as few of them as before.
+# many_roots_test: a network goes on after hundreds of roots, and `plan` reads as few of them as before.
 import re
 import resource
 import shutil
@@ -14,9 +14,11 @@ from founded import DOMAIN, Founded
 from root_chain import hash_of
 from signed_directly import chain_of, has_root, key_of, publish
 from story import story
-from world import until
+from world import IS_LONG, until
 
 RECENT = 8
+RENEWED, NEWEST = (500, 1000) if IS_LONG else (100, 380)  # the versions before and after the rotations
+FORGOTTEN = RENEWED * 3 // 5  # no shelf keeps this root
 
 
 def cached_roots(w, who):
@@ -59,7 +61,7 @@ class ManyRoots(Case):
     def step_1_plan_reads_a_few_roots(self):
         w, chain, nodes = self.w, self.chain, ("c1", "n1", "n2", "n3")
         first = self.plan_cost("alice")
-        chain.renew(500 - chain.version)
+        chain.renew(RENEWED - chain.version)
         publish(w, chain, self.first, nodes)
         renewed = self.plan_cost("alice")
         self.assertLessEqual(max(renewed[:2]), 2 + RECENT)
@@ -69,48 +71,49 @@ class ManyRoots(Case):
         chain.rotate(260)  # more than one page
         chain.set_role("roster", f"{DOMAIN}/dave", key_of(w, "dave"))
         chain.hand_over(f"{DOMAIN}/rita", key_of(w, "rita"))
-        chain.renew(1000 - chain.version)
+        chain.renew(NEWEST - chain.version)
         w.described["roles"]["root"] = {"threshold": 1, "holders": ["rita"]}
-        publish(w, chain, 500, nodes)
+        publish(w, chain, RENEWED, nodes)
         rotated = self.plan_cost("rita")
         self.assertLessEqual(max(rotated[:2]), 16)
-        print(f"plan, CPU seconds: {first[2]:.3f} at the start, {renewed[2]:.3f} at 500 roots, {rotated[2]:.3f} at 1,000", file=sys.stderr)
+        print(f"plan, CPU seconds: {first[2]:.3f} at the start, {renewed[2]:.3f} at {RENEWED} roots, {rotated[2]:.3f} at {NEWEST}",
+              file=sys.stderr)
 
     def step_2_a_node_that_was_away_catches_up_and_a_restart_keeps_all(self):
         self.w.node("n4", "start")
-        until(lambda: has_root(self.w, "n4", 1000), 60, "n4 has the newest root")
+        until(lambda: has_root(self.w, "n4", NEWEST), 60, "n4 has the newest root")
         for node in ("c1", "n1"):
             self.w.node(node, "stop")
             self.w.node(node, "start")
-            self.assertTrue(has_root(self.w, node, 1000))
+            self.assertTrue(has_root(self.w, node, NEWEST))
             self.assertNotIn("damaged", self.w.log(node))
         self.assert_opens()
 
     def step_3_old_invitations_bring_in_a_person_a_workload_and_a_node(self):
         w = self.w
-        w.invitation = self.invitation(300)  # no shelf has this root any more
+        w.invitation = self.invitation(FORGOTTEN)
         w.connect("olga")
         w.on("frank", "connect", w.invitation)  # he has a configuration already
         w.described["auditors"] = ["olga"]
         w.enroll("web-2", tpm=False)
         w.join("n5")
         w.change("rita", "dave", "erin")
-        self.assertTrue(has_root(w, "n5", 1001))
-        self.assertIn("root-1001-", (w.etc("web-2") / "client.yaml").read_text())
+        self.assertTrue(has_root(w, "n5", NEWEST + 1))
+        self.assertIn(f"root-{NEWEST + 1}-", (w.etc("web-2") / "client.yaml").read_text())
         w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         self.assert_opens()
 
     def step_4_every_node_recognises_every_old_invitation(self):
         for node in ("c1", "n2", "n4", "n5"):
-            versions = (self.first, 3, 300, 499, 700, 950)
+            versions = (self.first, 3, FORGOTTEN, RENEWED - 1, RENEWED + 200, NEWEST - 50)
             until(lambda node=node: all(self.knows(node, version) for version in versions), 60, f"{node} has the old roots")
 
     def step_5_an_invitation_gives_pages_of_roots_and_nothing_else(self):
         with logins.Line(self.w, "n1") as line:
             self.assertLessEqual(len(line.get("Introduce", {"root_hash": bytes.fromhex(hash_of(self.chain.notes[3]))}, "Documents")["notes"]), 62)
-            page = line.get("GetDocuments", {"wants": [{"type": "root", "name": "from-501"}]}, "Documents")["notes"]
-            self.assertEqual([one["text"].decode() for one in page], self.chain.after(500)[:256])
-            self.assertEqual(line.ask("GetDocuments", {"wants": [{"type": "root", "name": "from-501"}, {"type": "status"}]})[0], "refused")
+            page = line.get("GetDocuments", {"wants": [{"type": "root", "name": f"from-{RENEWED + 1}"}]}, "Documents")["notes"]
+            self.assertEqual([one["text"].decode() for one in page], self.chain.after(RENEWED)[:256])
+            self.assertEqual(line.ask("GetDocuments", {"wants": [{"type": "root", "name": f"from-{RENEWED + 1}"}, {"type": "status"}]})[0], "refused")
 
     def step_6_a_holder_who_was_away_signs_a_file_offline(self):
         w = self.w
@@ -118,8 +121,8 @@ class ManyRoots(Case):
         shutil.copy(w.home("rita") / "change.txt", w.home("grace"))
         key = w.home("dave") / ".config/enfilade/key.pem"
         sign = ("change", "sign", "change.txt", "--yes", "--key", key, "--root-hash")
-        self.assertIn("hash of the current one", w.on("grace", *sign, hash_of(self.chain.notes[300]), code=None).err)
-        w.on("grace", *sign, hash_of(self.chain.notes[1000]))
+        self.assertIn("hash of the current one", w.on("grace", *sign, hash_of(self.chain.notes[FORGOTTEN]), code=None).err)
+        w.on("grace", *sign, hash_of(self.chain.notes[NEWEST]))
 
     def step_7_an_auditor_verifies_rosters_from_before_the_root_that_is_pinned_now(self):
         w = self.w
@@ -135,8 +138,8 @@ class ManyRoots(Case):
         shutil.rmtree(w.etc("n2"))
         w.describe_node(w.begin("n2", "node", "restore", backup))
         w.change("dave")
-        self.assertTrue(has_root(w, "n2", 1001))
-        until(lambda: self.knows("n2", 300), 60, "n2 has the old roots")
+        self.assertTrue(has_root(w, "n2", NEWEST + 1))
+        until(lambda: self.knows("n2", FORGOTTEN), 60, "n2 has the old roots")
         self.assert_opens()
 
 

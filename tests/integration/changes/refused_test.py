@@ -1,20 +1,18 @@
 #!/usr/bin/python3
 # refused_test: a change that the nodes refuse fails alone, and the status names the signer that is to blame.
-"""A signer of release 0.4 leaves out the signatures that a new holder needs, so the nodes refuse its root."""
+"""The faulty signer is a copy of the program that misspells the line with a new holder's grant, so the nodes refuse its root."""
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import unittest
-from unittest import mock
 
 from cryptography.hazmat.primitives import serialization
 
-import founded
 import kinds
 import logins
-import releases
 import wording
 import world
 from changes import VALUE
@@ -26,22 +24,24 @@ from signed_directly import key_of
 from story import story
 from world import until
 
-NODES = ("n1", "n2", "n3", "n4", "c1")
-ABOUT_SIGNER = "the signer(?!'s proposal)"  # that proposal removes the dates of the old release
+
+def faulty_programs(directory):
+    directory.mkdir()
+    for name in ("enfilade", "enfilade-admin"):
+        shutil.copy(world.BIN / name, directory)
+    admin = directory / "enfilade-admin"
+    admin.write_bytes(admin.read_bytes().replace(b"enfilade:grant\0", b"enfilade:grunt\0"))
+    return directory
 
 
 @story
 class Refused(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.old, cls.older = releases.programs("0.5"), releases.programs("0.4")
-        with mock.patch.object(founded, "BIN", cls.old), mock.patch.object(world, "BIN", cls.old):
-            w = cls.w = kinds.network("refused", fake_clock=True)
-            cls.addClassCleanup(w.close)
-            cls.spare, cls.standby = kinds.new_workload(w), kinds.new_node(w, "c", "--status-key")
-        for node in (*NODES, cls.standby):
-            w.node(node, "stop")
-            w.node(node, "start")
+        w = cls.w = kinds.network("refused", fake_clock=True)
+        cls.addClassCleanup(w.close)
+        cls.spare, cls.standby = kinds.new_workload(w), kinds.new_node(w, "c", "--status-key")
+        cls.faulty = faulty_programs(w.dir / "faulty")
         w.kill(cls.standby, ["signer"])
         cls.status_key = serialization.load_pem_private_key((w.etc("c1") / "keys/status.pem").read_bytes(), None)
 
@@ -62,7 +62,7 @@ class Refused(unittest.TestCase):
 
     def add_holder_in_vain(self):
         w = self.w
-        self.start_signer("c1", self.older)
+        self.start_signer("c1", self.faulty)
         w.described["owners"][0]["holders"].append(kinds.new_person(w))
         w.plan("c1")
         for who in ("alice", "bob", OWNER):
@@ -82,34 +82,40 @@ class Refused(unittest.TestCase):
         self.assertEqual(w.on(self.spare, "secret", "get", "shop/db", "--json", code=None).error, "revoked")
         self.assertEqual(kinds.read_secret(w), VALUE)
 
-    def step_3_the_status_names_the_old_signer_and_the_level_waits_for_it(self):
-        self.assertTrue(self.warns("signer-release-old", f"{DOMAIN}/c1 still runs release 0.4.*systemctl restart"))
-        self.assertIn(f"{DOMAIN}/c1 (release 0.4)", self.w.on("carol", "network", "status", code=None).out)
-        self.assertIn("release 0.4", self.w.on("c1", "document", "status", "--level", "6", code=3).err)
+    def step_3_a_failed_change_can_be_cancelled(self):
+        w = self.w
+        self.assertIn("cancellation is recorded", w.on("alice", "change", "cancel", w.planned, code=4).err)
+        self.start_signer("c1", world.BIN)
+        until(lambda: "has failed and was cancelled" in w.log("c1", "signer"), 30, "the signer leaves the change alone")
+        self.assertEqual(json.loads(w.on("carol", "change", "show", w.planned, "--json").out)["state"], "cancelled")
+
+        w.jump(601)
+        self.assertIn("is cancelled", w.on("alice", "change", "cancel", w.planned).out)
+        w.describe("holders", w.described["owners"][0]["holders"].pop())
+        kinds.new_workload(w)  # the next change no longer waits
+        self.assertEqual(kinds.read_secret(w), VALUE)
 
     def step_4_a_restart_of_the_signer_finishes_the_change_and_leaves_one_claim(self):
         w = self.w
+        self.add_holder_in_vain()
         self.start_signer("c1", world.BIN)
         w.settle()
         self.assertEqual(kinds.read_secret(w), VALUE)
-        self.assertFalse(self.warns("*", ABOUT_SIGNER))
+        self.assertFalse(self.warns("*", "the signer"))
         release = w.on("c1", "--version").out.split()[1].rpartition(".")[0]
         self.assertEqual(kinds.status(w)["signers"], [{"name": f"{DOMAIN}/c1", "release": release, "is_active": True, "fault": ""}])
         with self.line(self.status_key) as line:
             until(lambda: len(line.get("ItemsGet", {"prefix": f"change/{w.planned}/progress"}, "Items")["items"]) == 1, 10, "one claim is left")
 
-    def step_5_an_old_standby_and_one_with_a_wrong_clock_hold_the_level_back(self):
+    def step_5_the_status_names_a_standby_with_a_wrong_clock(self):
         w, clock = self.w, self.w.dir / "standby-clock"
         clock.write_bytes(b"150 0".ljust(32))
         shifted = {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", str(world.SHIMS / "libshift.so")), "ENFILADE_SHIFT_FILE": str(clock)}
-        for programs, env, name, fault in ((self.old, {}, "signer-release-old", "still runs release 0.5"),
-                                           (world.BIN, shifted, "signer-fault", f"{wording.SIGNER_FAULT}: .*clock")):
-            self.start_signer(self.standby, programs, **env)
-            until(lambda: self.warns(name, f"{DOMAIN}/{self.standby} {fault}"), 30, "the status warns")
-            self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
+        self.start_signer(self.standby, world.BIN, **shifted)
+        until(lambda: self.warns("signer-fault", f"{DOMAIN}/{self.standby} {wording.SIGNER_FAULT}: .*clock"), 30, "the status warns")
         w.kill(self.standby, ["signer"])
 
-    def step_6_a_signer_whose_renewal_fails_holds_the_level_back(self):
+    def step_6_it_names_a_signer_whose_renewal_fails(self):
         """Its key is in an agent that forgets it."""
         w, env = self.w, {"SSH_AUTH_SOCK": str(self.w.dir / "agent")}
         agent = subprocess.Popen(["ssh-agent", "-D", "-a", env["SSH_AUTH_SOCK"]], stdout=subprocess.DEVNULL)
@@ -121,30 +127,14 @@ class Refused(unittest.TestCase):
         (w.etc("c1") / "status.pub").write_bytes(subprocess.check_output(["ssh-add", "-L"], env=w.env | env))
 
         self.start_signer("c1", world.BIN, "--status", "4m", key="status.pub", **env)
-        until(lambda: "active as" in w.log("c1", "signer") and not self.warns("*", ABOUT_SIGNER), 30, "the signer works")
+        until(lambda: "active as" in w.log("c1", "signer") and not self.warns("*", "the signer"), 30, "the signer works")
         subprocess.run(["ssh-add", "-q", "-D"], env=w.env | env, check=True)
         fault = f"{DOMAIN}/c1 {wording.SIGNER_FAULT}: cannot renew the status: .*agent"
         until(lambda: w.jump(5) or self.warns("signer-fault", fault), 30, "the status warns")
-        self.assertRegex(w.on("c1", "document", "status", "--level", "6", code=3).err, fault)
 
         w.on("c1", "document", "status")
         self.start_signer("c1", world.BIN)
-        until(lambda: not self.warns("*", ABOUT_SIGNER), 30, "the warning ends")
-
-    def step_7_a_failed_change_can_be_cancelled(self):
-        w = self.w
-        self.add_holder_in_vain()
-        self.assertIn("cancellation is recorded", w.on("alice", "change", "cancel", w.planned, code=4).err)
-        self.start_signer("c1", world.BIN)
-        until(lambda: "has failed and was cancelled" in w.log("c1", "signer"), 30, "the signer leaves the change alone")
-        self.assertEqual(json.loads(w.on("carol", "change", "show", w.planned, "--json").out)["state"], "cancelled")
-
-        w.jump(601)
-        self.assertIn("is cancelled", w.on("alice", "change", "cancel", w.planned).out)
-        w.describe("holders", w.described["owners"][0]["holders"].pop())
-        kinds.new_workload(w)  # the next change no longer waits
-        w.on("c1", "document", "status", "--level", "6")
-        self.assertEqual(kinds.read_secret(w), VALUE)
+        until(lambda: not self.warns("*", "the signer"), 30, "the warning ends")
 
     def line(self, key):
         line = logins.Line(self.w, "n1")
@@ -173,14 +163,14 @@ class Refused(unittest.TestCase):
         roster = next_version("roster", "alice", key_of(self.w, "alice"))
         return root, roster, next_version("status", "c1", self.status_key, name_both)
 
-    def step_8_a_good_document_is_not_stored_beside_a_refused_one(self):
+    def step_7_a_good_document_is_not_stored_beside_a_refused_one(self):
         with self.line(self.status_key) as line:
             until(lambda: not self.warns("node-documents-behind"), 30, "n1 has the status")
             before = line.versions()
             self.assertEqual(line.publish(*self.bad_step(line)), ["threshold"] * 3)
             self.assertEqual(line.versions(), before)
 
-    def step_9_anybody_elses_status_is_accepted_and_nothing_opens_under_older_documents(self):
+    def step_8_anybody_elses_status_is_accepted_and_nothing_opens_under_older_documents(self):
         with self.line(key_of(self.w, "carol")) as line:
             self.assertEqual(line.publish(*self.bad_step(line)), ["ok", "threshold", "ok"])
         until(lambda: self.warns("*", "the roster document held is version"), 30, "the nodes refuse workloads")

@@ -1,25 +1,17 @@
 #!/usr/bin/python3
 # status_keys_test: the signer keeps revocations when a status key is removed, and the root role undoes what a thief of one did.
-import itertools
 import json
 import shutil
 import unittest
-from unittest import mock
 
 import yaml
 
 import agreement
-import founded
 import kinds
-import releases
 from changes import VALUE
 from status_keys import HIGHEST_VERSION, NODES, ROOT_ROLE, StatusKeys, version_of
 from story import story
 from world import until
-
-
-def running(programs):
-    return mock.patch.object(founded, "BIN", programs)
 
 
 class Case(unittest.TestCase):
@@ -95,17 +87,12 @@ class CarryingOver(Case):
 
 
 class Thief(Case):
-    """n3 and n4 run release 0.6. The thief halts the network and revokes web-1, with the highest version and a future root."""
+    """The thief halts the network and revokes web-1, with the highest version and a future root."""
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.old = releases.programs("0.6").resolve()
         cls.w.kill("c1", ["signer"])
-        for node in ("n3", "n4"):
-            cls.w.kill(node)
-            with running(cls.old):
-                cls.w.node(node, "start")
 
     def steal(self, *holders):
         keys = self.keys
@@ -149,28 +136,16 @@ class Thief(Case):
         self.assert_all_serve()
 
     def test_all_keys_are_replaced(self):
-        for programs, holders in itertools.product((founded.BIN, self.old), (["thief"], ["standby", "thief"])):
+        for holders in (["thief"], ["standby", "thief"]):
             self.steal(*holders)
-            with running(programs):
-                self.replace_all_keys("bob")
-                self.lift_everything("bob")
+            self.replace_all_keys("bob")
+            self.lift_everything("bob")
             self.assert_undone("bob")
 
-    def remove_one_of_two_keys(self):
+    def test_only_the_stolen_key_is_removed(self):
         self.steal("bob", "thief")
         self.keys.offer_all(self.keys.root("bob"), [node for node in NODES if node != "n2"])
-
-    def test_only_the_stolen_key_is_removed(self):
-        self.remove_one_of_two_keys()
         self.lift_everything("bob")
-        self.assert_undone("bob")
-
-    def test_only_the_stolen_key_is_removed_with_old_commands(self):
-        """They take the earlier lift for enough, and so do not ask for the root role's signatures by themselves."""
-        self.remove_one_of_two_keys()
-        root_keys = [word for who in ROOT_ROLE for word in ("--root-key", self.w.home(who) / ".config/enfilade/key.pem")]
-        with running(self.old):
-            self.w.on("bob", "document", "status", "--lift-halts", "--lift-revocations", *root_keys)
         self.assert_undone("bob")
 
 

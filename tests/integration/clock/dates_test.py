@@ -3,18 +3,17 @@
 """The cases of a class share one network, and run in the order of their names."""
 import datetime
 import json
-import os
 import re
 import unittest
-from unittest import mock
 
 import yaml
 from cryptography import x509
 
 import founded
-import releases
-import world
+import testnet
+from enfilade_ref import wire
 from finding_names import findings_named
+from many_applications import next_version, text_of
 from world import until
 
 DAY = 86400
@@ -37,10 +36,13 @@ class Case(unittest.TestCase):
     def findings(self, name):
         return "\n".join(finding["text"] for finding in findings_named(self.status(), name))
 
-    def newest(self, kind):
+    def newest_text(self, kind):
         self.w.on("alice", "change", "list")  # fills her cache
-        texts = [path.read_text() for path in self.w.home("alice").rglob("*.note")]
-        return max((yaml.safe_load(text.split("\n\n")[0]) for text in texts if text.startswith(f"enfilade: {kind}/")), key=lambda d: d["version"])
+        texts = [text_of(path.read_text()) for path in self.w.home("alice").rglob("*.note")]
+        return max((text for text in texts if text.startswith(f"enfilade: {kind}/")), key=lambda text: yaml.safe_load(text)["version"])
+
+    def newest(self, kind):
+        return yaml.safe_load(self.newest_text(kind))
 
     def days(self, kind):
         """Returns the lifetime of the newest document, or None if it has no end."""
@@ -144,17 +146,35 @@ class Chosen(Case):
 
 
 class Old(Case):
-    """Release 0.6 has made the network, and nobody signs anything after the upgrade until it is too late."""
+    """The documents have the lifetimes that release 0.6 has stored, and nobody signs anything until it is too late."""
 
     @classmethod
     def setUpClass(cls):
-        old = releases.programs("0.6")
-        with mock.patch.object(founded, "BIN", old), mock.patch.object(world, "BIN", old):
-            cls.found(founded.Administered)
-        cls.w.env |= {"PATH": f"{world.BIN}:{os.environ['PATH']}", "ENFILADE_BIN": str(world.BIN)}
-        for node in NODES:
-            cls.w.node(node, "stop")
-            cls.w.node(node, "start")
+        cls.found(founded.Administered)
+        case = cls()
+        for kind, days, *owner in (("root", 425), ("roster", 425), ("inventory", 425), ("policy", 3650, "frank")):
+            case.publish_dated(next_version(case.newest_text(kind)), days, "alice", "bob", *owner)
+        cls.w.on("c1", "document", "status")
+        case.put_dated()
+
+    def publish_dated(self, text, days, *people):
+        w, file = self.w, self.w.dir / "dated.note"
+        issued = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=w.ahead_s + 1)
+        for key, time in (("issued", issued), ("expires", issued + datetime.timedelta(days=days))):
+            text = re.sub(rf"(?m)^{key}: .*", f"{key}: {time:%FT%TZ}", text)
+
+        signers = [testnet.signer(w.home(who) / ".config/enfilade/key.pem", f"{w.domain}/{who}") for who in people]
+        file.write_text(text + "\n" + "".join(sign(text).partition("\n\n")[2] for sign in signers))
+        w.on(people[0], "network", "publish", file, "--allow-outage")
+
+    def put_dated(self):
+        stored = json.loads(self.w.on("frank", "secret", "put", "shop/db", "--json", stdin=VALUE.encode()).out)
+
+        def held():
+            with wire.Control(self.w.state("c1") / "control") as line:
+                notes = line.ask("GetDocuments", {"wants": [{"type": "envelope", "name": stored["envelope"]}]}, "Documents")["notes"]
+            return [text_of(one["text"].decode()) for one in notes if f"\ngeneration: {stored['version']}\n" in one["text"].decode()]
+        self.publish_dated(until(held, 10, "c1 has the version")[0], 3650, "frank")
 
     def test_1_the_signer_proposes_at_once_and_needs_no_owner(self):
         change, = until(self.pending, 30, "the signer proposes it")
@@ -165,7 +185,6 @@ class Old(Case):
         found = self.findings("*-date-unchosen")
         self.assertRegex(found, f"the root, the roster, the inventory, policy frank .*{RENEW}")
         self.assertRegex(found, "secret shop/db .*`enfilade renew --keep-dates`")
-        self.assertRegex(found, "the identity of c1, the identity of n1, .*nothing needs to be done unless .*`enfilade node rotate identity`")
 
     def test_2_a_workload_is_told_the_command_that_renews(self):
         self.jump(424)
@@ -198,9 +217,8 @@ class Old(Case):
         self.sign("alice", "bob", "frank")
         self.assertIsNone(self.days("policy"))
 
-    def test_7_the_nodes_serve_after_the_end_of_their_identities(self):
-        with mock.patch.object(founded, "BIN", releases.programs("0.6")):  # his `renew` has removed the date of the first version
-            self.w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
+    def test_7_the_nodes_serve_after_ten_years(self):
+        self.put_dated()  # his `renew` has removed the date of the first version
         self.jump(3651)
         self.w.node("n1", "stop")  # so that its peers must accept new connections
         self.w.node("n1", "start")

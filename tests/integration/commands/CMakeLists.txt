@@ -12,13 +12,16 @@ enf_test(commands.limits PYTHON limits_test.py LABELS manual quick)
 enf_test(commands.help PYTHON help_test.py LABELS manual TIMEOUT 900)
 enf_test(commands.guides PYTHON guides_test.py LABELS manual TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 set(stories changes nodes incidents replace_nodes status_key administrator signer)
-list(TRANSFORM stories APPEND .waiting OUTPUT_VARIABLE waiting_stories)
+set(waiting_stories changes administrator)
+if(LONG)
+  set(waiting_stories ${stories})
+endif()
+list(TRANSFORM waiting_stories APPEND .waiting)
 foreach(part development ${stories} ${waiting_stories} remaining) # may have to build release 0.10
   enf_test(commands.old_manual.${part} PYTHON old_manual_test.py ARGS ${part} UNSANITIZED LABELS manual TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(commands.old_options PYTHON old_options_test.py UNSANITIZED LABELS manual TIMEOUT 300)
 enf_test(commands.readme PYTHON readme_test.py LABELS manual TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(commands.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
 # The lock protects the addresses 127.0.0.11 to 18.
 enf_test(commands.keep PYTHON keep_test.py UNSANITIZED TIMEOUT 1800 PROPERTIES RESOURCE_LOCK quickstart)
 

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 # cli_test: the command line where no node runs: wrong names and values, outputs that cannot be written, enrolment, two hands at once.
 """Negative control of enrolment: a request with another attestation key."""
-import base64
 import json
 import os
 import re
@@ -14,9 +13,7 @@ import unittest
 import wording
 import world
 import liar
-from cryptography.hazmat.primitives.asymmetric import ec
 from enfilade_ref import note, proto
-from forger import public_area
 import testnet
 
 DEVICES = [f"d{i}" for i in range(1, 13)]
@@ -107,12 +104,14 @@ class CliTest(unittest.TestCase):
         """Whatever their editor put around it. What was signed stays as it is."""
         plain = note.parse((self.w.net / "config/status.note").read_bytes())[0]
         texts = {"plain": plain, "windows": b"\xef\xbb\xbf" + plain.replace(b"\n", b"\r\n"),
-                 "utf-16": plain.decode().rstrip().replace("\n", "  \n").encode("utf-16")}
+                 "blanks": plain.rstrip().replace(b"\n", b"  \n")}
         signed = {name: self.write(f"{name}.note", text, "status").read_bytes() for name, text in texts.items()}
         self.assertEqual(set(signed.values()), {signed["plain"]})
         (self.w.tmp / "windows").write_bytes(texts["windows"])
         self.assertIn("read as plain text, correcting a byte-order mark, Windows line ends",
                       self.run_cli(0, "document", "show", self.w.tmp / "windows").err)
+        (self.w.tmp / "wide").write_bytes(plain.decode().encode("utf-16"))
+        self.assertIn("as UTF-8", self.run_cli(2, "document", "show", self.w.tmp / "wide").err)
         (self.w.tmp / "changed").write_bytes(signed["plain"].replace(b"\n", b"\r\n"))
         done = self.run_cli(5, "document", "show", self.w.tmp / "changed")
         self.assertIn("changed after it was signed: it now has Windows line ends", done.err)
@@ -255,7 +254,7 @@ class CliTest(unittest.TestCase):
                     liar.read_frame(line)
                     peers = [{"node": "n2", "state": "connected"}, {"node": "n3", "state": state}]
                     liar.send_frame(line, bytes([liar.AUDIT]) + proto.pack("Audit", {"state": "ready", "peers": peers}))
-                server.accept()[0].close()  # the question for removed nodes' logs, which release 0.2 does not know
+                server.accept()[0].close()  # the question for removed nodes' logs
 
             for state, code in (("gone", 0), ("lost", 4), ("frozen", 5)):
                 with self.subTest(state):
@@ -290,25 +289,6 @@ class CliTest(unittest.TestCase):
         done = self.run_cli(3, "device", "enroll", "local", "--id", "d1", "--out", folder, *self.ca, *self.inventory)
         self.assertIn("workload d1 is already enrolled", done.err)
         self.assertEqual(list(folder.glob("*")), [])
-
-    def test_enrolment_by_files(self):
-        tpm = ("--tcti", self.w.tool("deploy/examples/tpm", "start", self.w.dir / "tpm").strip())
-        at = self.w.tmp / "by-files"
-        at.mkdir()
-        device = ("device", "enroll")
-        self.run_cli(0, *device, "request", "--id", "web-2", *tpm, "--key", at / "key", "--out", at / "request")
-        self.run_cli(0, *device, "challenge", at / "request", "--out", at / "challenge", "--secret", at / "secret")
-        self.run_cli(0, *device, "answer", at / "challenge", *tpm, "--out", at / "answer")
-        accept = ("--secret", at / "secret", *self.ca, "--certificate", at / "pem", "--inventory-out", at / "next")
-        ak = base64.b64encode(public_area(ec.generate_private_key(ec.SECP256R1()))).decode()
-        other, out = at / "other", (at / "pem", at / "next")
-        other.write_text(re.sub("(?m)^ak: .*", f"ak: {ak}", (at / "request").read_text()))
-        done = self.run_cli(3, *device, "accept", other, at / "answer", *accept, *self.inventory)
-        self.assertIn("is not the request that was challenged", done.err)
-        self.run_cli(2, *device, "accept", at / "request", at / "answer", *accept)
-        self.assertFalse(any(path.exists() for path in out))
-        self.run_cli(0, *device, "accept", at / "request", at / "answer", *accept, *self.inventory)
-        self.assertTrue(all(path.exists() for path in out))
 
 
 if __name__ == "__main__":

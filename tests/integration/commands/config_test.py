@@ -119,7 +119,6 @@ AGED = (
 SAVED = (
     ("byte-order mark", lambda text: b"\xef\xbb\xbf" + text.encode()),
     ("Windows line ends", lambda text: text.replace("\n", "\r\n").encode()),
-    ("UTF-16", lambda text: text.replace("\n", "\r\n").encode("utf-16")),
     ("blanks, a marker, no last line end", lambda text: ("---\n" + text.replace("\n", " \t\n")).rstrip().encode()),
     ("capital hex", lambda text: re.sub("(?<=root_hash: )[0-9a-f]+", lambda m: m[0].upper(), text).encode()),
     ("capital words", lambda text: text.replace("role: hsm", "role: HSM").encode()),

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# help_test: every command has its own help with a valid example, and the commands and options of release 0.3 still exist.
+# help_test: every command has its own help with a valid example, and the commands and options of release 0.10 still exist.
 import functools
 import os
 import pathlib
@@ -8,14 +8,15 @@ import subprocess
 import unittest
 
 import releases
+from deleted import DELETED_COMMANDS, DELETED_OPTIONS
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 ENFILADE = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")) / "enfilade"
 WIDTH_MAX = 120
 
 
-def enfilade(*words, program=ENFILADE):
-    return subprocess.run([program, *words], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=60, check=False)
+def enfilade(*words):
+    return subprocess.run([ENFILADE, *words], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=60, check=False)
 
 
 @functools.cache
@@ -32,10 +33,6 @@ def listed(text):
 def options_of(path):
     section = re.search(r"^Options:\n(.*?)\n\n", help_of(path), re.M | re.S)
     return set(re.findall(r"^  (--[a-z0-9-]+)", section[1], re.M)) if section else set()
-
-
-def accepts(program, path, option):
-    return enfilade(*path.split(), option, "1", "--help", program=program).returncode == 0
 
 
 class HelpTest(unittest.TestCase):
@@ -94,23 +91,15 @@ class HelpTest(unittest.TestCase):
         self.assertEqual(enfilade("approve", "--key", "yes", "--help").stdout, help_of("approve"))
         self.assertEqual(enfilade("audit", "--config", "show", "--json", "status", "--help").stdout, help_of("audit status"))
 
-    def test_the_commands_of_0_3_and_their_options_exist(self):
+    def test_only_the_listed_commands_and_options_of_release_0_10_are_gone(self):
         """The completion of that release lists each of its commands with the options that its help gave."""
-        old = releases.programs("0.3")
-        rows = dict(re.findall(r"\['enfilade (.*)'\]='(.*)'", (old.parent / "completion/enfilade").read_text()))
-        self.assertEqual(len(rows), 134)
-        for path, words in rows.items():
-            with self.subTest(path):
-                self.assertIn(path, self.paths)
-                self.assertIn(f"enfilade {path}", help_of(path))
-                # Some texts of 0.3 covered a whole group, so an option may belong to another of its commands.
-                family = [other for other in self.commands if other.split()[0] == path.split()[0]]
-                has_own_text = re.match(rf"enfilade {path}[ :]", enfilade(*path.split(), "--help", program=old / "enfilade").stdout)
-                is_alone = has_own_text and sum(rows[other] == words for other in rows) == 1 and not listed(help_of(path))
-                known = set().union(*map(options_of, [path] if is_alone else family), {"--help"})
-                missing = [option for option in words.split() if option.startswith("--") and option not in known]
-                lost = [option for option in missing if accepts(old / "enfilade", path, option) and not accepts(ENFILADE, path, option)]
-                self.assertEqual(lost, [])
+        completion = (releases.programs("0.10").parent / "completion/enfilade").read_text()
+        rows = dict(re.findall(r"\['enfilade (.*)'\]='(.*)'", completion))
+        self.assertEqual(set(rows) - set(self.paths), set(DELETED_COMMANDS))
+
+        lost = {(path, option) for path in self.commands for option in rows.get(path, "").split()
+                if option.startswith("--") and option not in options_of(path) and enfilade(*path.split(), option, "1", "--help").returncode != 0}
+        self.assertEqual(lost, set(DELETED_OPTIONS))
 
 
 if __name__ == "__main__":

@@ -1,14 +1,14 @@
 #!/usr/bin/python3
-# manual_test: the manual agrees with the sources, its links lead somewhere, and its pages stay short. It runs no command.
+# manual_test: the manual agrees with the sources, its links lead somewhere, and its pages stay short. It runs only `--help`.
 import functools
-import pathlib
 import re
+import subprocess
 import sys
 import unittest
 
 from wording import FURTHER_TERMS
+from world import BIN, TOP
 
-TOP = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(TOP / "deploy/man"))
 import reference  # noqa: E402
 
@@ -23,8 +23,12 @@ SCHEMAS = {  # page: section: the directory whose source has its keys, and a wor
     "formats": {name: ("common", f"schema {name}_schema = ") for name in ("envelope", "status", "record")}}
 FORMATS = TOP / "common/documents/FORMATS.md"  # of the documents that nobody writes by hand
 HEAD = {"enfilade", "network", "version", "issued", "expires"}  # FIELDS_HEAD in common/documents/schema.h
-RELEASE_OR_LEVEL = (r"(?i)\b(?:releases?|version|from|since|before|in|of) 0\.[1-9]\d?\b(?![.\d]*\s*(?:s|ms|seconds|%|[KMG]i?B)\b)"
-                    r"|\blevels? [1-9]\d?\b|--level\b")
+RELEASE = r"(?i)\b(?:releases?|version|from|since|before|after|until|up to|in|of|with) 0\.%s\b(?![.\d]*\s*(?:s|ms|seconds|%%|[KMG]i?B)\b)"
+ANY_RELEASE = RELEASE % r"[1-9]\d?"
+EARLIER_RELEASE_OR_LEVEL = RELEASE % "[1-9]" + r"|\blevels? [1-9]\d?\b|--level\b|\b(?:raise the|network's|protocol) level\b"
+ABOUT_RELEASES = (MANUAL / "upgrading.md", reference.REFERENCE / "earlier-releases.md")
+# The only words elsewhere that may name a release before 0.10 or a level. Each must occur, and says which stored data is read.
+STORED_DATA = ("# accept-sshsig: level 9",)
 OUTPUT_TERMS = ("roster", "inventory", "holder", "denial", "token key")  # everyday commands print them
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
@@ -97,6 +101,17 @@ def text_files():
         if b"\0" not in data:
             found[file] = re.sub(r'"\n\s*"', "", data.decode(errors="replace"))
     return found
+
+
+def help_texts():
+    """{command: its help}, for every program and every command of `enfilade`"""
+    def output(program, *words):
+        return subprocess.run([BIN / program, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              timeout=60, check=False).stdout
+
+    commands = [program.name for program in BIN.glob("enfilade*")]
+    commands += [f"enfilade {path}" for path in output("enfilade", "help", "--list").splitlines()]
+    return {command: output(*command.split(), "--help") for command in commands}
 
 
 class Pages(unittest.TestCase):
@@ -187,7 +202,7 @@ class Pages(unittest.TestCase):
                           if re.search(r"\| \|---|^- .*\. - [A-Z]", line)])
 
     def test_the_pages_are_short(self):
-        """The guides are all pages outside the reference but upgrading.md. Release 0.9's had 48,184 words."""
+        """The guides are all pages outside the reference but upgrading.md."""
         guides = [page for page in GUIDES if page != MANUAL / "upgrading.md"]
         for name, pages, limit in (("main path", main_path(), 9500), ("README.md", [TOP / "README.md"], 900), ("guides", guides, 48183),
                                    ("performance.md", [reference.REFERENCE / "performance.md"], 1320)):
@@ -218,8 +233,24 @@ class Pages(unittest.TestCase):
         self.assert_none([f"{page}: {words}" for page in GUIDES if page != MANUAL / allowed
                           for words in re.findall(pattern, re.sub(r"\s+", " ", without_blocks(page.read_text(), "text")))])
 
-    def test_only_the_guide_on_upgrading_names_releases_and_levels(self):
-        self.only_on("upgrading.md", RELEASE_OR_LEVEL)
+    def test_only_the_guide_on_upgrading_names_releases(self):
+        self.only_on("upgrading.md", ANY_RELEASE)
+
+    def test_no_other_page_and_no_help_names_an_earlier_release_or_a_level(self):
+        """`document status` still takes --level, so its help has a row for that option."""
+        pages = {page: page.read_text() for page in (TOP / "README.md", *GUIDES, *REFERENCE) if page not in ABOUT_RELEASES}
+        helps = help_texts()
+        helps["enfilade document status"] = re.sub(r"(?m)^  --level .*\n(?:   +\S.*\n)*", "", helps["enfilade document status"])
+        texts = {name: " ".join(text.split()) for name, text in (pages | helps).items()}
+
+        self.assertRegex(ABOUT_RELEASES[1].read_text(), EARLIER_RELEASE_OR_LEVEL)
+        self.assert_none([f"nothing says '{words}'" for words in STORED_DATA if not any(words in text for text in texts.values())])
+
+        faults = []
+        for name, text in texts.items():
+            rest = re.sub("|".join(map(re.escape, STORED_DATA)), "", text)
+            faults += [f"{name}: {rest[max(0, found.start() - 60):found.end() + 40]}" for found in re.finditer(EARLIER_RELEASE_OR_LEVEL, rest)]
+        self.assert_none(faults)
 
     def test_only_the_guide_for_air_gapped_sites_sets_up_seals_and_signs_with_files(self):
         self.only_on("guides/air-gapped.md", FILE_BASED)

@@ -24,6 +24,7 @@ import recorded_calls
 import releases
 import setup_page
 import world
+from deleted import PAGES_ABOUT_EARLIER_RELEASES, is_deleted
 from old_readers import Readers, ReadersAmongOthers
 from recorded_calls import RECORDER, Call
 
@@ -108,12 +109,12 @@ def record_story(pages, part):
 
 def record_remaining(pages):
     machine, calls = machines.Site().add("alone", 10), {}
-    followed = {"setup", *(name for story in STORIES.values() for name in story)}
+    followed = {"setup", *PAGES_ABOUT_EARLIER_RELEASES, *(name for story in STORIES.values() for name in story)}
     for name in (name for name in pages if name not in followed):
         lines = "".join(host_blocks(pages[name])).replace("\\\n", "")
         commands = re.findall(r"(?m)(?:^|\| |sudo |\$\()(enfilade [a-z](?:'[^']*'|\"[^\"]*\"|[^'\"|<>#&;)\n])*)", lines)
         records = new_records(name)
-        for command in commands:
+        for command in (command for command in commands if not is_deleted(command.split()[1:])):
             machine.run(f"RECORDS={records}; . /mnt/{RECORDER.name}; set +u; {command}", code=None)
         calls[name] = recorded_calls.read(records)
     return calls

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# old_options_test: today's `enfilade` knows every command and option that the manual of any release has used.
+# old_options_test: today's `enfilade` knows every command and option in the manual of release 0.10, but for those of deleted.py.
 """The pages come from git's history. Each call gets --help as its last option. The program then parses the options before it, and runs nothing."""
 import functools
 import io
@@ -11,6 +11,7 @@ import unittest
 
 import releases
 import world
+from deleted import PAGES_ABOUT_EARLIER_RELEASES, is_deleted
 
 GIT = ["git", "-c", "safe.directory=*", "-C", world.TOP]
 SUBSTITUTION = re.compile(r"[$<]\(([^()]*)\)")
@@ -52,18 +53,19 @@ def refusal_of(words):
 
 
 def faults_in(page):
-    return [f"enfilade {shlex.join(words)}: {refusal}" for words in calls_in(page) if (refusal := refusal_of(words)) is not None]
+    return [f"enfilade {shlex.join(words)}: {refusal}" for words in calls_in(page)
+            if not is_deleted(words) and (refusal := refusal_of(words)) is not None]
 
 
 class OldOptions(unittest.TestCase):
     maxDiff = None
 
     def test_each_call_is_accepted(self):
-        for release, commit in releases.COMMITS.items():
-            with self.subTest(release):
-                pages = pages_of(commit)
-                self.assertGreater(sum(len(list(calls_in(page))) for page in pages.values()), 5 if release == "0.1" else 150)
-                self.assertEqual([f"{name}: {fault}" for name, page in pages.items() for fault in faults_in(page)], [])
+        pages = pages_of(releases.COMMITS["0.10"])
+        for name in PAGES_ABOUT_EARLIER_RELEASES:
+            del pages[f"deploy/manual/{name}.md"]
+        self.assertGreater(sum(len(list(calls_in(page))) for page in pages.values()), 150)
+        self.assertEqual([f"{name}: {fault}" for name, page in pages.items() for fault in faults_in(page)], [])
 
     def test_an_unknown_option_or_command_is_noticed(self):
         for line in ("enfilade secret get shop/db --planted", "sudo enfilade add --workloads $(hostname) \\\n    --planted x",

@@ -118,8 +118,6 @@ class Commands(Programs):
         self.assertIn(f"--config {wording.GIVEN_TWICE}", said["text"])
 
     def test_an_option_that_is_only_accepted_says_so(self):
-        self.assertIn("--id has no effect", self.enfilade("device", "enroll", "answer", "--id", "web-1", "--help").err)
-        self.assertEqual(self.enfilade("device", "enroll", "request", "--id", "web-1", "--help").err, "")
         self.assertIn("--until has no effect", self.call("enfilade-node", "check", "--config", "a", "--until", "signed").err)
 
 
@@ -147,7 +145,7 @@ class OtherPrograms(Programs):
     def test_the_scripts_warn(self):
         """Neither gets as far as doing anything: one prints its help, and the other lacks its directory."""
         for script, option, values, end in (("quickstart", "--evidence", ("snp", "tdx"), ["--help"]), ("quickstart", "--json", "ab", ["--help"]),
-                                            ("examples/make-network", "--level", "12", []), ("examples/make-network", "--subnet", "ab", [])):
+                                            ("examples/make-network", "--subnet", "ab", [])):
             for last, count in ((values[0], 0), (values[1], 1)):
                 done = execute([TOP / "deploy" / script, option, values[0], option, last, *end], self.env, cwd=self.dir)
                 self.assertEqual(done.err.count(warning(option)), count, done.err)

@@ -4,6 +4,5 @@ enf_test(hardware.network.cards PYTHON network_test.py ARGS Cards TIMEOUT 1800 P
 enf_test(hardware.touches PYTHON touches_test.py ARGS Touches TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(hardware.touches.silence PYTHON touches_test.py ARGS Silence TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(hardware.status_role PYTHON status_role_test.py ARGS Refusals TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(hardware.status_role.closed PYTHON status_role_test.py ARGS ClosedByRelease09 TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(hardware.status_role.closed PYTHON status_role_test.py ARGS Closed TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(hardware.moving PYTHON moving_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(hardware.older PYTHON older_test.py TIMEOUT 900)

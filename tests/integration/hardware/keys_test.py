@@ -80,7 +80,7 @@ class Keys(unittest.TestCase):
         self.assert_refused(bob, key, "the PIN is wrong")
 
     def test_ssh_keygen_agrees(self):
-        """Only a root with the line for level 9 can have the form. It marks both keys, and needs the signatures of both."""
+        """Only a root with the line `accept-sshsig` can have the form. It marks both keys, and needs the signatures of both."""
         alice = self.person()
         keys = {"fido2": hardware_keys.fido2_in_agent(alice), "card-256": "card.pub"}
         alice.run("ssh-keygen -q -t ed25519 -N '' -f card; ssh-add -q card; rm card")

@@ -43,14 +43,14 @@ class People:
         self.assertEqual(self.touches(f"approve yes {request}"), 2)
         return job.wait().out
 
-    def step_1_setup_raises_the_level(self):
+    def step_1_setup_accepts_the_form_of_openssh(self):
         net = self.net
         self.assertEqual((net.opened, hardware_keys.level(net)), (VALUE, 9))
         for person in self.DEVICES:
             self.assertIn(f"hardware: {self.MARK}}}", net.rows[person, "key"])
             net[person].run("grep -rl --exclude=id_sk 'PRIVATE KEY' ~/.config/enfilade", code=1)  # that file is useless without its device
         self.assertRegex(net.printed["alice", next(line for line in net.commands if "add --admins" in line)],
-                         r"(?s)level 9.*Release 0\.8 can then no longer run.*pods' images")
+                         r"accept\s+signatures\s+in\s+OpenSSH's\s+form")
 
         net.export("alice")
         self.assertEqual(net["alice"].run("cat exported/network.yaml").out.count(f"hardware: {self.MARK}"), 3)

@@ -1,19 +1,16 @@
 #!/usr/bin/python3
-# status_role_test: no change leaves the status role to keys that cannot sign, and a network that release 0.9 has closed in that way opens again.
+# status_role_test: no change leaves the status role to keys that cannot sign, and a network that has such a root already opens again.
 import json
 import re
-import shutil
 import unittest
 
 import cases
 import hardware_keys
 import known_faults
 import machines
-import releases
 import renewing
-import setup_page
-import world
 from finding_names import NO_BACKUPS, findings_named
+from many_applications import next_version, text_of
 from setup_page import VALUE, Opening
 from story import story
 from world import until
@@ -104,31 +101,27 @@ class Refusals(unittest.TestCase):
 
 
 @story
-class ClosedByRelease09(unittest.TestCase):
-    """The nodes keep that release, so nobody has to restart them while they lack a status."""
+class Closed(unittest.TestCase):
+    """Release 0.9 could store such a root. No command plans it, so Bob and Carol sign its text."""
 
     @classmethod
     def setUpClass(cls):
-        with setup_page.programs_of("0.9"):
-            cls.net = hardware_keys.Fido2Network()
-        shutil.copytree(releases.programs("0.9"), cls.net.programs / "old")
+        cls.net = hardware_keys.Fido2Network()
 
-    def step_1_a_change_that_it_has_planned_is_neither_signed_nor_applied(self):
+    def step_1_the_root_closes_the_network(self):
         net = self.net
-        net.do("bob", "add --only-signers bob --file half.change")
-        write_change(net, "bob", "status.change")
+        root = net["bob"].run("cat $(ls -v .config/enfilade/cache/root-*.note | tail -n 1)").out
+        bobs_key = re.search(r"example\.net/bob\+[\w+/]+", root)[0]
+        text = re.sub(r"(role: status\n.*\n +keys: ).*", lambda found: f'{found[1]}["{bobs_key}"]', next_version(text_of(root)))
+        grants = "".join(re.findall(r"— enfilade:grant.*\n", root))
+        net["bob"].run("cat >root.note", stdin=text.encode())
+        net["bob"].run("enfilade document sign root.note root.note")
+        net["bob"].run("cat >>root.note", stdin=grants.encode())
+        net.carry("bob", "root.note", "carol")
+        net["carol"].run("enfilade document sign root.note --allow-outage")
+        until(lambda: net.opens().code != 0, 20, "no secret opens")
 
-        setup_page.replace_programs(net.programs, world.BIN)
-        net.carry("bob", "half.change", "carol")
-        with Opening(net):
-            self.assertIn(CANNOT_SIGN, net.do("carol", "change sign half.change", code=2).err)
-            self.assertIn(CANNOT_SIGN, net.do("bob", "change apply status.change", code=2).err)
-
-    def step_2_it_closes_the_network(self):
-        self.assertIn("nothing was published", self.net["bob"].run("/usr/local/old/enfilade change apply status.change", code=2).err)
-        until(lambda: self.net.opens().code != 0, 20, "no secret opens")
-
-    def step_3_status_names_the_steps_that_open_it(self):
+    def step_2_status_names_the_steps_that_open_it(self):
         net = self.net
         report = json.loads(net.do("carol", "network status --json", code=4, seconds=90).out)
         [finding] = findings_named(report, "signer-keys-unusable")
@@ -138,17 +131,9 @@ class ClosedByRelease09(unittest.TestCase):
         self.assertNotIn("all secrets stop opening at", net.do("carol", "network status", code=4).out)
         page = re.search(r"steps 1 to 3 of (\S+)\.md", finding["text"])[1]
 
-        # Carol has tried the page again before the upgrade, so her configuration pins the new root.
-        net["carol"].run(f"/usr/local/old/enfilade connect {net['n2'].run('/usr/local/old/enfilade invite').out.strip()}")
-        self.assertIn("run `enfilade connect`", net.do("carol", "add --only-signers n2", stdin=b"", code=3).err)
-
         case = cases.Case(net, page)
         case.follow(1)
-        command = "enfilade add --only-signers temporary-signer --file status.change"
-        self.assertIn("Give --file a new name", net["bob"].run(command, stdin=net.typed_for(command), code=4).err)
-        case = cases.Case(net, page, status="second")
-        case.steps[2] = case.steps[2]._replace(text=case.steps[2].text + " second.change")
-        case.follow(2, sends="second.change")
+        case.follow(2, sends="status.change")
         case.follow(3)
         await_opening(net)
 

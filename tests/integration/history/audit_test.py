@@ -14,16 +14,13 @@ import re
 import shutil
 import subprocess
 import unittest
-import unittest.mock
 
 import audit_checker as checker
 import backups
 import copies
 import following
-import founded
 import last_stage
 import proofs
-import releases
 import world
 from audit_checker import FOREVER, Grant, Period, Span, Violation, Walk
 from enfilade_ref import walk as formulas
@@ -143,9 +140,7 @@ class Workload:
 
 
 class Run:
-    """Without a feed, only the report is examined."""
-
-    def __init__(self, cleanups, has_feed=True):
+    def __init__(self, cleanups):
         self.random = random.Random(SEED)
         self.w = w = cleanups.enter_context(following.AuditedTwoStages("audit-history", tpm=False, fake_clock=True))
         bob = next(row["key"] for row in w.described["holders"] if row["name"] == "bob")
@@ -159,7 +154,7 @@ class Run:
             for name in names:
                 w.on("frank", "secret", "put", name, "--policy", policy, stdin=name.encode())
 
-        self.feed = cleanups.enter_context(following.Feed(w)) if has_feed else None
+        self.feed = cleanups.enter_context(following.Feed(w))
         self.workload = Workload(w, self.random)
         self.intact_ms = self.workload.pass_time()  # a period from here on has no reason for a gap, unless a node is stopped
         self.stopped, self.violations, self.is_complete = [], [], collections.defaultdict(list)
@@ -239,14 +234,12 @@ class Run:
         self.violations += [("running feed", Period(0), violation) for violation in violations()]
 
     def check(self):
-        if self.feed:
-            self.await_frontiers()
+        self.await_frontiers()
         for is_recent in [True] * RECENT_PERIODS + [False] * OTHER_PERIODS:
             period = self.choose_period(is_recent)
             self.ask_report(period, self.random.choice([None, self.random.choice(self.random.choice(self.workload.walks).secrets)]))
-            if self.feed:
-                self.ask_feed(period)
-                self.ask_proof(period, self.random.choice(list(SECRETS)))
+            self.ask_feed(period)
+            self.ask_proof(period, self.random.choice(list(SECRETS)))
 
     def check_all(self):
         """Asks about the whole history, so that every walk is examined after every event."""
@@ -393,7 +386,7 @@ class Histories(unittest.TestCase):
     def setUp(self):
         self.cleanups = self.enterContext(contextlib.ExitStack())
 
-    def test_this_release(self):
+    def test_rounds(self):
         run = Run(self.cleanups)
         try:
             run.play()
@@ -405,15 +398,6 @@ class Histories(unittest.TestCase):
             answers = run.is_complete[source]
             print(f"{source}: {sum(answers)} of {len(answers)} periods are complete")
             self.assertGreater(2 * sum(answers), len(answers), source)
-
-    def test_the_checker_finds_the_fault_of_release_0_5(self):
-        for module in (world, founded):
-            self.enterContext(unittest.mock.patch.object(module, "BIN", releases.programs("0.5")))
-        run = Run(self.cleanups, has_feed=False)
-        for count in (1, 2):
-            run.workload.ask("yes", count)
-            run.check()
-        self.assertIn(("omitted", "granted"), [(one.kind, one.walk and one.walk.outcome) for _, _, one in run.violations], run.story())
 
 
 if __name__ == "__main__":

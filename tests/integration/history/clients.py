@@ -9,7 +9,6 @@ import time
 import yaml
 
 import connected
-import world
 from checker import ABSENT, NOT_DONE, OK, UNKNOWN, Operation
 
 NOT_DONE_CODES = (2, 3)  # usage, no such secret, or a refusal
@@ -104,7 +103,3 @@ class Client:
     def publish(self, name, resealed):
         for note in sorted(resealed.glob("*.note")):
             self.record(self.begin("publish", name), "network", "publish", note)
-
-
-def has_command(name):
-    return re.search(rf"\b{name}\b", world.execute([world.BIN / "enfilade", "secret", "--help"]).out) is not None

@@ -11,15 +11,13 @@ import random
 import shutil
 import subprocess
 import unittest
-import unittest.mock
 
 import checker
 import connected
-import releases
 import testnet
 import wording
 import world
-from clients import Client, History, has_command
+from clients import Client, History
 from faulty_links import LONG_UPLOAD, FaultyLinks
 from testnet import stage, stages
 
@@ -34,11 +32,11 @@ LIMITS = {"begins_per_minute": 1000000, "connections_per_address": 512}  # all c
 class Run:
     """A network of four HSM nodes and a configuration server, with a signer service."""
 
-    def __init__(self, cleanups, level=world.LEVEL):
+    def __init__(self, cleanups):
         self.random, self.history = random.Random(SEED), History()
-        self.w = w = cleanups.enter_context(testnet.Network("history", 4, level=level, mirrors=False, sealed_to=(),
+        self.w = w = cleanups.enter_context(testnet.Network("history", 4, mirrors=False, sealed_to=(),
                                                             rules=stages(stage("gate"), stage("final")),
-                                                            limits=LIMITS, fake_clock=level >= 5))
+                                                            limits=LIMITS, fake_clock=True))
         self.links = FaultyLinks(w)
         self.net = connected.Connected(network=w)
         self.signer_log = w.dir / "signer.log"
@@ -46,9 +44,7 @@ class Run:
                                                          stderr=cleanups.enter_context(open(self.signer_log, "wb"))))
         cleanups.callback(signer.kill)
         self.clients = [Client(self.net, number, self.history) for number in range(CLIENTS)]
-        self.kinds = ["put"] * 3 + ["get"] * 5 + ["rm", "reseal", "get_version"]
-        if has_command("restore"):
-            self.kinds += ["restore", "restore", "rollback", "put_if"]
+        self.kinds = ["put"] * 3 + ["get"] * 5 + ["rm", "reseal", "get_version", "restore", "restore", "rollback", "put_if"]
         self.names = ["shared/a", "shared/b"]
 
     def together(self, *jobs):
@@ -252,7 +248,7 @@ class Histories(unittest.TestCase):
     def setUp(self):
         self.cleanups = self.enterContext(contextlib.ExitStack())
 
-    def test_this_release(self):
+    def test_rounds(self):
         run = Run(self.cleanups)
         violations = run.play([*FAULTS, "racing_reseal", "late_reseal", "interrupted_put", "rival_puts", "clocks_ahead"] * ROUNDS)
         self.assertFalse(violations, run.story(violations))
@@ -260,17 +256,11 @@ class Histories(unittest.TestCase):
         print(f"seed {SEED}: {len(run.history.operations)} commands, of which these succeeded: {dict(done)}")
         self.assertEqual(set(done), {*checker.WRITES, "get", "get-version", "reseal", "publish"}, "a command that never works shows nothing")
 
-    def test_the_checker_finds_the_faults_of_release_0_3(self):
-        self.enterContext(unittest.mock.patch.object(world, "BIN", releases.programs("0.3")))
-        run = Run(self.cleanups, level=3)
-        run.play(["late_reseal", "interrupted_put"])
-        for _ in range(10):  # the put must fall between the reseal's walk and its reservation
-            violations = run.play(["racing_reseal"])
-            if any(violation.kind == "older" for violation in violations):
-                break
-        found = {(violation.kind, violation.operation.name.partition("/")[0]) for violation in violations}
-        wanted = {("older", "replaced"), ("resurrected", "removed"), ("resurrected", "interrupted")}
-        self.assertEqual(found, wanted, run.story(violations))
+        # The control: the checker objects if the last read of a value has found none.
+        operations = run.history.operations
+        reads = [one for one in operations if one.kind == "get" and one.outcome == checker.OK and one.name.startswith("rivals/")]
+        reads[-1].value = checker.ABSENT
+        self.assertEqual([violation.kind for violation in checker.check(operations)], ["lost"])
 
 
 if __name__ == "__main__":

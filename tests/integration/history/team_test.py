@@ -8,11 +8,8 @@ import os
 import random
 import re
 import unittest
-import unittest.mock
 
 import checker
-import founded
-import releases
 import staging
 import world
 from checker import OK
@@ -108,7 +105,7 @@ class Run:
         self.members[leaver].put_under(name)
         self.w.node(node, "start")
 
-        for who in ("alice", "bob"):  # Since release 0.8, a signer must force a removal that sets the late version aside.
+        for who in ("alice", "bob"):  # A signer must force a removal that sets the late version aside.
             if self.w.on(who, "change", "sign", self.w.planned, code=None).code == 5:
                 self.w.sign(who, is_forced=True)
         self.w.settle()
@@ -132,7 +129,7 @@ class Histories(unittest.TestCase):
     def setUp(self):
         self.cleanups = self.enterContext(contextlib.ExitStack())
 
-    def test_this_release(self):
+    def test_rounds(self):
         run = Run(self.cleanups)
         violations = run.play(ROUNDS)
         self.assertFalse(violations, run.story(violations))
@@ -141,13 +138,10 @@ class Histories(unittest.TestCase):
         self.assertEqual({one.signer for one in done if one.kind == "put"}, {"frank", "heidi", "ci"})
         self.assertLessEqual(set(WORKLOADS), {one.policy for one in done if one.kind == "get"})
 
-    def test_the_checker_finds_the_faults_of_release_0_5(self):
-        for module in (world, founded):
-            self.enterContext(unittest.mock.patch.object(module, "BIN", releases.programs("0.5")))
-        run = Run(self.cleanups)
-        violations = run.play(0)
-        found = {(violation.kind, violation.operation.name.split("/")[1]) for violation in violations}
-        self.assertLessEqual({("exposed", "placeholder"), ("older", "rotated")}, found, run.story(violations))
+        # The control: the checker objects if the workload of the other policy has opened a value.
+        opened = next(one for one in done if one.kind == "get" and one.policy == "staging" and "/placeholder/" in one.name)
+        opened.policy = "frank"
+        self.assertEqual([violation.kind for violation in checker.check(run.history.operations)], ["exposed"])
 
 
 if __name__ == "__main__":

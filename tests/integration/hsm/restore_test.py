@@ -9,17 +9,25 @@ import sys
 import unittest
 
 import machines
-import releases
 import setup_page
 import wording
 from founded import Administered
 from pkcs11_tokens import LOG_PIN, REAL, SOFTHSM, Token
 from setup_page import VALUE, blocks_of
 from story import story
-from world import TOP, execute, until
+from world import TOP, until
 
 SHARE_KEYS = {"identity", "kem", "seal", "peer"}
 UNSAVED = r"present keys of [cn\d, ]*{}\b[cn\d, ]* " + wording.NOT_BACKED_UP
+
+
+def strip_backup(directory, *names):
+    """Takes these files out of a key backup, and renews its checksums."""
+    sums = directory / "SHA256SUMS"
+    kept = [name for name in sums.read_text().split()[1::2] if name not in names]
+    sums.write_bytes(subprocess.check_output(["sha256sum", *kept], cwd=directory))
+    for name in names:
+        (directory / name).unlink(missing_ok=True)
 
 
 def vendor_keys(check):
@@ -155,17 +163,14 @@ class Directory(unittest.TestCase):
         self.assertNotIn("lacked", w.node("n3", "backup", "last").err)
         self.assertNotRegex(self.check("last").out, "lacked|newer")
 
-    def test_a_node_that_followed_the_manual_of_release_06(self):
+    def test_a_node_whose_log_token_no_backup_holds(self):
         w = self.w
         self.configure("nss")
         self.add_own_log_token()
         w.env["SOFTHSM2_CONF"] = str(self.token.conf)
         self.build()
-        old = execute([releases.programs("0.6") / "enfilade", "node", "backup", w.home("n3") / "old", "--dir", w.etc("n3")], w.env_of("n3"))
-        self.assertEqual(old.code, 0, old.err)
 
         self.assertRegex(self.status(), UNSAVED.format("n3"))
-        self.assertIn("lacks the node's keys that are in SoftHSM", self.check("old", code=5).out)
         for command in ("backup", "move"):
             self.assertIn("as softhsm_conf", w.node("n3", command, "keys", code=2).err)
         self.assertTrue(w.running("n3"))
@@ -175,6 +180,13 @@ class Directory(unittest.TestCase):
         w.node("n3", "backup", "keys")
         self.check("keys")
         self.assertNotRegex(self.status(), UNSAVED.format("n3"))
+
+        # Release 0.6 has stored backups of such a node without its tokens.
+        old = shutil.copytree(w.home("n3") / "keys", w.home("n3") / "old")
+        (old / "tokend.yaml").write_text(re.sub(r"(?m)^softhsm_conf: .*\n", "", (old / "tokend.yaml").read_text()))
+        strip_backup(old, "tokens.tar", "softhsm2.conf", "key-places")
+        self.assertIn("lacks the node's keys that are in SoftHSM", self.check("old", code=5).out)
+
         w.kill("n3")
         shutil.rmtree(self.token.dir / "tokens")
         shutil.rmtree(w.etc("n3"))
@@ -200,7 +212,7 @@ def block_with(text, heading, page):
 
 
 class Network(setup_page.Network):
-    """n3 follows hsms.md. n1 also has a log token of its own without softhsm_conf, as that page said in release 0.6."""
+    """n3 follows hsms.md. n1 also has a log token of its own without softhsm_conf."""
 
     def follow(self, machine, line):
         if machine.name in ("n3", "n1") and " node join " in line:

@@ -137,24 +137,6 @@ class Setup(unittest.TestCase):
         self.says(2, "CKR_MECHANISM_INVALID")
         self.says(0, wording.MADE_KEYS, ecdh_mechanism="0x80001050", eddsa_mechanism="0x80001057")
 
-    def test_what_older_nodes_cannot_read_needs_level_2(self):
-        token = self.make("softhsm")
-        enfilade, net, text = BIN / "enfilade", token.dir / "net", token.dir / "text"
-        token.tool(enfilade, "network", "init", net, "--level", "1")
-        for name, old, new, signers in (("roster", "profile: 1", "profile: 4", ["roster"]),
-                                        ("policy-default", "stages:", "shares: in_token\nstages:", ["policy", "owner-owner"])):
-            note = net / f"config/{name}.note"
-            before = note.read_text()
-            body, _, signatures = before.rpartition("\n\n")
-            note.write_text(body.replace(old, new, 1).replace("version: 1", "version: 2") + "\n")
-            for signer, line in zip(signers, signatures.splitlines()):
-                note.rename(text)
-                token.tool(enfilade, "document", "sign", "--key", net / f"keys/{signer}.pem",
-                           "--name", line.split()[1], text, note)
-            self.assertRegex(execute([enfilade, "document", "status", "--network", net]).err,
-                             f"{signers[0]} .* {wording.NEEDS_LEVEL} 2")
-            note.write_text(before)
-
     def test_a_token_that_comes_late(self):
         token = self.make("like-nshield")
         self.says(0, wording.MADE_KEYS)

@@ -110,7 +110,6 @@ class FromNothing(unittest.TestCase):
         self.assertIn("invitation", w.node("n8", "join", "n8", other_root, *w.place("n8"), code=None).err)
         self.assertIn("invitation", w.node("n8", "join", "n8", "nonsense", *w.place("n8"), code=2).err)
         self.assertIn("with other keys", w.node("n8", "join", "n1", w.invitation, *w.place("n8"), code=2).err)
-        self.assertIn("--status-key needs", w.node("n8", "join", "n8", "--root-hash", "0" * 64, *w.place("n8"), "--status-key", code=2).err)
         self.assertEqual(list(w.etc("n8").iterdir()), [])
 
     def test_a_join_that_is_not_admitted_in_time_exits_with_4(self):

@@ -13,7 +13,6 @@ from cryptography.hazmat.primitives import hashes, serialization
 import founded
 import guest_visits
 import logins
-import releases
 import wording
 import world
 from story import story
@@ -124,7 +123,7 @@ class Keys(unittest.TestCase):
             self.assertEqual(self.get("web-1").out, VALUE)
             self.get("web-1", "shop/by-ca", code=3)
 
-    def step_5_workloads_of_every_release_outlive_their_ca(self):
+    def step_5_workloads_outlive_their_ca(self):
         w = self.w
         self.keep_cas()
         described = json.loads(w.plan("alice", "--dry-run").out)["secrets"]
@@ -136,9 +135,7 @@ class Keys(unittest.TestCase):
         w.plan("c1")
         w.sign("alice", "bob")
         w.settle()
-        for programs in (world.BIN, releases.programs("0.3"), releases.programs("0.4")):
-            done = world.execute([programs / "enfilade", "secret", "get", "shop/db"], w.env_of("web-1"), 60)
-            self.assertEqual((done.code, done.out), (0, VALUE), f"{programs}: {done.err}")
+        self.assertEqual(w.on("web-1", "secret", "get", "shop/db").out, VALUE)
         report = json.loads(w.on("alice", "network", "status", "--json", code=None).out)
         self.assertNotRegex(json.dumps(report["findings"]), "CA|certificate")
 

@@ -8,4 +8,4 @@ enf_test(keys.named PYTHON named_test.py)
 enf_test(keys.tools PYTHON tools_test.py PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(keys.from_ci PYTHON from_ci_test.py PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(keys.build_server PYTHON build_server_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(keys.lost_key PYTHON lost_key_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77) # may have to build release 0.9
+enf_test(keys.lost_key PYTHON lost_key_test.py TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)

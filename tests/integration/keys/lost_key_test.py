@@ -2,18 +2,16 @@
 # lost_key_test: restores a node of setup.md's network from a backup that is older than its signing key, and follows the advice that it gets.
 import json
 import re
-import shutil
 import unittest
 
 import backups
 import known_faults
 import machines
-import releases
 import renewing
 import setup_page
 from finding_names import findings_named
 from story import story
-from world import BIN, until
+from world import until
 
 SIGN = "enfilade sign release/app --in message --reason 'release 1.4' >message.sig"
 
@@ -22,8 +20,7 @@ SIGN = "enfilade sign release/app --in message --reason 'release 1.4' >message.s
 class LostKey(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        with setup_page.programs_of("0.9"):
-            cls.net = setup_page.Network(setup_page.page_of("0.9"))
+        cls.net = setup_page.Network()
         cls.addClassCleanup(cls.net.close)
         cls.backups = {}
 
@@ -80,26 +77,12 @@ class LostKey(unittest.TestCase):
         self.back_up("newer")
         net["web-1"].run("enfilade enroll; enfilade sign release/app --public >release.pem; echo 'release 1.4' >message")
 
-    def step_2_with_a_node_of_release_0_9_the_key_is_unknown(self):
-        setup_page.replace_programs(self.net.programs, BIN)
-        self.assertEqual(self.findings("token-key-unknown", "release/app"), [("ok", "n3")])
-        self.assertIn("unknown whether n3 has the key", self.shown())
+    def step_2_a_backup_that_lists_only_the_names_of_its_keys_is_checked(self):
+        """The backups of release 0.9 have no fingerprints of the keys."""
         self.sign()
-        with self.subTest("the check of a backup by release 0.9"):
-            self.assertIn("only the name of the key of release/app was compared", self.net.do("n3", "node backup --check newer").err)
-
-    def step_2a_with_a_tokend_of_release_0_9_the_key_is_unknown(self):
-        net, tokend = self.net, self.net.programs / "sbin/enfilade-tokend"
-        tokend.unlink()
-        shutil.copy(releases.programs("0.9") / tokend.name, tokend)
-        renewing.restart(net, "n3")
-        with self.subTest("a backup while that program is installed"):
-            self.assertNotRegex(net.do("n3", "node backup mixed", seconds=90).err, "unknown option|lacks")
-            self.assertIn("only the name of the key", net.do("n3", "node backup --check mixed").err)
-        setup_page.replace_programs(net.programs, BIN)
-        self.sign()
-        self.assertEqual(self.findings("token-key-unknown", "release/app"), [("ok", "n3")])
-        self.assertEqual(self.findings("token-key-missing"), [])
+        self.net["n3"].run("cp -a newer named; cd named; sed -Ei '/^(with-fingerprints|fingerprint )/d' key-places; "
+                           "sums=$(sha256sum $(cut -c67- SHA256SUMS)); echo \"$sums\" >SHA256SUMS")
+        self.assertIn("only the name of the key of release/app was compared", self.net.do("n3", "node backup --check named").err)
 
     def step_3_after_the_older_backup_everything_names_the_loss(self):
         said, described = self.restore("older", 23)
@@ -124,7 +107,7 @@ class LostKey(unittest.TestCase):
                 report = json.loads(self.net.do("carol", "audit report --secret release/app --json", code=None, seconds=90).out)
                 return [row["outcome"] for row in report if row["outcome"] != "changed"]
             until(lambda: "refused" in rows(), 30, "the refusal is logged")
-            self.assertEqual(sorted(rows()), ["granted", "granted", "refused"])
+            self.assertEqual(sorted(rows()), ["granted", "refused"])
         with self.subTest("a new backup"):
             self.assertIn("lacks the key of release/app", self.back_up("latest", code=5))
         with self.subTest("it does not replace a file that may have the key"):

@@ -13,9 +13,9 @@ MODULE = os.path.realpath(os.environ["ENFILADE_MODULE"])
 class SigningNetwork(testnet.Network):
     """n1 is the gate, and n2 holds the keys. `public` has each key's public half, which is also in NAME.pem."""
 
-    def __init__(self, types, level=None):
+    def __init__(self, types):
         """types: {the name of a key: its type}"""
-        super().__init__("signing", 2, mirrors=False, config_server=False, policy="keys", operations=["serve"], sealed_to=(), level=level)
+        super().__init__("signing", 2, mirrors=False, config_server=False, policy="keys", operations=["serve"], sealed_to=())
         self.secrets.clear()
         self.make_patient()
         self.public = {}

@@ -11,7 +11,6 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding, utils
 
 import token_keys
-import wording
 from pkcs11_calls import Token
 from signing_network import MODULE, SigningNetwork
 from world import denial_ids
@@ -156,19 +155,11 @@ class Module(unittest.TestCase):
             openssl x509 -in rsa.der -inform DER -out rsa.crt""")
         der, pem, issuer = (w.dir / "rsa.der").read_bytes(), (w.dir / "rsa.crt").read_text(), (w.dir / "issuer.crt").read_text()
         w.set_certificate("rsa", w.dir / "given")
-        for content, expected in ((der, [der]), (pem.replace("\n", "\r\n").encode("utf-16"), [der]), (f"{issuer}text\n{pem}".encode(), [der]),
+        for content, expected in ((der, [der]), (pem.replace("\n", "\r\n").encode("utf-8-sig"), [der]), (f"{issuer}text\n{pem}".encode(), [der]),
                                   (issuer.encode(), []), (der[:-1], []), ((pem + issuer[:-60]).encode(), []), ((pem + 6 * issuer).encode(), [])):
             (w.dir / "given").write_bytes(content)
             self.token.restart()
             self.assertEqual([self.token.attribute(found, CKA_VALUE) for found in self.token.find(CKO_CERTIFICATE, "rsa")], expected)
-
-
-class LevelTwo(unittest.TestCase):
-    def test_the_owner_is_told_that_the_level_is_too_low(self):
-        old = SigningNetwork({}, level=2)
-        self.addCleanup(old.close)
-        old.generate("new", "p384")
-        self.assertIn(f"{wording.NEEDS_LEVEL} 3", old.seal_key("new", code=3).err)
 
 
 if __name__ == "__main__":

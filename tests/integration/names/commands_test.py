@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# commands_test: `enfilade secret`, with owners, a signer service and a workload that share no directory.
+# commands_test: `enfilade secret`, with owners and a workload that share no directory.
 """The owner shop has the prefix shop/ and one policy. The owner dba has all other names, and has signed two of three policies."""
 import concurrent.futures
 import json
@@ -19,8 +19,8 @@ from world import BIN, LONG_S, until
 INLINE_MAX = 262080
 
 
-def network(level):
-    w = testnet.Network("secret-commands", 4, owners=("dba", "shop"), sealed_to=(), level=level)
+def network():
+    w = testnet.Network("secret-commands", 4, owners=("dba", "shop"), sealed_to=())
     tiers = templates(routine=[stage("gate")], guarded=[stage("gate"), stage("vault", need=2)])
     w.publish(w.sign_policy(tiers, "tiers", operations=("unlock", "restore")))
     w.publish(w.sign_policy(testnet.stages(stage("gate")), "planted", roles=("policy",)))
@@ -28,28 +28,15 @@ def network(level):
     return connected.Connected(network=w)
 
 
-class Case(unittest.TestCase):
-    level = None
-
+class Commands(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.net = network(cls.level)
+        cls.net = network()
         cls.addClassCleanup(cls.net.close)
         cls.w, cls.shop, cls.dba = cls.net.w, cls.net.person("owner-shop"), cls.net.person("owner-dba")
         lines = re.findall(r"(?m)^# owner-key: (\S+) ?(.*)$", (cls.w.served / "root.note").read_text())
         owners = [{"owner": key} | ({"prefix": prefix} if prefix else {}) for key, prefix in lines]
         cls.config = named_network.workload(cls.w, "web", owners=owners)
-        cls.start_signer()
-        cls.addClassCleanup(cls.stop_signer)
-
-    @classmethod
-    def start_signer(cls):
-        cls.signer = subprocess.Popen([BIN / "enfilade", "signer"], env=cls.net.person("status").env, stderr=subprocess.DEVNULL)
-
-    @classmethod
-    def stop_signer(cls):
-        cls.signer.terminate()
-        cls.signer.wait(LONG_S)
 
     def put(self, name, value, *options, who=None):
         return json.loads((who or self.shop).run("secret", "put", name, "--json", *options, stdin=value).out)
@@ -69,22 +56,6 @@ class Case(unittest.TestCase):
         found = json.loads(self.shop.run("secret", "history", name, "--json").out)
         return [(row["version"], row["state"]) for row in found["versions"]], found["withdrawn_up_to"]
 
-
-class AtLevel3(Case):
-    level = 3
-
-    def test_without_the_signer_service_a_withdrawal_fails_and_is_entered_later(self):
-        self.put("shop/late", b"still there")
-        self.stop_signer()
-        try:
-            self.assertIn("still readable", self.shop.run("secret", "rm", "shop/late", "--yes", "--timeout", "1s", code=4).err)
-            self.assertEqual(self.get("shop/late"), b"still there")
-        finally:
-            self.start_signer()
-        until(lambda: self.listed("shop/late") == [], 20, "the signer service enters the pending request")
-
-
-class Commands(Case):
     def test_the_life_of_a_secret(self):
         name = "shop/life"
         self.assertEqual(self.get(name, code=2), "not-found")

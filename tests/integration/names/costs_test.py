@@ -1,30 +1,24 @@
 #!/usr/bin/python3
 # costs_test: the bytes and rounds of `secret put`, `secret list` and `network status` do not grow with the other secrets.
-"""The network has two HSM nodes and a configuration server. It starts with the nodes of release 0.3, which are then upgraded."""
+"""The network has two HSM nodes and a configuration server."""
 import json
 import unittest
 
 import connected
-import releases
 import testnet
 import traffic
 import world
 
-OLD = releases.programs("0.3")
 MANY = 1100  # more than one page, and more than `network status` examines
 KIB = 1024
 
 
 class Costs(unittest.TestCase):
     def setUp(self):
-        self.w = testnet.Network("secret-costs", 2, level=3, sealed_to=(), mirrors=False, rules=testnet.stages(testnet.stage("gate")))
-        self.w.localnet("start", env=self.w.env | {"ENFILADE_BIN": str(OLD)})
+        self.w = testnet.Network("secret-costs", 2, sealed_to=(), mirrors=False, rules=testnet.stages(testnet.stage("gate")))
         self.net = connected.Connected(network=self.w)
         self.addCleanup(self.net.close)
         self.owner = self.net.person("owner-dba")
-
-    def releases(self):
-        return {self.net.ask(node, "HealthGet", {}, "Health")["level"] for node in self.net.nodes}
 
     def fill(self, prefix, count):
         self.owner.run("secret", "import", prefix, stdin="".join(f"K{i}=value\n" for i in range(count)).encode(), seconds=600)
@@ -50,21 +44,6 @@ class Costs(unittest.TestCase):
         def pages():
             return {repr(self.net.ask(node, "SecretsGet", {}, "Secrets")) for node in self.net.nodes}
         world.until(lambda: len(pages()) == 1, 60, "the nodes have the same secrets")
-
-    def with_old_nodes(self):
-        self.assertEqual(self.releases(), {3})
-        self.fill("few/", 10)
-        self.put("new/old{}")
-        self.put("few/k0")
-        few = self.listed("few/")[0]
-        self.assertEqual(sorted(few), [f"few/k{i}" for i in range(10)])
-        for node in self.net.nodes:
-            self.w.localnet("stop", node)
-            self.w.localnet("start", node)
-            self.net.wait_until_caught_up()
-            self.assertEqual(self.listed("few/")[0], few)
-        self.assertEqual(self.releases(), {6})
-        self.net.person("status").run("document", "status", "--level", "4")
 
     def forget(self):
         for file in (self.owner.cache / "listed").iterdir():
@@ -108,7 +87,9 @@ class Costs(unittest.TestCase):
         self.assertLess(cost.bytes, 128 * KIB)  # of which one node's ranking of the 1,024 worst secrets takes half
 
     def test_costs(self):
-        self.with_old_nodes()
+        self.fill("few/", 10)
+        self.put("few/k0")
+        self.assertEqual(sorted(self.listed("few/")[0]), [f"few/k{i}" for i in range(10)])
         self.forget()
         few_bytes, new_bytes, next_bytes = self.listed("few/")[1], self.put("new/a{}"), self.put("few/k0")
         self.fill("many/", MANY)

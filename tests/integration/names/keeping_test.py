@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# keeping_test: at every level, the status key deletes nothing, and a lost disk loses no reservation.
+# keeping_test: the status key deletes nothing, and a lost disk loses no reservation.
 import json
 import os
 import shutil

@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # races_test: commands that overlap, fail halfway or are published late never lose a value, replace it or bring it back.
-"""The cases of `Races` run at level 3 and at the level of a new network."""
 import concurrent.futures
 import contextlib
 import json
@@ -23,19 +22,15 @@ def together(job, arguments):
         return list(threads.map(job, arguments))
 
 
-class Races:
+class Races(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         tiers = templates(routine=[stage("gate")], guarded=[stage("gate"), stage("vault")])
-        cls.w = testnet.Network(f"races-{cls.level}", level=cls.level, mirrors=False, rules=tiers, sealed_to=(),
-                                limits={"begins_per_minute": 100000})
+        cls.w = testnet.Network("races", mirrors=False, rules=tiers, sealed_to=(), limits={"begins_per_minute": 100000})
         cls.net = connected.Connected(network=cls.w)
         cls.addClassCleanup(cls.net.close)
         cls.owner = cls.net.person("owner-dba")
         cls.config = named_network.workload(cls.w, "web")
-        signer = subprocess.Popen([BIN / "enfilade", "signer"], env=cls.net.person("status").env, stderr=subprocess.DEVNULL)
-        cls.addClassCleanup(signer.wait, LONG_S)
-        cls.addClassCleanup(signer.terminate)
 
     def setUp(self):
         self.name = f"shop/{self.id().rpartition('.')[2]}"
@@ -92,8 +87,7 @@ class Races:
             name = f"{self.name}/{number}"
             envelope = self.envelope(self.put(b"old", name=name))
             (done, _), _ = together(lambda job: job(), [lambda: self.reseal(envelope, "--publish"), lambda: self.put(b"new", name=name)])
-            if "still running, repeat it" not in done.err:  # below level 4, after a put has stalled for seconds
-                self.assertEqual(self.get(name=name), b"new", done.out)
+            self.assertEqual(self.get(name=name), b"new", done.out)
 
     def test_a_put_after_rm_keeps_the_weakest_template(self):
         self.put(b"old", "--weakest", "guarded")
@@ -103,32 +97,9 @@ class Races:
     def test_removals_at_once_all_succeed(self):
         names = [f"{self.name}/{number}" for number in range(12)]
         together(lambda name: self.put(b"value", name=name), names)
-        with concurrent.futures.ThreadPoolExecutor(len(names)) as threads:
-            running = [threads.submit(self.secret, "rm", "--yes", name=name, code=None) for name in names]
-            while self.level == 3 and not all(one.done() for one in running):  # newer statuses overtake the one with a withdrawal
-                self.net.person("status").run("document", "status", code=None)
-        results = [one.result() for one in running]
+        results = together(lambda name: self.secret("rm", "--yes", name=name, code=None), names)
         self.assertEqual([done.err for done in results if done.code != 0], [])
         self.assertEqual(json.loads(self.secret("list", "--json").out)["secrets"], [])
-
-
-class Level3(Races, unittest.TestCase):
-    level = 3
-
-    def test_the_new_commands_say_to_raise_the_level(self):
-        self.put(b"value")
-        for words in (["restore"], ["rollback", 1], ["destroy", "--yes"], ["put", "--if-version", 1]):
-            self.assertIn("document status --level 4", self.secret(*words, code=3, stdin=b"other").err)
-        self.assertEqual(self.get(), b"value")
-
-    def test_a_reseal_warns_of_a_put_that_has_stalled(self):
-        envelope = self.envelope(self.put(b"old"))
-        with self.slow_put():
-            self.assertIn("still running, repeat it", self.reseal(envelope)[0].err)
-
-
-class NewNetwork(Races, unittest.TestCase):
-    level = None
 
     def history(self):
         found = json.loads(self.secret("history", "--json").out)

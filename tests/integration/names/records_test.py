@@ -11,17 +11,14 @@ import unittest
 
 import connected
 import logins
-import many_devices
 import many_envelopes
 import named_network
-import releases
 import replicas
 import testnet
 from testnet import DAY, stage, templates
 from world import BIN, LONG_S, execute, until
 
 LARGE = 300_000
-RELEASE_03 = "0.3"
 
 
 def network():
@@ -51,8 +48,8 @@ class Records(unittest.TestCase):
         until(lambda: all(version in self.stored(node, name)[0] for node in self.net.nodes), 20, "every node has it")
         return version
 
-    def get(self, name, *options, programs=BIN, config=None):
-        return execute([programs / "enfilade", "secret", "get", name, "--config", config or self.config, *options], self.w.env, LONG_S)
+    def get(self, name, *options, config=None):
+        return execute([BIN / "enfilade", "secret", "get", name, "--config", config or self.config, *options], self.w.env, LONG_S)
 
     def workload_with(self, label, envelope, **changes):
         """Returns a workload that can start a walk for this envelope without asking a server."""
@@ -64,8 +61,8 @@ class Records(unittest.TestCase):
         self.assertEqual((done.code, done.out), (0, value), done.err)
 
     @contextlib.contextmanager
-    def running(self, programs, *words):
-        process = subprocess.Popen([programs / "enfilade", *map(str, words)], env=self.w.env, stderr=subprocess.DEVNULL, umask=0o022)
+    def running(self, *words):
+        process = subprocess.Popen([BIN / "enfilade", *map(str, words)], env=self.w.env, stderr=subprocess.DEVNULL, umask=0o022)
         try:
             yield process
         finally:
@@ -145,18 +142,6 @@ class Records(unittest.TestCase):
 
     # ---- records
 
-    def test_teams_need_level_5(self):
-        member = logins.vkey(self.key, "someone")
-        old = self.enterContext(connected.Connected("records-old", 1, config_server=False, mirrors=False, sealed_to=(), level=4))
-        team = f"# team: {logins.public(self.key).hex()} / removed {member} {bytes(32).hex()}\n"
-        path = old.w.dir / "next-root"
-        path.write_text(many_devices.next_version_text(old.document("n1", "root")) + team)
-        old.w.sign(path, "root-a", "root-b")
-        record = self.record("team/db", 1, **{"# signed-by": f"holder {member}"})
-        with logins.Line(old.w, "n1") as line:
-            line.log_in(logins.key_of(old.w, "owner-dba"))
-            self.assertEqual(line.publish(path.read_text(), record), ["version", "documents"], "no root of this level lists a member")
-
     def test_only_the_newest_record_of_the_owner_counts(self):
         name = "shop/order"
         self.put(name, "one")
@@ -200,8 +185,13 @@ class Records(unittest.TestCase):
             self.assertEqual(line.get("GetDocuments", {"wants": wants}, "Documents")["notes"], [])
         warm = self.workload_with("warm", envelope)
         self.assertEqual(self.get(name, config=warm).code, 2)
-        done = self.get(name, config=warm, programs=releases.programs(RELEASE_03))
+
+        # A workload that opens an envelope by its id asks for no record, so only the nodes stop it.
+        operation = {"name": "unlock", "envelope": self.secret(name)["id"].hex(), "owner": self.w.owner}
+        by_id = self.workload_with("by-id", envelope, config_servers=[], operations=[operation])
+        done = self.w.run("open", "unlock", "--config", by_id, code=None)
         self.assertEqual((done.code, done.out), (3, ""))
+        self.assertIn("denial", done.err)
 
     # ---- deletion
 
@@ -310,40 +300,33 @@ class Records(unittest.TestCase):
         return done.out if done.code == 0 else None
 
     def test_workloads_follow_a_rollback(self):
-        name, old = "shop/rollback", releases.programs(RELEASE_03)
+        name = "shop/rollback"
         for value in ("one", "two"):
             self.put(name, value)
         warm = self.workload_with("rolled", self.envelope(name, 2))
         alone = self.workload_with("alone", self.envelope(name, 2), config_servers=[])
-        new_agent, old_agent, seen = self.agent_config("agent", name), self.agent_config("old-agent", name), self.w.dir / "seen"
+        agent, seen = self.agent_config("agent", name), self.w.dir / "seen"
         seen.touch()
         watch = ["run", "--file", f"VALUE={name}", "--config", self.config, "--on-change", "restart", "--check-every", "1s", "--",
                  "sh", "-c", f"cat $VALUE >>{seen}; exec sleep 600"]
-        with self.running(BIN, "agent", "--config", new_agent), self.running(old, "agent", "--config", old_agent), self.running(BIN, *watch):
-            for agent in (new_agent, old_agent):
-                until(lambda: self.from_agent(agent, name) == "two", 20, "the agent answers")
+        with self.running("agent", "--config", agent), self.running(*watch):
+            until(lambda: self.from_agent(agent, name) == "two", 20, "the agent answers")
             until(lambda: seen.read_text() == "two", 20, "the command runs")
             self.owner.run("secret", "rollback", name, "1")
             self.await_stored(name, [1, 2], 3)
 
             until(lambda: seen.read_text() == "twoone", 20, "the command is restarted with the earlier value")
-            self.assertEqual(self.from_agent(new_agent, name), "one")
+            self.assertEqual(self.from_agent(agent, name), "one")
             for config in (self.config, warm, alone):
                 self.assert_value(name, "one", config=config)
             self.assert_value(name, "two", "--version", "2")
 
-            self.assert_value(name, "one", programs=old)
-            self.assertIn(self.from_agent(old_agent, name), (None, "one"))
-            for config in (warm, alone):
-                self.assertIn(self.get(name, programs=old, config=config).out, ("", "one"))
-                self.assertIn(execute([old / "enfilade", "run", name, "--config", config, "--", "sh", "-c", "cat <&3"], self.w.env).out, ("", "one"))
-
             self.put(name, "four")
             until(lambda: seen.read_text() == "twoonefour", 20, "a later value ends the rollback")
-            self.assertEqual([self.from_agent(agent, name) for agent in (new_agent, old_agent)], ["four"] * 2)
+            self.assertEqual(self.from_agent(agent, name), "four")
 
     def test_a_late_reseal_does_not_replace_a_newer_value(self):
-        name, old = "shop/late", releases.programs(RELEASE_03)
+        name = "shop/late"
         self.put(name, "one")
         self.put(name, "two")
         stale = named_network.sealed(self.w, name, 3, "one", members=["gate:1:n1,n2"])
@@ -354,8 +337,6 @@ class Records(unittest.TestCase):
         for config in (self.config, warm):
             self.assert_value(name, "two", config=config)
         self.assert_value(name, "one", "--version", "3")
-        self.assert_value(name, "two", programs=old)
-        self.assertEqual(self.get(name, programs=old, config=warm).out, "")
 
         self.assertIn(f"Version 3 of {name} has the value of version 1.", self.owner.run("secret", "history", name).out)
         self.owner.run("secret", "withdraw", name, "--before", "2")

@@ -152,7 +152,7 @@ test "$(inside stat -c %i /var/cache/enfilade)" = "$(stat -c %i /var/cache/enfil
 S
 }
 
-# A drop-in of the kind that users of earlier releases wrote. The signer then renews the status every 20 seconds.
+# With this drop-in, the signer renews the status every 20 seconds.
 shorten_status() { # HOST
     on "$1" <<'S'
 mkdir -p /etc/systemd/system/enfilade-signer.service.d

@@ -13,9 +13,7 @@ import unittest
 import yaml
 
 import backups
-import founded
 import libenfilade
-import releases
 import world
 from founded import Founded
 from story import story
@@ -282,41 +280,22 @@ class Backups(Case):
         self.assertEqual(sorted(self.shared.glob("n1/*/*")), before)
 
 
-class LargeDocuments(Case):
-    def test_parts_and_build_statements_are_restored(self):
+class WithoutData(Case):
+    def test_key_backups_of_release_0_3_restore(self):
+        """They have no data and no lists of keys. The host with the status key has no backup, and two nodes survive.
+        The backup of n1 has an address that the node has left since."""
         self.build()
         w = self.w
-        self.add_large_documents()
-        self.put("shop/db", "one", "--policy", "frank")
-        for node in NODES:
-            w.node(node, "backup", w.dir / f"keys-{node}")
-        self.assertTrue(list((w.dir / "keys-c1/data/parts").iterdir()))
+        self.put("shop/db", "one")
+        self.put("shop/db", "two")
+        for node in ("n1", "n2"):
+            keys = w.dir / f"keys-{node}"
+            w.node(node, "backup", keys)
+            shutil.rmtree(keys / "data")
+            for name in ("public-keys", "key-places"):
+                (keys / name).unlink()
+            (keys / "SHA256SUMS").write_text(re.sub(r".*(public-keys|key-places)\n", "", (keys / "SHA256SUMS").read_text()))
 
-        self.lose(*NODES)
-        self.begin_restore(lost=NODES)
-        w.on("c1", "plan", "--restore", self.shared, "--sign", "--yes")
-        self.finish_restore()
-        self.assertEqual(self.get("shop/db"), "one")
-        self.assertRegex(w.on("grace", "build", "list").out, r"web\W+7")
-        self.assertRegex(w.on("erin", "device", "list").out, r"host-4199 .*revoked")
-
-
-class Release03(Case):
-    def test_backups_of_that_release_restore(self):
-        """Release 0.3 builds the network and makes the backups. The host with the status key has none, and two nodes survive.
-        The backup of n1 has an address that the node has left since."""
-        old = releases.programs("0.3")
-        founded.BIN = old
-        try:
-            self.build()
-            self.put("shop/db", "one")
-            self.put("shop/db", "two")
-            self.assertEqual(self.get("shop/db"), "two")
-            for node in ("n1", "n2"):
-                self.w.node(node, "backup", self.w.dir / f"keys-{node}")
-        finally:
-            founded.BIN = world.BIN
-        w = self.w
         self.lose("n1")
         w.describe_node(w.begin("n1", "node", "restore", w.dir / "keys-n1", "--address", f"{w.address('n21')}:{world.PORT}"))
         w.change("dave", planner="dave")
@@ -338,7 +317,7 @@ class Release03(Case):
             self.assertEqual(probe.connect_ex((w.address("n21"), world.PORT)), 0, "n1 does not listen on its address in the roster")
         self.assertEqual(self.get("shop/db"), "two")
         self.put("shop/db", "three")
-        self.assertEqual(world.execute([old / "enfilade", "secret", "get", "shop/db"], w.env_of("web-1")).out, "three")
+        self.assertEqual(self.get("shop/db"), "three")
 
 
 if __name__ == "__main__":

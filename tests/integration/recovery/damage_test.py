@@ -9,12 +9,12 @@ import pathlib
 import re
 import shutil
 import subprocess
+import tarfile
+import tempfile
 import time
 import unittest
 
 import backups
-import founded
-import releases
 import wording
 import world
 from backups_test import DAY_S, LARGE, NODES, SIGNERS, Case
@@ -26,7 +26,13 @@ INCOMPLETE = 5
 METRICS_PORT = 7800
 VALUES = {"shop/db": "new", "shop/large": LARGE, "shop/rolled": "first", "shop/other": "other"}
 WAYS = ("missing", "truncated", "one bit", "older copy")
+SEED = int(os.environ.get("ENFILADE_SEED", "1"))
 HINTS = ("listed-at", "as-of", "root-hash")  # no value depends on these files
+
+
+def ways_for(number):
+    """The kinds of file take turns at the ways. ENFILADE_SEED chooses the first, and `--long` takes all for each."""
+    return WAYS if world.IS_LONG else [WAYS[(SEED + number) % len(WAYS)]]
 
 
 def damage(path, way, older):
@@ -178,8 +184,8 @@ class Damage(Case):
         self.check(self.w.home("auditor"), INCOMPLETE)
 
     def step_3_the_check_names_the_damage_and_the_next_run_repairs_it(self):
-        for path, older, secret in self.each_kind():
-            for way in WAYS:
+        for number, (path, older, secret) in enumerate(self.each_kind()):
+            for way in ways_for(number):
                 with self.subTest(file=path.name, way=way):
                     damage(path, way, older)
                     if path.name not in HINTS:
@@ -221,12 +227,6 @@ class Damage(Case):
 
         keys = shutil.copytree(self.w.dir / "keys-n3", self.w.dir / "without-data", ignore=shutil.ignore_patterns("data"))
         self.assertIn("has no data", self.check(keys, INCOMPLETE)["faults"][0])
-
-    def step_5_the_previous_release_reads_new_backups(self):
-        old = releases.programs("0.4") / "enfilade"
-        done = world.execute([old, "node", "import", self.shared, "--dir", self.w.etc("n1")], self.w.env_of("n1"))
-        self.assertEqual(done.code, 0, done.err)
-        self.assertIn("skipped files: 0", done.out)
 
     def step_6_a_full_target_is_reported_and_pruned(self):
         mounted = self.w.home("target")
@@ -301,10 +301,10 @@ class Damage(Case):
 
         other, db = self.newest("envelope", "shop/other"), self.newest("envelope", "shop/db")
         accepted = {}
-        for path, older, secret in self.each_kind():
+        for number, (path, older, secret) in enumerate(self.each_kind(), 1):
             content = path.read_bytes()
             has_copy = any(spare != path and spare.is_file() and spare.read_bytes() == content for spare in self.shared.rglob("*"))
-            for way in WAYS:
+            for way in ways_for(number):
                 with self.subTest(file=path.name, way=way), damaged(path, way, older):
                     self.change.unlink(missing_ok=True)
                     planned = w.on("c1", "plan", "--restore", self.shared, code=None)
@@ -333,28 +333,29 @@ class Damage(Case):
         self.begin_restore(lost=NODES)
         self.finish_restore(())
         self.assertEqual({name: self.get(name) for name in (*VALUES, "shop/removed")}, VALUES | {"shop/other": "", "shop/removed": ""})
+        self.assertRegex(w.on("grace", "build", "list").out, r"web\W+7")
+        self.assertRegex(w.on("erin", "device", "list").out, r"host-4199 .*revoked")
 
 
-class Release04(Case):
-    def test_its_backups_are_checked_without_a_list(self):
-        founded.BIN = releases.programs("0.4")
-        try:
-            self.build()
-            self.put("shop/db", "one")
-            until(lambda: self.save_data("c1")["envelopes"] == 1, 10, "c1 has the envelope")
-        finally:
-            founded.BIN = world.BIN
+class WithoutList(unittest.TestCase):
+    def test_the_backup_of_release_0_4_is_checked(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="enf-backup-")))
+        with tarfile.open(world.TOP / "tests/vectors/released/0.4.tar.xz") as archive:
+            archive.extractall(directory, [member for member in archive if "/kept/data/" in member.name])
+        backup, = directory.glob("*/kept/data")
 
         def check(code):
-            return json.loads(self.w.on("auditor", "node", "backup", "--check", self.shared, "--json", code=code).out)
+            done = world.execute([world.BIN / "enfilade", "node", "backup", "--check", backup, "--json"], {"HOME": str(directory)})
+            self.assertEqual(done.code, code, done.err)
+            return json.loads(done.out)
 
         found = check(0)
-        self.assertEqual(found["secrets"], 1)
-        self.assertIn("cannot be checked for missing files", found["notices"][0])
-        envelope, = self.shared.glob("c1/envelopes/*")
+        self.assertEqual(found["lost"], [])
+        self.assertIn("cannot be checked for missing files", "".join(found["notices"]))
+        envelope, = (path for path in backup.glob("c1/envelopes/*") if "# secret-name: shop/large\n" in path.read_text())
         for way in ("truncated", "one bit"):
             with damaged(envelope, way):
-                self.assertEqual(check(INCOMPLETE)["lost"], ["shop/db"])
+                self.assertEqual(check(INCOMPLETE)["lost"], ["shop/large"])
 
 
 if __name__ == "__main__":

@@ -405,7 +405,7 @@ class Disasters(unittest.TestCase):
 
         case.assert_names(4, "air-gapped.md#replace-the-status-key")
         everything = blocks_of("Replace the status key", "guides/air-gapped")[0]
-        self.net.hand_over(everything.replace("--out", "--level 5 --out"), "status.note")
+        self.net.hand_over(everything, "status.note")
         self.assert_recovered()
         self.net.do("bob", "change list")  # his signer updates the cache only at its next poll
         self.assertNotRegex(self.net["bob"].run("cat .config/enfilade/cache/status.note").out, "revoked-approver|level: 9999|name: none")

@@ -3,7 +3,7 @@ enf_test(setup.five_people PYTHON five_people_test.py TIMEOUT 900 PROPERTIES SKI
 enf_test(setup.main_path PYTHON main_path_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(setup.everyday.healthy PYTHON everyday_test.py ARGS Healthy TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(setup.everyday.one_node PYTHON everyday_test.py ARGS OneNode TIMEOUT 400 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(setup.first_years PYTHON first_years_test.py TIMEOUT 2400 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(setup.first_years PYTHON first_years_test.py UNSANITIZED TIMEOUT 2400 PROPERTIES SKIP_RETURN_CODE 77)
 foreach(drill everyday_changes dead_node restored_server revocation_in_a_partition two_operators kill_during_apply lost_signer removed_signer a_year)
   enf_test(setup.drills.${drill} PYTHON drills_test.py ARGS Drills.test_${drill} TIMEOUT 1800 ENV ENFILADE_LONG=${LONG}
            PROPERTIES SKIP_RETURN_CODE 77)
@@ -17,7 +17,7 @@ endforeach()
 foreach(fault dead full ahead behind)
   enf_test(setup.outages.${fault} PYTHON outages_test.py ARGS Outages.test_${fault} TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-foreach(drill running switched_off made_by_release_0_6)
+foreach(drill running switched_off)
   enf_test(setup.decades.${drill} PYTHON decades_test.py ARGS Decades.test_${drill} TIMEOUT 1800 ENV ENFILADE_LONG=${LONG}
            PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()

@@ -3,14 +3,10 @@
 """Each drill builds its own network, so run one at a time: `decades_test.py Decades.test_running`."""
 import json
 import os
-import re
-import shutil
 import unittest
 
 import machines
-import releases
 import setup_page
-import world
 from finding_names import findings_named
 from setup_page import NAME, VALUE
 from world import Late, until
@@ -18,34 +14,21 @@ from world import Late, until
 DAY_S = 86400
 YEAR_S = 366 * DAY_S
 HSM_NODES = ("n1", "n2", "n3", "n4")
-JUMPS_YEARS = (1,) * 30 if os.environ.get("ENFILADE_LONG") == "ON" else (2, 9, 19)  # each passes a date of release 0.6
-OLD = "/usr/local/old"
-STEPS = "Remove the dates that nobody chose"
-
-
-def network_of_release_0_6():
-    """That release's programs follow its own setup.md."""
-    with setup_page.programs_of("0.6"):
-        return setup_page.Network(setup_page.page_of("0.6"))
+JUMPS_YEARS = (1,) * 30 if os.environ.get("ENFILADE_LONG") == "ON" else (2, 9, 19)
 
 
 class Decades(unittest.TestCase):
-    def start(self, net):
-        """Gives web-1 the program of release 0.6 too, with a state of its own."""
-        self.net = net
-        (net.programs / "old").mkdir()
-        shutil.copy(releases.programs("0.6") / "enfilade", net.programs / "old")
-        net["web-1"].run(r"sed -E 's|^state: .*|state: /var/lib/old-state|' /etc/enfilade/client.yaml >/etc/enfilade/old.yaml; "
-                         "grep -q old-state /etc/enfilade/old.yaml")
-        self.assertIn("0.6", net["web-1"].run(f"{OLD}/enfilade --version").out)
-        self.assert_opens()
+    def setUp(self):
+        self.net = setup_page.Network()
 
-    def assert_opens(self, lines=(f"enfilade secret get {NAME}", f"{OLD}/enfilade secret get {NAME} --config /etc/enfilade/old.yaml")):
-        for line in lines:
-            try:
-                until(lambda command=line: self.net["web-1"].run(command, code=None, seconds=60).out == VALUE, 60, line)
-            except Late:
-                self.fail(f"year {self.net.ahead_s // YEAR_S}: {line}: {self.net['web-1'].run(line, code=None, seconds=60).err}")
+    def assert_opens(self):
+        def get():
+            return self.net["web-1"].run(f"enfilade secret get {NAME}", code=None, seconds=60)
+
+        try:
+            until(lambda: get().out == VALUE, 60, "the secret opens")
+        except Late:
+            self.fail(f"year {self.net.ahead_s // YEAR_S}: {get().err}")
 
     def abandon(self):
         self.net["c1"].power_off()
@@ -67,14 +50,12 @@ class Decades(unittest.TestCase):
         self.assertEqual(findings_named(status, "*-date-unchosen"), [])
 
     def test_running(self):
-        self.start(setup_page.Network())
         self.abandon()
         self.run_for_30_years()
         self.assert_status_is_true()
 
     def test_switched_off(self):
-        net = setup_page.Network()
-        self.start(net)
+        net = self.net
         self.abandon()
         for name in (*HSM_NODES, "web-1"):
             net[name].power_off()
@@ -87,45 +68,6 @@ class Decades(unittest.TestCase):
             job.wait(seconds=120)
         self.assert_opens()
         self.assert_status_is_true()
-
-    def admit(self, *names):
-        """Puts the lines that these hosts have printed last into network.yaml, and has the change signed."""
-        net = self.net
-        text = net.described
-        for name, kind in names:
-            text, count = re.subn(rf"(?m)^.*name: {name}, {kind}: .*$", net.rows[name, kind], text)
-            text = text if count else text.replace("holders:\n", f"holders:\n{net.rows[name, kind]}\n", 1)
-        net.write(text)
-        net.do("c1", "plan network.yaml")
-        net.sign("alice", "bob")
-
-    def test_made_by_release_0_6(self):
-        net = network_of_release_0_6()
-        self.start(net)
-        setup_page.replace_programs(net.programs, world.BIN)
-        for name in ("c1", *HSM_NODES):
-            net[name].run("enfilade node stop; enfilade node start", seconds=90)
-        net.await_agreement("alice")
-        net["web-1"].run("cp -a /var/lib/old-state /var/lib/image-state; "
-                         "sed s/old-state/image-state/ /etc/enfilade/old.yaml >/etc/enfilade/image.yaml")
-
-        renewal, rotation = setup_page.blocks_of(STEPS, "reference/earlier-releases")
-        net.follow_block(renewal.replace("CHANGE\n", "CHANGE\n# on frank\n").replace("carol", "bob, frank"))  # in 0.6's setup, Frank is the owner
-        net.invitation = net.do("alice", "invite").out.strip()
-        join, = (line for name, line in setup_page.steps() if name == "n2" and " node join " in line)
-        net.notice(net["n2"].run(join.replace("INVITATION", net.invitation), seconds=90))
-        self.admit(("n2", "key"))
-        for name in (*HSM_NODES, "c1"):
-            net.follow_block(rotation, cast={"n1": name})
-            self.admit((name, "fingerprint"))
-            until(lambda: all(node["state"] == "serving" for node in json.loads(net.do("alice", "network status --json", code=None).out)["nodes"]),
-                  60, f"{name} serves again")
-        self.assert_opens()
-
-        self.abandon()
-        self.run_for_30_years()
-        self.assert_status_is_true()
-        self.assert_opens([f"enfilade secret get {NAME} --config /etc/enfilade/image.yaml"])  # it knows none of the new identities
 
 
 if __name__ == "__main__":

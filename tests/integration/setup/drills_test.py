@@ -19,8 +19,7 @@ NODES = tuple(setup_page.ADDRESSES)
 
 class Drills(unittest.TestCase):
     def setUp(self):
-        keeps_file = self.id().endswith("test_dead_node")
-        self.net = setup_page.Network(setup_page.page_of("0.6") if keeps_file else setup_page.PAGE)
+        self.net = setup_page.Network()
 
     def statuses(self):
         """{node: the version of its status}, for the nodes that Carol reaches."""
@@ -90,13 +89,13 @@ class Drills(unittest.TestCase):
             until(lambda: sorted(self.statuses()) == ["c1", "n1", "n2", "n4", "n5"], 60, "n3 has left")
 
     def test_dead_node(self):
-        """Today's programs have followed the setup page of release 0.6, and c1 still has its file."""
+        self.net.do("c1", "plan --export network.yaml")
         with Opening(self.net):
             plan = self.plan_replacement().out
             self.assertIn("enfilade repair", plan, "the plan says how the secret gets its member back")
             self.net.sign("bob", "carol")
             self.check_replacement()
-            until(lambda: "tolerates 1" in self.net.do("frank", "secret put shop/db", stdin=VALUE.encode()).out, 10, "the secret has spares again")
+            until(lambda: "tolerates 1" in self.net.do("carol", "secret put shop/db", stdin=VALUE.encode()).out, 10, "the secret has spares again")
 
     def test_restored_server(self):
         self.second_workload()

@@ -17,7 +17,7 @@ from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import until
 
 UNCHECKED = r"apt-get|--json|--proof|--table|\.html"  # proofs, tables of visits and the audit's page and notes use the further guides' terms
-FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts for earlier releases read these
+FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts read these
 
 
 @story

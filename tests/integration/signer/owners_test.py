@@ -35,11 +35,9 @@ def colliding_ids(id_, parts=PARTS_MAX):
 
 
 class Case(unittest.TestCase):
-    level = None
-
     @classmethod
     def setUpClass(cls):
-        cls.net = signers.Net("owners", devices=("web-1", "left", "right"), level=cls.level)
+        cls.net = signers.Net("owners", devices=("web-1", "left", "right"))
         cls.w, cls.person = cls.net.w, cls.net.connected.person
         cls.addClassCleanup(cls.w.close)
         cls.net.first.start()
@@ -112,7 +110,7 @@ class Quotas(Case):
 
         def report():
             return json.loads(self.person("inventory").run("change", "show", change.id, "--json").out)["report"]
-        for node in self.w.entries:  # as nodes of release 0.3 would have stored it
+        for node in self.w.entries:  # as the stores of release 0.3 may have it
             self.assertEqual(self.put(self.line(node, "status"), topic, b"cancel it", author=public(logins.key_of(self.w, GREEDY))), "ok")
         self.assertEqual(report(), "")
         self.net.put(topic, "it failed", "status")
@@ -179,8 +177,7 @@ class Quotas(Case):
 
 
 class Removals(Case):
-    """Only at level 3 does `secret rm` go through the signer service."""
-    level = 3
+    """A stored status of release 0.3 has the withdrawals that owners asked for, under ids that they could choose."""
 
     @classmethod
     def setUpClass(cls):
@@ -195,11 +192,11 @@ class Removals(Case):
         return self.id_of(role, name)
 
     def remove(self, role, name):
-        self.person(role).run("secret", "rm", name, "--yes", "--timeout", "30s")
+        self.person(role).run("secret", "rm", name, "--yes")
         self.assertNotIn(name, self.person(role).run("secret", "list").out)
 
     def publish_rows(self, rows, count):
-        """Publishes the status that these withdrawals, (id, owner), would have led to. Its text is full, and it has `count` parts."""
+        """Publishes a status with these withdrawals, (id, owner). Its text is full, and it has `count` parts."""
         texts = [f"enfilade: part/v1\nrevoked: {number}/{count}\n" for number in range(count)]
         for id_, owner in sorted(rows):
             texts[part_of(id_, count)] += f"envelope {id_} {owner} 2\n"
@@ -212,22 +209,12 @@ class Removals(Case):
                 self.assertEqual(self.line(node, "status").publish(many_devices.sign(self.w, "status", text), index, *texts)[0], "ok")
 
     def test_chosen_names_block_no_removal_and_no_revocation(self):
-        """One part is full, and the others are as full as they could become under release 0.3. Making 4,096 ids collide that closely takes
-        too long, so those rows have one id and many owners."""
+        """Making 4,096 ids collide that closely takes too long, so the rows of the fullest parts have one id and many owners."""
         taken = {part_of(device, 64) for device in ("left", "right")}
-        names = {}
-        for number in itertools.count():
-            role, name = (OTHER, f"shop/{number}") if len(names) < 2 else (GREEDY, f"db/{number}")
-            if part_of(self.id_of(role, name), 64) not in taken:
-                names[name] = self.stored(role, name)
-                taken.add(part_of(names[name], 64))
-            if len(names) == 4:
-                break
-        crowded, spared, chosen, huge = names
+        crowded = next(name for name in (f"shop/{number}" for number in itertools.count()) if part_of(self.id_of(OTHER, name), 64) not in taken)
         owners = [os.urandom(32).hex() for _ in range(PART_ROWS_MAX)]
         rows = [(id_, self.greedy) for id_ in itertools.islice(colliding_ids("right", 64), PART_ROWS_MAX)]
-        rows += [(id_, self.greedy) for id_ in itertools.islice(colliding_ids(names[chosen]), 128)]
-        rows += [(id_, owner) for id_ in (names[crowded], next(colliding_ids("left"))) for owner in owners]
+        rows += [(id_, owner) for id_ in (self.stored(OTHER, crowded), next(colliding_ids("left"))) for owner in owners]
         self.publish_rows(rows, 64)
 
         with self.subTest("revocations"):
@@ -236,14 +223,6 @@ class Removals(Case):
                 self.assertIn("revoked", self.w.run("open", "unlock", config=self.config_of(device), code=3).err)
         with self.subTest("a removal in a full part"):
             self.remove(OTHER, crowded)
-        with self.subTest("the owner that chooses its names is refused"):
-            topic = self.net.withdraw(names[chosen], 2)
-            until(lambda: f"{topic}/refused" in self.net.items(topic), 30, "the signer refuses")
-            self.assertIn("one part of the status", self.net.items(topic)[f"{topic}/refused"])
-        with self.subTest("a number that no part can hold"):
-            self.net.withdraw(names[huge], 2 ** 63 - 1)
-            self.remove(OTHER, spared)
-            self.net.everywhere("status", lambda status: str(2 ** 63 - 1) in status)
 
     def config_of(self, device):
         self.w.config(device).write_text(self.w.config().read_text().replace("web-1", device).replace("state: state", f"state: {device}"))

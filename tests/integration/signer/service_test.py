@@ -1,7 +1,6 @@
 #!/usr/bin/python3
-# service_test: what one signer service does for a network: renewals, changes, withdrawals, merges and copies of items.
+# service_test: what one signer service does for a network: renewals, changes, merges and copies of items.
 import datetime
-import os
 import re
 import time
 import unittest
@@ -10,7 +9,6 @@ import many_devices
 import signers
 import testnet
 import wording
-import world
 from signers import field
 from story import story
 from world import until
@@ -22,7 +20,7 @@ class Service(unittest.TestCase):
     def setUpClass(cls):
         cls.net = net = signers.Net("signer", devices=("web-1", "left", "right", "third"))
         cls.addClassCleanup(net.w.close)
-        cls.host, cls.id = net.first, net.w.secrets["unlock"].id
+        cls.host = net.first
         net.age_roster()
         cls.host.start()
 
@@ -48,34 +46,12 @@ class Service(unittest.TestCase):
         net = self.net
         change = net.change([net.next_text("roster"), "revoke-device: third"]).post().sign("roster")
         cancelled = net.change([net.next_text("inventory")]).post().cancel().sign()
-        topic = net.withdraw(os.urandom(16).hex(), 2)  # its answer shows that the service has seen the changes
-        until(lambda: f"{topic}/refused" in net.items(topic), 10, "the service has polled")
+        net.put("request/marker", "its copy shows that the service has seen the changes", "owner-dba", nodes=["n1", "c1"])
+        until(lambda: net.items("request/marker", "n2"), 10, "the service has polled")
         self.assertFalse(change.is_in(net.held("status")))
         change.sign("inventory").wait()
         self.assertIn("third", net.held("status"))
         self.assertFalse(cancelled.is_in(net.held("status")))
-
-    def step_c_an_owner_withdraws_only_its_own_stored_secrets(self):
-        net, before = self.net, self.version()
-        forged = net.withdraw(self.id, 9, signed_by="owner-shop", sent_by="owner-shop")
-        foreign = net.withdraw(self.id, 8, owner="owner-shop")
-        until(lambda: list(net.items(forged)) == [f"{foreign}/refused"], 10, "both requests are gone")
-        self.assertIn("no version of this secret", net.items(foreign)[f"{foreign}/refused"])
-        self.assertEqual(self.version(), before)
-        self.assertEqual(net.w.run("open", "unlock", config="client").out, testnet.SECRET)
-
-    def step_d_a_withdrawal_is_entered_without_delay(self):
-        """A signer that missed the request would find it only in its next idle round, after a minute."""
-        net = self.net
-        topic = net.withdraw(self.id, 2)
-        world.within(lambda: "least_generation: 2" in net.held("status"), 30, "the status has the withdrawal")
-        net.everywhere("status", lambda status: "least_generation: 2" in status)
-        self.assertNotEqual(net.w.run("open", "unlock", config="client", code=None).code, 0)
-        before = self.version()
-        net.withdraw(self.id, 1)
-        net.withdraw(self.id, 2)
-        until(lambda: not net.items(topic), 10, "repeated requests are deleted")
-        self.assertEqual(self.version(), before)
 
     def step_e_diverging_statuses_are_merged(self):
         net, text = self.net, many_devices.next_version_text(self.net.held("status"))
@@ -100,7 +76,7 @@ class Service(unittest.TestCase):
         net.put("request/deleted", "only a minority has it", nodes=["n1"])
         net.put("request/missed", "a majority has it", "owner-dba", nodes=["n1", "c1"])
         until(lambda: net.items("request/missed", "n2"), 10, "n2 has the item")
-        self.assertEqual(list(net.items("request/", "n2")), ["request/missed"])
+        self.assertEqual(list(net.items("request/", "n2")), ["request/marker", "request/missed"])
 
     def step_g_the_status_is_renewed_before_it_expires(self):
         before = self.version()

@@ -1,4 +1,4 @@
-# signers: hosts with status keys, and changes and withdrawals that are written without the product.
+# signers: hosts with status keys, and changes that are written without the product.
 import hashlib
 import itertools
 import re
@@ -154,17 +154,6 @@ class Net:
         """The roster has 30 days left. This makes them the last of 430, so that its renewal is due."""
         issued = time.strftime("issued: %FT%TZ", time.gmtime(time.time() - 400 * testnet.DAY))
         self.apply_by_hand(self.first, [re.sub(r"issued: \S+", issued, self.next_text("roster"))])
-
-    # ---- withdrawals
-
-    def withdraw(self, id_, least, owner="owner-dba", signed_by=None, sent_by=None):
-        """Returns the topic."""
-        key = public(logins.key_of(self.w, owner)).hex()
-        text = f"enfilade: withdrawal/v1\nnetwork: {self.w.domain}\nowner: {key}\nenvelope: {id_}\nleast_generation: {least}\n"
-        note = testnet.signer(self.w.key_file(signed_by or owner), "owner")(text)
-        topic = f"withdraw/{public(logins.key_of(self.w, sent_by or owner)).hex()}/{id_}"
-        self.put(topic, note, sent_by or owner)
-        return topic
 
 
 class Change:

@@ -1,6 +1,10 @@
 enf_test(sites.links PYTHON links_test.py ARGS Links.test_missing TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(sites.links.signer PYTHON links_test.py ARGS Links.test_signer_cut_off TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-foreach(count RANGE 4 7)
+set(counts 4 7)
+if(LONG)
+  list(APPEND counts 5 6)
+endif()
+foreach(count ${counts})
   enf_test(sites.links.random.${count} PYTHON links_test.py ARGS Links.test_random ENV ENFILADE_NODES=${count} TIMEOUT 1800
            PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()

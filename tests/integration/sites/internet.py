@@ -1,20 +1,14 @@
 # internet: puts name servers, NAT and firewalls between the machines of a setup_page.Network.
 """All of it lives in the test's own namespaces. The servers run in the test's process, at addresses of the machines' bridge."""
-import contextlib
 import json
-import os
 import re
-import shutil
 import socket
 import struct
 import subprocess
 import threading
-from unittest import mock
 
 import machines
-import releases
 import setup_page
-import world
 from world import until
 
 WORKING, SILENT, FAILING = "10.0.0.2", "10.0.0.3", "10.0.0.4"  # the name servers
@@ -27,19 +21,6 @@ add chain ip site firewall { type filter hook output priority 0; }
 
 def in_background(function, *arguments):
     threading.Thread(target=function, args=arguments, daemon=True).start()
-
-
-def programs():
-    """ENFILADE_RELEASE=0.8 runs a test with that release's programs, and the library that its bridge loads, to see it fail."""
-    release = os.environ.get("ENFILADE_RELEASE")
-    if not release:
-        return contextlib.nullcontext()
-
-    def install(prefix, destination):
-        world.install(prefix, destination)
-        setup_page.replace_programs(destination / "usr/local", releases.programs(release))
-        shutil.copy(releases.programs(release).parent / "orchestrator/libenfilade.so.0", next(destination.rglob("libenfilade.so.0")))
-    return mock.patch.object(machines, "install", install)
 
 
 def with_names(page):
@@ -100,8 +81,7 @@ class Network(setup_page.Network):
 
     def __init__(self, page=setup_page.PAGE, has_nat=False, name_servers=(WORKING,), blocked=()):
         self.has_nat, self.name_servers, self.blocked, self.servers = has_nat, name_servers, blocked, {}
-        with programs():
-            super().__init__(page)
+        super().__init__(page)
 
     def address_of(self, name):
         return f"{PUBLIC}.{self[name].number}" if self.has_nat else self[name].address

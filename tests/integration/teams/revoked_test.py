@@ -6,7 +6,6 @@ import unittest
 
 import many_devices
 import testnet
-import wording
 from finding_names import findings_named
 from story import story
 from team_nodes import TeamNodes
@@ -166,15 +165,6 @@ class Revoked(unittest.TestCase):
         w.settle()
         w.put("ci", "shop/new", "after the lift")
         self.assertEqual(w.get("shop/new"), "after the lift")
-
-
-class Level(unittest.TestCase):
-    def test_a_network_of_level_5_refuses(self):
-        rules = testnet.stages(testnet.stage("gate"))
-        with testnet.Network("revoked-level", nodes=1, mirrors=False, level=5, sealed_to=["gate:1:n1"], rules=rules) as w:
-            done = w.enfilade("document", "status", "--network", w.net, "--revoke-member", "owner", config=None)
-            self.assertNotEqual(done.code, 0)
-            self.assertIn(f"{wording.NEEDS_LEVEL} 6, but the network is at level 5", done.err)
 
 
 if __name__ == "__main__":

@@ -1,17 +1,14 @@
 #!/usr/bin/python3
-# advice_test: people who only follow `network status` get out of the outages that the TPM check can cause.
-import shutil
+# advice_test: people who only follow `network status` get out of an outage that the TPM check can cause.
 import unittest
 
 import machines
-import releases
 import setup_page
 import shutdown
 import tpm_checks
 from follower import Follower, cures
 from setup_page import NAME
 from tpm_checks import DIRECTORY, NODES
-from world import BIN
 
 
 class Advice(unittest.TestCase):
@@ -33,16 +30,6 @@ class Advice(unittest.TestCase):
         for node in NODES:
             self.net[node].run(f"truncate --size 100 {DIRECTORY}/list")
         self.assert_gets_out("tpm-check reset")
-
-    def test_old_nodes_beside_new_tokends(self):
-        """The packages have been upgraded, and only the tokends have been restarted."""
-        node_program = self.net.programs / "sbin/enfilade-node"
-        node_program.unlink()
-        shutil.copy(releases.programs("0.9") / "enfilade-node", node_program)
-        for node in NODES:
-            self.net[node].run("enfilade node stop; enfilade node start", code=None, seconds=120)
-        setup_page.replace_programs(self.net.programs, BIN)
-        self.assert_gets_out(r"\bn[1-4]\b.*(TPM check(?! of its tokend)|refuses)")
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ from follower import Follower, cures
 from status_keys import DAY_S
 from story import story
 from tpm_checks import DIRECTORY, MARKER, NODES
-from world import BIN, until
+from world import until
 
 
 class Case(unittest.TestCase):
@@ -220,19 +220,17 @@ class Reported(Case):
 
 @story
 class Upgraded(Case):
+    """A host that was set up before release 0.10 has neither the marker nor a list."""
+
     @classmethod
     def setUpClass(cls):
-        with setup_page.programs_of("0.9"):
-            cls.net = setup_page.Network(setup_page.page_of("0.9"))
+        cls.net = setup_page.Network()
         cls.addClassCleanup(cls.net.close)
 
-    def install(self, programs):
-        setup_page.replace_programs(self.net.programs, programs)
-        with setup_page.Opening(self.net):
-            renewing.restart(self.net, *NODES)
-
-    def step_1_an_upgraded_host_only_counts(self):
-        self.install(BIN)
+    def step_1_such_a_host_only_counts(self):
+        for node in NODES:
+            self.net[node].run(f"enfilade node stop; rm -r {MARKER} {DIRECTORY}; enfilade node start", seconds=120)
+            renewing.await_node(self.net, node)
         self.assertEqual(self.modes(), {False})
         tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
         self.net.add_second_workload()
@@ -242,13 +240,6 @@ class Upgraded(Case):
     def step_2_it_is_switched_on_while_workloads_open(self):
         with setup_page.Opening(self.net):
             tpm_checks.switch(self.net, "on")
-        self.assertEqual((self.modes(), self.disagreements()), ({True}, 0))
-
-    def step_3_back_to_0_9_and_forward_again(self):
-        self.install(setup_page.releases.programs("0.9"))
-        self.net.do("c1", "revoke web-2")
-        self.install(BIN)
-        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
         self.assertEqual((self.modes(), self.disagreements()), ({True}, 0))
 
 

@@ -98,6 +98,9 @@ S
 
 run n1 'enfilade node rotate identity'
 admit_again n1 alice
+on n1 <<<'enfilade node rotate pin'
+run n1 'enfilade node rotate mirror'
+admit_again n1 alice
 
 on n2 <<'S'
 enfilade node backup backup
@@ -136,5 +139,18 @@ eventually runs enfilade-node enfilade-node
 eventually runs enfilade-signer enfilade-admin
 S
 enforces_tpm_check n1 n2 n3 # after a rotation, a restore and a reboot
+
+# A purge keeps the node's keys and data, with which it serves again.
+on n4 <<'S'
+apt-get remove enfilade-node
+test "$(systemctl is-active enfilade-{node,tokend} | sort -u)" = inactive
+find /etc/enfilade /var/lib/enfilade-* -type f -exec sha256sum {} + >sums
+apt-get purge enfilade-node enfilade | tee said
+test "$(grep -c '^enfilade-node: kept /' said)" = 3
+sha256sum --quiet -c sums
+apt-get install ./enfilade{,-node}_*.deb
+systemctl enable --now enfilade-tokend enfilade-node
+eventually enfilade audit verify --config /etc/enfilade/operator.yaml
+S
 power_off n4
 opens

@@ -1,39 +1,8 @@
 # shellcheck shell=bash disable=SC2154,SC2016
-# signer: a signer that runs as root gets its own user in an upgrade, and keeps working through what operators do afterwards.
+# signer: the signer keeps working under its own user through what operators do.
 
 # shellcheck source=tests/integration/packages/setup_page.sh
 . "$top/tests/integration/packages/setup_page.sh"
-
-# Replaces the host's package files with ones that have the signer's unit and the users of release 0.5. Today's go into /root/new.
-make_earlier_packages() { # HOST
-    local file
-    for file in enfilade-signer.service enfilade.conf; do
-        git -c "safe.directory=$top" -C "$top" show "$(commit_of 0.5):deploy/systemd/$file" >"$work/transfer/$file"
-    done
-    on "$1" <<'S'
-mkdir new
-for deb in enfilade{,-node}_*.deb; do
-    dpkg-deb -R "$deb" earlier
-    mv "$deb" new/
-    sed -Ei '/^(Version|Depends):/s/[0-9.]+\+deb/0.5.0+deb/' earlier/DEBIAN/control
-    find earlier -name enfilade-signer.service -exec cp /srv/transfer/enfilade-signer.service {} ';'
-    find earlier -path '*/sysusers.d/enfilade.conf' -exec cp /srv/transfer/enfilade.conf {} ';'
-    dpkg-deb -Znone -b earlier "$deb"
-    rm -r earlier
-done
-S
-}
-
-upgrade() { # HOST
-    { echo 'cd new'; blocks upgrading 'Upgrade the nodes'; } | on "$1" | tee "$work/upgraded"
-}
-
-downgrade() { # HOST
-    on "$1" <<'S'
-apt-get install --allow-downgrades ./enfilade{,-node}_*.deb
-systemctl restart enfilade-signer
-S
-}
 
 signer_runs_as() { # HOST USER
     signer_is_active "$1"
@@ -48,26 +17,13 @@ change_network() { # SED-SCRIPT
     run carol 'enfilade change sign CHANGE'
 }
 
-make_earlier_packages c1
 follow_page
 opens
 on n2 <<<'systemctl disable --now enfilade-signer' # so that c1 gets the lease back after each restart
 
-# The upgrade needs no edit, and keeps a drop-in, the cached documents and a halt.
 shorten_status c1
-signer_runs_as c1 root
-on c1 <<'S'
-test -z "$(getent passwd enfilade-signer)"
-enfilade halt network
-echo kept >/var/cache/enfilade/.mark
-S
-upgrade c1
 signer_is_confined c1
 signer_renews c1
-on c1 <<<'grep -x kept /var/cache/enfilade-signer/.mark'
-is_refused
-lift --lift-halt network
-root_can_stop_releases c1
 
 # Root's commands ignore the signer's cache, a start writes nothing through the links in it, and it can be deleted.
 on c1 <<'S'
@@ -107,22 +63,9 @@ on c1 <<<'mv new.pem /etc/enfilade/keys/status.pem && systemctl restart enfilade
 on c2 <<<'systemctl stop enfilade-signer'
 signer_renews c1
 
-# An upgrade leaves a signer as it was if its user might not be able to use the key.
+# The status key moves into a token.
 drop_ins=/etc/systemd/system/enfilade-signer.service.d
-stays_root() { # REASON
-    upgrade c1
-    grep "does not get a user of its own, because.*$1" "$work/upgraded"
-    signer_runs_as c1 root
-    on c1 <<<"rm $drop_ins/00-as-before.conf"
-}
-on c1 <<<"cp -p /etc/enfilade/keys/{status,other}.pem && sed -i s/status.pem/other.pem/ $drop_ins/override.conf"
-downgrade c1
-stays_root drop-in
-on c1 <<<"rm /etc/enfilade/keys/other.pem && sed -i s/other.pem/status.pem/ $drop_ins/override.conf && chmod 600 /etc/enfilade/operator.yaml"
-downgrade c1
-stays_root operator.yaml
 on c1 <<'S'
-chmod 644 /etc/enfilade/operator.yaml
 cp -p /etc/enfilade/keys/status.pem new.pem
 umask 077
 mkdir /srv/tokens
@@ -136,8 +79,6 @@ echo 'pkcs11:token=status;object=status?module-path=/usr/lib/softhsm/libsofthsm2
 printf '[Service]\nEnvironment=SOFTHSM2_CONF=/srv/softhsm2.conf\nReadWritePaths=/srv/tokens\n' \
     >/etc/systemd/system/enfilade-signer.service.d/token.conf
 S
-downgrade c1
-stays_root token
 
 # With the PIN file as a credential, and access to the token, it runs as its own user.
 on c1 <<S
@@ -179,9 +120,8 @@ give_lease_to_c1
 signer_is_confined c1
 signer_renews c1
 
-# A purge removes both caches and the upgrade's drop-in, and keeps the key and the operator's drop-in.
+# A purge removes both caches, and keeps the key and the operator's drop-in.
 on c1 <<S
-touch $drop_ins/00-as-before.conf
 apt-get purge enfilade-node
 test -z "\$(find /var/cache -name 'enfilade*')"
 test "\$(ls $drop_ins)" = override.conf
