@@ -19,6 +19,13 @@ uint64_t clock_monotonic_ms(const struct clock *c);
  * such as those of uv_now. */
 uint64_t clock_system_now_ms(void);
 uint64_t clock_system_monotonic_ms(void);
+/* For a loop that polls. Returns false at once if clock_system_monotonic_ms has reached until_ms. Otherwise it sleeps
+ * for pause_ms, or until a signal is handled, and returns true.
+ *
+ *     while (!is_ready(x))
+ *         if (!clock_pause_before(until_ms, POLL_MS))
+ *             return err_set(err, ERR_DEADLINE, …); */
+MUST_CHECK bool clock_pause_before(uint64_t until_ms, unsigned pause_ms);
 
 #define CLOCK_SKEW_MS 120000u /* how far two honest clocks may differ: of nodes, workloads and signers */
 

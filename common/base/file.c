@@ -4,6 +4,7 @@
 #include "common/base/yaml.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,34 +107,13 @@ int file_sync_folder(const char *path, struct err *err)
                              : err_set(err, ERR_IO, "%s: its directory cannot be synced: %s", path, strerror(errno));
 }
 
-/* Like mkostemp, whose descriptor ThreadSanitizer does not see, so that it reports a race with the number's last use.
- */
-static int create_temporary(char *path)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    uint8_t drawn[sizeof("XXXXXX") - 1];
-    char *suffix = path + strlen(path) - sizeof(drawn);
-
-    for (unsigned attempt = 0; attempt < 100; attempt++) {
-        if (getentropy(drawn, sizeof(drawn)) != 0)
-            return -1;
-        for (size_t i = 0; i < sizeof(drawn); i++)
-            suffix[i] = letters[drawn[i] % (sizeof(letters) - 1)];
-
-        const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd >= 0 || errno != EEXIST)
-            return fd;
-    }
-    return -1;
-}
-
 static int replace(const char *path, struct bytes data, unsigned mode, struct err *err)
 {
     char temporary[4096];
     int n = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     if (n < 0 || (size_t)n >= sizeof(temporary))
         return err_set(err, ERR_TOO_LONG, "%s: the path is too long", path);
-    int fd = create_temporary(temporary);
+    int fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0)
         return file_fault(path, errno, "written", err);
     bool ok = fchmod(fd, (mode_t)mode) == 0 && io_write_all(fd, data) == 0 && fsync(fd) == 0;
@@ -200,6 +180,34 @@ int file_make_folder(const char *path, unsigned mode, struct err *err)
     if (error == EEXIST && stat(path, &st) == 0 && S_ISDIR(st.st_mode))
         return 0;
     return file_fault(path, error == EEXIST ? ENOTDIR : error, "created", err);
+}
+
+void file_remove_tree(const char *path)
+{
+    char top[PATH_MAX];
+    if (snprintf(top, sizeof(top), "%s", path) >= (int)sizeof(top))
+        return;
+    FTS *tree = fts_open((char *[]){top, NULL}, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, NULL);
+    if (tree == NULL)
+        return;
+
+    const bool is_root = geteuid() == 0;
+    dev_t device = 0;
+    for (const FTSENT *e; (e = fts_read(tree)) != NULL;) {
+        if (e->fts_info != FTS_D) {
+            (void)remove(e->fts_path);
+            continue;
+        }
+
+        if (e->fts_level == FTS_ROOTLEVEL)
+            device = e->fts_statp->st_dev;
+
+        /* Only root can empty a directory that is closed to its owner. */
+        const bool is_closed = (e->fts_statp->st_mode & S_IRWXU) != S_IRWXU;
+        if (is_closed && !is_root && e->fts_statp->st_dev == device)
+            (void)chmod(e->fts_path, S_IRWXU);
+    }
+    (void)fts_close(tree);
 }
 
 /* ---- private keys */

@@ -21,6 +21,9 @@ MUST_CHECK int file_write_private(const char *path, struct bytes text, struct er
 MUST_CHECK int file_join(const char *directory, const char *name, char *ret_path, size_t size, struct err *err);
 /* Makes the folder, unless it is there. ERR_CONFIG, ERR_IO as file_fault says. */
 MUST_CHECK int file_make_folder(const char *path, unsigned mode, struct err *err);
+/* Removes a file, or a directory with all that it contains, as far as it can. It follows no symbolic link, and does not
+ * enter another file system. */
+void file_remove_tree(const char *path);
 /* What errno means when `path` cannot be `doing` ("read", "written", …): ERR_CONFIG for what the user can mend (a path
  * that leads nowhere, a folder, a mode), with the remedy; else ERR_IO. Returns the code. */
 int file_fault(const char *path, int error, const char *doing, struct err *err);

@@ -1,4 +1,4 @@
-/* normalize: converts text, however an editor saved it, to plain UTF-8, and identifies confusing characters.
+/* normalize: reads text in UTF-8, as editors on Unix and Windows save it, and identifies confusing characters.
  *
  * Normalized text is UTF-8 without a byte-order mark, with '\n' line endings and without trailing spaces. Use this
  * module for what a local user wrote: configuration, keys, and text that is about to be signed. Text that someone else
@@ -11,15 +11,15 @@
 
 /* Flags that report what was changed. */
 #define NORMALIZE_BOM 1u            /* a UTF-8 byte-order mark was removed */
-#define NORMALIZE_UTF16 2u          /* the text was UTF-16 with a byte-order mark */
-#define NORMALIZE_CR 4u             /* the text had Windows or classic Mac line endings */
-#define NORMALIZE_TRAILING_SPACE 8u /* lines ended with spaces or tabs */
+#define NORMALIZE_CR 2u             /* the text had Windows line endings */
+#define NORMALIZE_TRAILING_SPACE 4u /* lines ended with spaces or tabs */
 
-/* Initialises ret_text. The caller calls buf_done on it, also after an error. ret_changes may be NULL. Bytes that are
- * not valid UTF-8 are passed through for the parser to reject. Returns ERR_FORMAT for UTF-32, for UTF-16 that is
- * truncated or has no byte-order mark, and for binary data. Also returns ERR_NOMEM. */
+/* Accepts UTF-8, with or without a byte-order mark, and with Unix or Windows line endings. Everything else is
+ * ERR_FORMAT, with a message that names the line and says to save the file as UTF-8. Also returns ERR_NOMEM.
+ * Initialises ret_text. The caller calls buf_done on it, also after an error. ret_changes may be NULL. */
 MUST_CHECK int normalize_text(struct bytes typed, struct buf *ret_text, unsigned *ret_changes, struct err *err);
-/* Like normalize_text, but the text stays in locked memory. */
+/* The same for a key file, which stays in locked memory. It refuses only a NUL, because a stored key may have a comment
+ * in any encoding. */
 MUST_CHECK int normalize_secret(const struct secret *typed, struct secret **ret_text, struct err *err);
 
 /* The classes of characters. They decide where a character is allowed. */

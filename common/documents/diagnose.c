@@ -16,7 +16,6 @@ static const struct {
     const char *description;
 } change_names[] = {
     {NORMALIZE_BOM, "a byte-order mark"},
-    {NORMALIZE_UTF16, "UTF-16"},
     {NORMALIZE_CR, "Windows line ends"},
     {NORMALIZE_TRAILING_SPACE, "blanks at line ends"},
 };

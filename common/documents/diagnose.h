@@ -7,7 +7,7 @@
 #define DIAGNOSE_CHANGES_MAX 200 /* bytes, with the NUL */
 /* The changes that show that an editor has saved the file again. Trailing blanks do not, because they may be the
  * author's. */
-#define DIAGNOSE_EDITOR_CHANGES (NORMALIZE_BOM | NORMALIZE_UTF16 | NORMALIZE_CR)
+#define DIAGNOSE_EDITOR_CHANGES (NORMALIZE_BOM | NORMALIZE_CR)
 
 /* Puts the explanation into err. Returns ERR_INTEGRITY for a signed note that an editor changed, and ERR_CONFIG for
  * anything else. */

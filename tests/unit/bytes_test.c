@@ -6,7 +6,9 @@
 
 #include <cmocka.h>
 
+#include "common/base/base64url.h"
 #include "common/base/bytes.h"
+#include <ctype.h>
 #include <string.h>
 
 static const uint8_t counted[8] = {1, 2, 3, 4, 5, 6, 7, 8};
@@ -80,6 +82,49 @@ static void cursors_refuse_to_pass_the_end(void **state)
     assert_int_equal(c.left.len, 2);
 }
 
+static void base64url_is_base64_in_another_alphabet(void **state)
+{
+    (void)state;
+    uint8_t data[400];
+    for (size_t i = 0; i < sizeof(data); i++)
+        data[i] = (uint8_t)(i * 251);
+
+    for (size_t len = 0; len <= sizeof(data); len++) {
+        struct buf plain, text, back;
+        buf_init(&plain, 600);
+        buf_init(&text, 600);
+        buf_init(&back, len);
+        buf_base64(&plain, BYTES(data, len));
+        base64url_encode(BYTES(data, len), &text);
+        assert_int_equal(text.len, (4 * len + 2) / 3);
+        for (size_t i = 0; i < text.len; i++)
+            assert_int_equal(text.p[i], plain.p[i] == '+' ? '-' : plain.p[i] == '/' ? '_' : plain.p[i]);
+
+        assert_true(base64url_decode(buf_view(&text), &back));
+        assert_true(bytes_equal(buf_view(&back), BYTES(data, len)));
+        assert_false(base64url_decode(bytes_str("AA"), &back)); /* it is full */
+        buf_done(&plain);
+        buf_done(&text);
+        buf_done(&back);
+    }
+}
+
+static void base64url_has_one_spelling(void **state)
+{
+    (void)state;
+    static const char *const bad[] = {"A", "AAAAA", "AB", "AAB", "AA==", "AAA=", "AA\n", " AA"};
+    struct buf out;
+    buf_init(&out, 1000);
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+        assert_false(base64url_decode(bytes_str(bad[i]), &out));
+
+    for (int c = 0; c < 256; c++) {
+        const uint8_t text[] = {'A', 'A', 'A', (uint8_t)c};
+        assert_int_equal(base64url_decode(BYTES(text, 4), &out), (c < 128 && isalnum(c)) || c == '-' || c == '_');
+    }
+    buf_done(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +132,8 @@ int main(void)
         cmocka_unit_test(keys_sort_as_their_numbers),
         cmocka_unit_test(others_words_become_printable),
         cmocka_unit_test(cursors_refuse_to_pass_the_end),
+        cmocka_unit_test(base64url_is_base64_in_another_alphabet),
+        cmocka_unit_test(base64url_has_one_spelling),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,9 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include <cmocka.h>
 
@@ -29,6 +31,13 @@ static void test_known(void **state)
         assert_int_equal(clock_parse(known[i].text, &ms), 0);
         assert_int_equal(ms, known[i].s * 1000);
     }
+}
+
+static void test_leap_seconds_of_the_zone_do_not_count(void **state)
+{
+    assert_int_equal(setenv("TZ", "right/UTC", 1), 0);
+    tzset();
+    test_known(state);
 }
 
 static void test_every_day_round_trips(void **state)
@@ -76,6 +85,9 @@ static void test_refused(void **state)
         "2026-11-24T24:00:00Z",
         "2026-11-24T19:60:00Z",
         "2026-11-24T19:00:60Z", /* leap seconds have no ms of their own */
+        "2026-1-24T19:00:00Z",
+        "2026-11- 4T19:00:00Z",
+        "9999-12-31T23:59:60Z",
         "1969-12-31T23:59:59Z",
         "0000-01-01T00:00:00Z",
     };
@@ -94,6 +106,18 @@ static void test_system(void **state)
     uint64_t before = c.monotonic_ms(c.arg);
     assert_true(c.now_ms(c.arg) > UINT64_C(1700000000000));
     assert_true(c.monotonic_ms(c.arg) >= before);
+}
+
+static void test_pause(void **state)
+{
+    (void)state;
+    const uint64_t until_ms = clock_system_monotonic_ms() + 50;
+    unsigned count = 0;
+    while (clock_pause_before(until_ms, 10))
+        count++;
+    assert_in_range(count, 0, 5);
+    assert_true(clock_system_monotonic_ms() >= until_ms);
+    assert_true(clock_pause_before(UINT64_MAX, 1));
 }
 
 /* A minute each, `count` of them; true when the clock is believed at the end. */
@@ -137,6 +161,8 @@ int main(void)
         cmocka_unit_test(test_refused),
         cmocka_unit_test(test_system),
         cmocka_unit_test(test_watch),
+        cmocka_unit_test(test_pause),
+        cmocka_unit_test(test_leap_seconds_of_the_zone_do_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,10 +9,12 @@
 
 #include "common/base/file.h"
 #include <grp.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
@@ -219,6 +221,37 @@ static void a_failed_write_leaves_nothing(void **state)
     assert_int_equal(access(path, F_OK), -1);
 }
 
+static void a_tree_is_removed_without_following_links(void **state)
+{
+    (void)state;
+    put("x", 1, 0600);
+    assert_int_equal(chdir(folder), 0);
+    assert_int_equal(system("mkdir -p tree/a/b && touch tree/a/b/c && mkfifo tree/fifo && ln -s .. tree/up && "
+                            "ln -s ../key tree/key && ln -s . link && chmod 0 tree/a/b && chmod 500 tree/a"),
+                     0);
+
+    file_remove_tree("tree");
+    file_remove_tree("link");
+    file_remove_tree("absent");
+    file_remove_tree("");
+    assert_int_equal(access("key", F_OK), 0); /* close_folder checks that nothing else is left. */
+}
+
+static void another_file_system_is_not_entered(void **state)
+{
+    (void)state;
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+        skip();
+    assert_int_equal(chdir(folder), 0);
+    assert_int_equal(system("mkdir -p tree/other && mount -t tmpfs none tree/other && touch tree/a tree/other/b"), 0);
+
+    file_remove_tree("tree");
+    assert_int_equal(access("tree/a", F_OK), -1);
+    assert_int_equal(access("tree/other/b", F_OK), 0);
+    assert_int_equal(umount("tree/other"), 0);
+    file_remove_tree("tree");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +260,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_no_private_file_is_refused, open_folder, close_folder),
         cmocka_unit_test_setup_teardown(a_credential_of_systemd_is_read, open_folder, close_folder),
         cmocka_unit_test_setup_teardown(a_failed_write_leaves_nothing, open_folder, close_folder),
+        cmocka_unit_test_setup_teardown(a_tree_is_removed_without_following_links, open_folder, close_folder),
+        cmocka_unit_test_setup_teardown(another_file_system_is_not_entered, open_folder, close_folder),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,14 +32,7 @@ static void same_text_however_it_was_saved(void **state)
          "a\n", NORMALIZE_BOM},
         {LITERAL("a\r\n\r\nb\r\n"), "a\n\nb\n", NORMALIZE_CR},
         {LITERAL("a\r\r\nb"), "a\nb", NORMALIZE_CR}, /* converted twice */
-        {LITERAL("a\rb\r"), "a\nb\n", NORMALIZE_CR},
-        {LITERAL("a\rb\n"), "a\rb\n", 0}, /* ends no line: left for the reader to name */
         {LITERAL("a  \n\t\n b \t"), "a\n\n b", NORMALIZE_TRAILING_SPACE},
-        {LITERAL("\xff\xfe"
-                 "a\0\r\0\n\0\xe4\0\x3d\xd8\x00\xde"),
-         "a\n\xc3\xa4\xf0\x9f\x98\x80", NORMALIZE_UTF16 | NORMALIZE_CR},
-        {LITERAL("\xfe\xff\0a\0\n\x20\x1c"), "a\n\xe2\x80\x9c", NORMALIZE_UTF16},
-        {LITERAL("M\xfcller\n"), "M\xfcller\n", 0}, /* not UTF-8: judged by who reads it */
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf text;
@@ -59,31 +52,43 @@ static void same_text_however_it_was_saved(void **state)
     }
 }
 
-static void what_is_no_text_is_named(void **state)
+static void one_sentence_refuses_everything_else(void **state)
 {
     (void)state;
     static const struct {
         struct bytes typed;
-        const char *words;
+        unsigned line;
     } rows[] = {
-        {LITERAL("\xff\xfe\0\0a\0\0\0"), "UTF-32"},
-        {LITERAL("a\0\n\0"), "UTF-16 text without a byte-order mark"},
-        {LITERAL("\0a\0\n"), "UTF-16 text without"},
-        {LITERAL("\xff\xfe"
-                 "a\0\n"),
-         "truncated"},
-        {LITERAL("\xff\xfe\x3d\xd8"), "damaged UTF-16"},
-        {LITERAL("\xfe\xff\xde\x00\0a"), "damaged UTF-16"},
-        {LITERAL("ab\0c"), "binary data"},
+        {LITERAL("\xff\xfez\0\n\0"), 1}, {LITERAL("\xfe\xff\0z\0\n"), 1}, {LITERAL("a\0\n\0"), 1},
+        {LITERAL("a\rb\r"), 1},          {LITERAL("a\r\nb\rc\n"), 2},     {LITERAL("a\n\nM\xfcller\n"), 3},
+        {LITERAL("a\n\xed\xa0\x80"), 2}, {LITERAL("\xc0\xaf"), 1},        {LITERAL("a\xc3"), 1},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf text;
         struct err err = {0};
+        char expected[120];
+        (void)snprintf(expected, sizeof(expected),
+                       "line %u: not readable as text; save the file as UTF-8, with Unix or Windows line ends",
+                       rows[i].line);
         assert_int_equal(normalize_text(rows[i].typed, &text, NULL, &err), ERR_FORMAT);
-        if (strstr(err.text, rows[i].words) == NULL)
-            fail_msg("row %zu: %s", i, err.text);
+        assert_string_equal(err.text, expected);
+        assert_int_equal(text.len, 0);
         buf_done(&text);
     }
+}
+
+static void a_key_may_have_a_comment_in_any_encoding(void **state)
+{
+    (void)state;
+    struct secret *typed = NULL, *text = NULL;
+    assert_int_equal(secret_copy(bytes_str("M\xfcller\r\n"), &typed), 0);
+    assert_int_equal(normalize_secret(typed, &text, NULL), 0);
+    assert_true(bytes_is(secret_borrow(text), "M\xfcller\n"));
+
+    secret_write(typed)[1] = '\0';
+    assert_int_equal(normalize_secret(typed, &text, NULL), ERR_FORMAT);
+    secret_free(typed);
+    secret_free(text);
 }
 
 static void characters_are_named_with_line_and_remedy(void **state)
@@ -95,7 +100,7 @@ static void characters_are_named_with_line_and_remedy(void **state)
         {"a\nb\tc", "line 2, character 2: a tab (U+0009); type spaces"},
         {"\xc3\xa4\xc3\xa4\xe2\x80\x9c", "line 1, character 3: a smart quote (U+201C); type a plain one"},
         {"a\r\n", "line 1, character 2: a Windows line end (CR) (U+000D); save the text with Unix line ends"},
-        {"\xe4", "line 1, character 1: byte 0xe4 is not UTF-8"},
+        {"\xe4", "line 1: not readable as text; save the file as UTF-8"},
         {"a\xc2\xa0", "line 1, character 2: a no-break space"},
         {"a\xe2\x80\xa8", "line 1, character 2: an invisible line break"},
     };
@@ -122,40 +127,19 @@ static uint32_t draw(uint32_t below)
     return (random_state >> 8) % below;
 }
 
-static void put_unit(struct buf *b, uint32_t unit, bool big)
-{
-    buf_u8(b, (uint8_t)(big ? unit >> 8 : unit));
-    buf_u8(b, (uint8_t)(big ? unit : unit >> 8));
-}
-
 /* Lines of random characters, once plain and once as an editor of this style saves them. */
 static void make_text(unsigned style, struct buf *plain, struct buf *typed)
 {
-    static const char *const marks[] = {"", "\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"};
-    static const uint32_t letters[] = {'a', '#', ' ', 0xe4, 0x201c, 0x4e2d, 0x1f600};
     static const char *const utf8[] = {"a", "#", " ", "\xc3\xa4", "\xe2\x80\x9c", "\xe4\xb8\xad", "\xf0\x9f\x98\x80"};
-    unsigned encoding = style % 4;
-    bool returns = style / 4 % 2 == 1;
-    buf_str(typed, marks[encoding]);
+    buf_str(typed, style % 2 == 1 ? "\xef\xbb\xbf" : "");
     for (uint32_t line = draw(5) + 1; line > 0; line--) {
         for (uint32_t n = draw(9); n > 0; n--) {
             size_t i = n == 1 ? 0 : draw(7); /* no blank at the end */
             buf_str(plain, utf8[i]);
-            if (encoding < 2)
-                buf_str(typed, utf8[i]);
-            else if (letters[i] < 0x10000)
-                put_unit(typed, letters[i], encoding == 3);
-            else {
-                put_unit(typed, 0xd800 + ((letters[i] - 0x10000) >> 10), encoding == 3);
-                put_unit(typed, 0xdc00 + (letters[i] & 0x3ff), encoding == 3);
-            }
+            buf_str(typed, utf8[i]);
         }
         buf_str(plain, "\n");
-        for (const char *end = returns ? "\r\n" : "\n"; *end != '\0'; end++)
-            if (encoding < 2)
-                buf_u8(typed, (uint8_t)*end);
-            else
-                put_unit(typed, (uint8_t)*end, encoding == 3);
+        buf_str(typed, style / 2 % 2 == 1 ? "\r\n" : "\n");
     }
 }
 
@@ -212,7 +196,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(same_text_however_it_was_saved),
-        cmocka_unit_test(what_is_no_text_is_named),
+        cmocka_unit_test(one_sentence_refuses_everything_else),
+        cmocka_unit_test(a_key_may_have_a_comment_in_any_encoding),
         cmocka_unit_test(characters_are_named_with_line_and_remedy),
         cmocka_unit_test(random_texts_come_back),
         cmocka_unit_test(random_bytes_do_no_harm),

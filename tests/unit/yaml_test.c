@@ -152,7 +152,7 @@ static void what_people_typed(void **state)
         {"version:\xc2\xa0"
          "1\nnodes: []\n",
          "t: line 1, character 9: a no-break space"},
-        {"version: M\xfcller\nnodes: []\n", "t: line 1, character 11: byte 0xfc is not UTF-8"},
+        {"version: M\xfcller\nnodes: []\n", "t: line 1: not readable as text; save the file as UTF-8"},
         {"version: 1 # \xe2\x80\xa8nodes: []\n", "t: line 1, character 14: an invisible line break"},
         {"version: a\tb\nnodes: []\n", "t: line 1: a value contains a tab, or an escape"},
         {"version: \"a\\nb\"\nnodes: []\n", "t: line 1: a value contains a tab, or an escape"},
