@@ -1,8 +1,7 @@
 /* key_file: reads keys and certificates from files in the formats that users commonly have.
  *
- * A file may be DER or PEM, in any encoding that common/base/normalize.h accepts, and may contain other text and PEM
- * blocks. For a file that cannot be used, the error says what it contains and which command converts it. The module
- * itself never prompts for a passphrase. */
+ * A file may be DER or PEM. PEM may have a byte-order mark of UTF-8 and Windows line ends, and a private key or a
+ * certificate may stand among other text and PEM blocks. The module itself never prompts for a passphrase. */
 #ifndef ENFILADE_CRYPTO_KEY_FILE_H
 #define ENFILADE_CRYPTO_KEY_FILE_H
 

@@ -8,7 +8,7 @@
 #include "common/base/bytes.h"
 
 enum key_type {
-    KEY_TYPE_P256, /* the only type of level 2, and the only one that can decrypt */
+    KEY_TYPE_P256, /* the only type that can decrypt */
     KEY_TYPE_P384,
     KEY_TYPE_ED25519,
     KEY_TYPE_RSA2048,

@@ -8,7 +8,7 @@
 #include "common/crypto/key_type.h"
 
 enum sign_scheme {
-    SIGN_SCHEME_P256,  /* ECDSA with P-256 and a digest of 32 bytes; the only scheme of level 2 */
+    SIGN_SCHEME_P256,  /* ECDSA with P-256 and a digest of 32 bytes */
     SIGN_SCHEME_P384,  /* ECDSA with P-384 */
     SIGN_SCHEME_EDDSA, /* pure Ed25519 */
     SIGN_SCHEME_PKCS1, /* RSASSA-PKCS1-v1_5 */

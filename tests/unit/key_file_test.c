@@ -1,4 +1,4 @@
-/* key_file_test: keys and certificates are read in all common formats, or refused with advice on converting them. */
+/* key_file_test: keys and certificates are read in all common formats, and other files are refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/macros.h"
 #include "common/base/yaml.h"
 #include "common/crypto/key_file.h"
 #include "common/net/identity.h"
@@ -40,9 +41,25 @@ static int make(void **state)
     run("openssl pkcs8 -topk8 -in p256 -passout pass:x -out locked");
     run("openssl pkcs8 -topk8 -in p256 -passout pass:x -outform DER -out locked.der");
     run("openssl ec -in p256 -aes256 -passout pass:x -out locked-sec1");
+    run("openssl pkcs8 -topk8 -in p256 -v1 PBE-SHA1-3DES -passout pass:x -out locked-3des");
+    run("openssl pkcs8 -topk8 -in p256 -scrypt -passout pass:x -out locked-scrypt");
+    run("openssl pkcs8 -topk8 -in ed25519 -passout pass:x -out locked-ed25519");
+    run("(printf '\\357\\273\\277'; sed 's/$/\\r/' locked-sec1) >locked-windows");
+    run("openssl ec -in p256 -conv_form compressed -out compressed");
+    run("openssl ec -in p256 -no_public -out no-public");
+    run("openssl ecparam -name prime256v1 | cat - sec1 >with-parameters");
+    run("openssl ecparam -name prime256v1 -outform DER -out parameters.der");
+    run("openssl pkey -in p256 -text -out text-after");
+    run("sed 's/$/ \\t/' p256 >blanks; sed 's/$/\\r\\r/' p256 >twice; head -c -1 p256 >no-newline");
+    run("echo | cat p256.der - >newline.der; sed 3d p256 >damaged");
     run("openssl genrsa -traditional -out pkcs1 2048");
     run("openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-384 -out p384");
     run("openssl pkey -in p256 -pubout -out public");
+    run("openssl pkey -in p256 -pubout -outform DER -out public.der");
+    run("(printf '\\357\\273\\277'; sed 's/$/\\r/' public) >public-windows; echo title | cat - public >public-title");
+    run("openssl rsa -in pkcs1 -RSAPublicKey_out -out public-pkcs1");
+    run("openssl rsa -in pkcs1 -RSAPublicKey_out -outform DER -out public-pkcs1.der");
+    run("openssl rsa -in pkcs1 -traditional -outform DER -out pkcs1.der");
     run("openssl req -x509 -new -key p256 -subj /CN=ca -days 9 -out ca.pem");
     run("openssl req -new -key p384 -subj /CN=leaf -out request");
     run("openssl x509 -req -in request -CA ca.pem -CAkey p256 -CAcreateserial -days 9 -out leaf.pem");
@@ -79,65 +96,113 @@ static const char *path_of(const char *name)
     return path;
 }
 
+static const char *passphrase; /* NULL: there is no terminal */
+static unsigned asked_count;
+
+static int ask(const char *path, struct secret **ret, struct err *err)
+{
+    asked_count++;
+    if (passphrase == NULL)
+        return err_set(err, ERR_USAGE, "%s: no terminal", path);
+    return secret_copy(bytes_str(passphrase), ret);
+}
+
+static int load(const char *name, enum key_file_kind kind, const char *typed, void **ret, struct err *err)
+{
+    passphrase = typed;
+    asked_count = 0;
+    int rc = key_file_load_asking(path_of(name), kind, ask, ret, NULL, err);
+    assert_int_equal(asked_count, strncmp(name, "locked", 6) == 0);
+    assert_int_equal(ERR_peek_error(), 0);
+    return rc;
+}
+
+static void assert_same_key(enum key_file_kind kind, const char *const *names, size_t count)
+{
+    void *first = NULL;
+    assert_int_equal(key_file_load(path_of(names[0]), kind, &first, NULL, NULL), 0);
+    for (size_t i = 0; i < count; i++) {
+        void *key = NULL;
+        struct err err = {0};
+        if (load(names[i], kind, "x", &key, &err) != 0)
+            fail_msg("%s", err.text);
+        assert_int_equal(EVP_PKEY_eq(first, key), 1);
+        EVP_PKEY_free(key);
+    }
+    EVP_PKEY_free(first);
+}
+
 static void every_form_is_the_same_key(void **state)
 {
     (void)state;
-    static const char *const names[] = {"p256", "sec1", "p256.der", "sec1.der", "both", "bag", "windows", "utf16"};
-    uint8_t first[HASH_LEN], hash[HASH_LEN];
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    static const char *const p256[] = {"p256",          "sec1",       "p256.der",        "sec1.der",    "newline.der",
+                                       "compressed",    "no-public",  "with-parameters", "both",        "bag",
+                                       "text-after",    "windows",    "blanks",          "twice",       "no-newline",
+                                       "locked",        "locked.der", "locked-sec1",     "locked-3des", "locked-scrypt",
+                                       "locked-windows"};
+    static const char *const ed25519[] = {"ed25519", "ed25519.der", "locked-ed25519"};
+    assert_same_key(KEY_FILE_P256, p256, COUNT_OF(p256));
+    assert_same_key(KEY_FILE_ED25519, ed25519, COUNT_OF(ed25519));
+}
+
+static void a_wrong_passphrase_is_told_from_a_wrong_file(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"locked", "locked.der", "locked-sec1"};
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
         void *key = NULL;
         struct err err = {0};
-        if (key_file_load(path_of(names[i]), KEY_FILE_P256, &key, NULL, &err) != 0)
-            fail_msg("%s", err.text);
-        identity_spki_hash(key, i == 0 ? first : hash);
-        if (i > 0)
-            assert_memory_equal(first, hash, HASH_LEN);
-        EVP_PKEY_free(key);
-    }
-    static const char *const ed25519[] = {"ed25519", "ed25519.der"};
-    for (size_t i = 0; i < 2; i++) {
-        void *key = NULL;
-        assert_int_equal(key_file_load(path_of(ed25519[i]), KEY_FILE_ED25519, &key, NULL, NULL), 0);
-        EVP_PKEY_free(key);
+        assert_int_equal(load(names[i], KEY_FILE_P256, "y", &key, &err), ERR_CONFIG);
+        assert_non_null(strstr(err.text, "the passphrase is wrong"));
+        assert_int_equal(load(names[i], KEY_FILE_ED25519, "x", &key, &err), ERR_CONFIG);
+        assert_non_null(strstr(err.text, "of type prime256v1, where Ed25519 is needed"));
+        assert_int_equal(load(names[i], KEY_FILE_P256, NULL, &key, &err), ERR_USAGE);
+        assert_non_null(strstr(err.text, "no terminal"));
+        assert_int_equal(key_file_load(path_of(names[i]), KEY_FILE_P256, &key, NULL, &err), ERR_CONFIG);
+        assert_non_null(strstr(err.text, "passphrases are not supported for this key; decrypt it: openssl pkey -in "));
+        assert_null(key);
     }
 }
 
-static void what_is_no_such_key_is_named(void **state)
+static void assert_refused(const char *name, const char *words)
+{
+    void *key = NULL;
+    struct err err = {0};
+    int rc = load(name, KEY_FILE_P256, "x", &key, &err);
+    if (rc != ERR_CONFIG || strstr(err.text, words) == NULL || strstr(err.text, folder) == NULL)
+        fail_msg("%s: %s", name, err.text);
+    assert_null(key);
+}
+
+static void what_is_no_such_key_is_refused(void **state)
 {
     (void)state;
-    static const struct {
-        const char *name;
-        enum key_file_kind kind;
-        const char *words;
-    } rows[] = {
-        {"locked", KEY_FILE_P256, "an encrypted private key, but passphrases are not supported"},
-        {"locked", KEY_FILE_ED25519, "decrypt it: openssl pkey -in "},
-        {"locked.der", KEY_FILE_P256, "an encrypted private key"},
-        {"locked-sec1", KEY_FILE_P256, "an encrypted private key"},
-        {"pkcs1", KEY_FILE_P256,
-         "of type RSA, where P-256 is needed; to generate one, run: openssl genpkey -algorithm EC"},
-        {"p384", KEY_FILE_P256, "of type secp384r1, where P-256 is needed"},
-        {"ed25519", KEY_FILE_P256, "of type ED25519, where P-256 is needed"},
-        {"p256", KEY_FILE_ED25519,
-         "of type prime256v1, where Ed25519 is needed; to generate one, run: openssl genpkey"},
-        {"public", KEY_FILE_P256, "a public key, where a private key (P-256) is expected"},
-        {"ca.pem", KEY_FILE_P256, "a certificate, perhaps damaged, where a private key"},
-        {"leaf.der", KEY_FILE_ED25519, "a certificate"},
-        {"request", KEY_FILE_P256, "a certificate request"},
-        {"archive", KEY_FILE_P256, "a PKCS#12 archive (.p12, .pfx); extract the key: openssl pkcs12 -in "},
-        {"openssh", KEY_FILE_ED25519, "a key in OpenSSH's own format"},
-        {"rubbish", KEY_FILE_P256, "neither PEM nor DER"},
-        {"binary", KEY_FILE_P256, "neither PEM nor DER"},
-    };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        void *key = NULL;
-        struct err err = {0};
-        int rc = key_file_load(path_of(rows[i].name), rows[i].kind, &key, NULL, &err);
-        if (rc != ERR_CONFIG || strstr(err.text, rows[i].words) == NULL || strstr(err.text, folder) == NULL)
-            fail_msg("%s: %s", rows[i].name, err.text);
-        assert_null(key);
-        assert_int_equal(ERR_peek_error(), 0);
-    }
+    assert_refused("pkcs1", "of type RSA, where P-256 is needed; to generate one, run: openssl genpkey -algorithm EC");
+    assert_refused("pkcs1.der", "of type RSA, where P-256 is needed");
+    assert_refused("p384", "of type secp384r1, where P-256 is needed");
+    assert_refused("ed25519", "of type ED25519, where P-256 is needed");
+
+    static const char *const others[] = {
+        "public",  "public.der", "public-pkcs1.der", "parameters.der", "ca.pem",  "leaf.der", "request",
+        "archive", "openssh",    "damaged",          "utf16",          "rubbish", "binary"};
+    for (size_t i = 0; i < COUNT_OF(others); i++)
+        assert_refused(others[i], "not a private key in DER, or in PEM that is saved as UTF-8");
+}
+
+static void only_public_keys_are_read_as_such(void **state)
+{
+    (void)state;
+    static const char *const good[] = {"public", "public.der", "public-windows", "public-title", "public-pkcs1"};
+    static const char *const bad[] = {"p256",      "p256.der", "sec1",           "sec1.der", "pkcs1",
+                                      "pkcs1.der", "locked",   "parameters.der", "ca.pem",   "rubbish"};
+    enum key_type type;
+    uint8_t public[KEY_TYPE_PUBLIC_MAX];
+    for (size_t i = 0; i < COUNT_OF(good); i++)
+        if (key_file_public(path_of(good[i]), &type, public, NULL) != 0)
+            fail_msg("%s", good[i]);
+    for (size_t i = 0; i < COUNT_OF(bad); i++)
+        if (key_file_public(path_of(bad[i]), &type, public, NULL) != ERR_CONFIG)
+            fail_msg("%s", bad[i]);
 }
 
 static void certificates_are_found(void **state)
@@ -159,14 +224,13 @@ static void certificates_are_found(void **state)
         const char *name, *words;
     } rows[] = {
         {"strangers", "2 certificates that do not form a chain; keep only the one to use"},
-        {"p256", "a private key, perhaps damaged, where a certificate (PEM or DER) is expected"},
-        {"p256.der", "a private key"},
-        {"locked", "an encrypted private key, where a certificate"},
-        {"request", "a certificate request, where a certificate is expected; have its CA sign it"},
-        {"bundle", "extract the certificates: openssl pkcs7"},
-        {"archive", "extract the certificate: openssl pkcs12"},
-        {"rubbish", "neither PEM nor DER"},
-        {"binary", "neither PEM nor DER"},
+        {"p256", "not a certificate in DER, or in PEM"},
+        {"p256.der", "not a certificate in DER, or in PEM"},
+        {"locked", "not a certificate in DER, or in PEM"},
+        {"request", "not a certificate in DER, or in PEM"},
+        {"bundle", "not a certificate in DER, or in PEM"},
+        {"archive", "not a certificate in DER, or in PEM"},
+        {"binary", "not a certificate in DER, or in PEM"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         int rc = identity_cert_load(path_of(rows[i].name), &der, &err);
@@ -180,7 +244,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_form_is_the_same_key),
-        cmocka_unit_test(what_is_no_such_key_is_named),
+        cmocka_unit_test(a_wrong_passphrase_is_told_from_a_wrong_file),
+        cmocka_unit_test(what_is_no_such_key_is_refused),
+        cmocka_unit_test(only_public_keys_are_read_as_such),
         cmocka_unit_test(certificates_are_found),
     };
     return cmocka_run_group_tests(tests, make, clean);
