@@ -1,10 +1,11 @@
-/* user_text: undoes what editors do to a text, and falls back to reading it as a draft. */
+/* user_text: undoes what editors do to a text, and reads it as a draft unless it is in the signed form. */
 #include "common/documents/user_text.h"
 #include "common/base/cleanup.h"
+#include "common/base/prefix.h"
+#include "common/base/yaml_scan.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/draft.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 int user_text_check(struct bytes file, const char *source, struct err *err)
@@ -56,15 +57,6 @@ static int normalize_file(struct bytes file, struct buf *ret, char ret_notice[US
     return 0;
 }
 
-/* Parses "SOURCE: line N, column C: WHAT". Returns N, or 0 if there is none, and sets *ret_what to ": WHAT". */
-static unsigned long line_of(const struct err *e, const char **ret_what)
-{
-    static const char word[] = ": line ";
-    const char *at = strstr(e->text, word), *what = at != NULL ? strchr(at + 1, ':') : NULL;
-    *ret_what = what != NULL ? what : e->text;
-    return what != NULL ? strtoul(at + strlen(word), NULL, 10) : 0;
-}
-
 static int parse_draft(const char *source, const struct draft *draft, struct document **ret, struct err *err)
 {
     struct document *d = NULL;
@@ -82,34 +74,31 @@ static int parse_draft(const char *source, const struct draft *draft, struct doc
     return rc;
 }
 
-/* If the draft has the same mistake, the parser's error is kept, because it is more precise. So is one that lies beyond
- * the line at which the text fails as a draft. */
-static bool keeps_parser_error(const struct err *of_parser, const struct err *of_draft, bool is_converted)
+/* draft_convert refuses the comment lines that have a meaning, so it cannot find the mistake in a text that has them.
+ */
+static bool is_laid_out_as_signed(struct bytes text)
 {
-    const char *what, *what_before;
-    unsigned long line = line_of(of_draft, &what), line_before = line_of(of_parser, &what_before);
-    if (is_converted)
-        return line == line_before && str_equal(what, what_before);
-    return line == line_before || (line > 0 && line < line_before);
+    return document_type_of(text) != DOCUMENT_NONE && yaml_scan(text, false, NULL) == 0;
 }
 
-/* Tries a text as a draft after the parser refused it with `err`. On success, *file becomes the signed form. */
+/* On success, *file becomes the signed form. If the text is no draft, `err` keeps what the parser said. */
 static int read_draft(const char *source, struct buf *file, struct document **ret, struct err *err)
 {
+    if (bytes_start_with(buf_view(file), "```")) /* a Markdown fence */
+        return ERR_CONFIG;
+
     CLEANUP(draft_done) struct draft draft;
     struct err why = {0};
     int rc = draft_convert(buf_view(file), &draft, &why);
-    const bool is_converted = rc == 0;
-    if (is_converted)
-        rc = parse_draft(source, &draft, ret, &why);
-    else
-        (void)err_wrap(&why, rc, "%s", source);
+    if (rc == ERR_NOT_FOUND || (rc == ERR_CONFIG && is_laid_out_as_signed(buf_view(file))))
+        return ERR_CONFIG;
+    if (rc != 0)
+        return err_set(err, rc, "%s: %s", source, why.text);
 
-    if (rc != 0) {
-        if (rc != ERR_NOT_FOUND && !keeps_parser_error(err, &why, is_converted))
-            *err = why;
+    *err = (struct err){0};
+    rc = parse_draft(source, &draft, ret, err);
+    if (rc != 0)
         return rc == ERR_NOMEM ? rc : ERR_CONFIG;
-    }
 
     struct buf original = *file;
     *file = draft.text;
@@ -132,6 +121,7 @@ int user_text_parse(struct bytes file, const char *source, struct buf *ret_file,
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
 
+    /* A text in the signed form keeps its bytes, because signatures and hashes cover them. */
     rc = document_parse(text, source, ret_document, &inner);
     if (!note && (rc == ERR_FORMAT || rc == ERR_TOO_LONG)) {
         rc = read_draft(source, ret_file, ret_document, &inner);

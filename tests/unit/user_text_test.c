@@ -29,7 +29,7 @@ static int stop(void **state)
     return 0;
 }
 
-enum way { MARK = 1, RETURNS = 2, BLANKS = 4, CUT = 8, WIDE = 16 };
+enum way { MARK = 1, RETURNS = 2, BLANKS = 4, CUT = 8 };
 
 /* The text as an editor saves it. */
 static void save(const char *text, unsigned ways, struct buf *out)
@@ -38,18 +38,12 @@ static void save(const char *text, unsigned ways, struct buf *out)
     buf_init(out, 8 * len + 10);
     if ((ways & MARK) != 0)
         buf_str(out, "\xef\xbb\xbf");
-    if ((ways & WIDE) != 0)
-        buf_str(out, "\xff\xfe");
     for (size_t i = 0; i < len - ((ways & CUT) != 0); i++) {
         const char *put = text[i] != '\n'         ? (char[]){text[i], 0}
                           : (ways & RETURNS) != 0 ? "\r\n"
                           : (ways & BLANKS) != 0  ? "  \n"
                                                   : "\n";
-        for (; *put != '\0'; put++) {
-            buf_u8(out, (uint8_t)*put);
-            if ((ways & WIDE) != 0)
-                buf_u8(out, 0);
-        }
+        buf_str(out, put);
     }
 }
 
@@ -76,7 +70,6 @@ static void what_is_signed_is_plain(void **state)
          "read as plain text, correcting a byte-order mark, Windows line ends, a missing final newline"},
         {BLANKS, "read as plain text, correcting blanks at line ends"},
         {CUT, "read as plain text, correcting a missing final newline"},
-        {WIDE | RETURNS, "read as plain text, correcting UTF-16, Windows line ends"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf typed, got;
@@ -127,7 +120,7 @@ static void mistakes_are_the_users_and_named(void **state)
     static const struct {
         const char *file, *words;
     } rows[] = {
-        {"\xff\xfez", "t: not a document: truncated UTF-16"},
+        {"\xff\xfez", "t: not a document: line 1: not readable as text; save the file as UTF-8"},
         {"", "t: not a document: the file is empty"},
         {"# policy\nenfilade: policy/v1\ncolour: red\n", "t: line 3, column 1: colour: unknown key"},
         {"---\ncolour: red\nenfilade: policy/v1\n", "t: line 2, column 1: colour: unknown key"},
@@ -139,6 +132,8 @@ static void mistakes_are_the_users_and_named(void **state)
         {"# root\nenfilade: root/v1\n# admit-enrolled-keys\n", "t: line 3: this comment has a meaning"},
         {"# root\nenfilade: root/v1\n# team: a b\n", "t: line 3: this comment has a meaning"},
         {"# status\nenfilade: status/v1\n# clock-resets: 1\n", "t: line 3: this comment has a meaning"},
+        {"enfilade: root/v1\ncolour: red\n# team: a b\n", "t: line 2: colour: unknown key"},
+        {"enfilade: policy/v1\n# Z\xc3\xbcrich\nname: [\n", "t: line 4, column 1: not YAML"},
         {"enfilade: policy/v2\n", "this program does not know this format"},
         {"-----BEGIN CERTIFICATE-----\n", "a key or a certificate (PEM)"},
         {"{\"a\": 1}\n", "JSON"},
