@@ -6,7 +6,7 @@
  *
  * After the handshake, the issuer of the peer's leaf certificate must be, byte for byte, the identity certificate that
  * the roster lists for this node. Any other member of the network is refused with ERR_IDENTITY, so that no node can
- * answer in place of another.
+ * answer in place of another. A node below LEVEL_OLDEST_PEER is refused with ERR_VERSION, whose text names its release.
  *
  * A proxy that is required (http_proxy.h) carries every connection. The environment's proxy is tried when the direct
  * attempt has failed or has had its head start, and never once a direct TCP connection has been accepted. */

@@ -9,6 +9,8 @@
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/dial/dial_inside.h"
+#include "common/net/alpn.h"
+#include "proto/level.h"
 #include <linux/vm_sockets.h>
 #include <string.h>
 
@@ -52,6 +54,12 @@ static int check_peer(const struct dial *d, struct conn *c, struct tls_peer *ret
     return 0;
 }
 
+static int check_level(struct conn *c, struct err *err)
+{
+    const unsigned level = tls_level(conn_tls(c));
+    return level >= LEVEL_OLDEST_PEER ? 0 : alpn_explain_older("the node", level, err);
+}
+
 static void on_ready(struct conn *c, void *arg)
 {
     struct dial *d = arg;
@@ -61,6 +69,8 @@ static void on_ready(struct conn *c, void *arg)
     struct tls_peer peer = {.is_guest = false};
     struct err err = {0};
     int rc = check_peer(d, c, &peer, &err);
+    if (rc == 0)
+        rc = check_level(c, &err);
     if (rc != 0) {
         conn_abort(c, rc, err.text);
         return;

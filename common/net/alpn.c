@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #define ALPN_NAME_MAX 24u
+#define UNNAMED_LEVEL 1u /* of a peer that does not negotiate */
 
 static struct bytes name_of(unsigned level, char text[ALPN_NAME_MAX])
 {
@@ -14,7 +15,7 @@ static struct bytes name_of(unsigned level, char text[ALPN_NAME_MAX])
 void alpn_offer(struct buf *out)
 {
     char text[ALPN_NAME_MAX];
-    for (unsigned level = LEVEL_NEWEST_CONNECTION; level >= LEVEL_FIRST; level--) {
+    for (unsigned level = LEVEL_NEWEST_CONNECTION; level > 0; level--) {
         struct bytes name = name_of(level, text);
         buf_u8(out, (uint8_t)name.len);
         buf_put(out, name);
@@ -50,5 +51,11 @@ struct bytes alpn_choose(struct bytes offer)
 unsigned alpn_level(struct bytes name)
 {
     unsigned level = find_level(name);
-    return level > 0 ? level : LEVEL_FIRST;
+    return level > 0 ? level : UNNAMED_LEVEL;
+}
+
+int alpn_explain_older(const char *who, unsigned level, struct err *err)
+{
+    return err_set(err, ERR_VERSION, "%s runs release 0.%u%s, which is too old: upgrade it to release 0.%u or later", who,
+                   level, level == UNNAMED_LEVEL ? " (unless it is not Enfilade)" : "", LEVEL_OLDEST_PEER);
 }

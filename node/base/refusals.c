@@ -36,7 +36,7 @@ enum refusal_kind {
     REFUSAL_UNVERIFIED,
     REFUSAL_NAMED,    /* like REFUSAL_DENIED, but the stage names the workload, so it is always reported */
     REFUSAL_NO_GRANT, /* under the tag of an enrolled workload's key; reported until some node has granted that */
-    REFUSAL_OLDER,    /* under that tag too, and always reported */
+    REFUSAL_OLDER,    /* under a tag that is never granted, and always reported */
 };
 
 struct refusal {
@@ -262,6 +262,8 @@ static void note_refusal(const struct node *n, const struct refusal_party *p, en
     struct refusal f = {.kind = kind, .time_ms = clock_now_ms(&n->clock)};
     if (kind == REFUSAL_NO_GRANT)
         make_tag(p->identity, "", 0, f.tag);
+    else if (kind == REFUSAL_OLDER)
+        make_tag(p->identity, "", UINT64_MAX, f.tag);
     else
         make_tag(p->issuer_keys != NULL ? bytes_str(p->issuer_keys) : p->identity, p->policy, p->stage, f.tag);
     if (kind == REFUSAL_NO_GRANT && find_grant(n->refusals, f.tag) != NULL)
@@ -305,20 +307,17 @@ static struct refusal_party party_of_certificate(const struct node *n, const uin
     return (struct refusal_party){.identity = identity, .key_hash = key_hash, .policy = ""};
 }
 
-void refusals_note_older(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri,
-                         const uint8_t owner[ED25519_PUBLIC_LEN], const char *cause)
+void refusals_note_older(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, unsigned level)
 {
-    struct device d;
-    struct refusal_party p = party_of_certificate(n, key_hash, uri);
-    p.owner = owner;
-    note_refusal(n, &p, find_workload(n, key_hash, &d) == ENROLLED ? REFUSAL_OLDER : REFUSAL_DENIED, cause);
-}
+    char cause[REFUSALS_CAUSE_MAX];
+    (void)snprintf(cause, sizeof(cause),
+                   REFUSAL_CAUSE_OLDER "%u, which is too old; upgrade it, restart its running programs, and rebuild "
+                                       "its initramfs or image. This report can last for a day after the last refusal",
+                   level);
 
-void refusals_note_upgraded(const struct node *n, const uint8_t key_hash[HASH_LEN])
-{
-    for (size_t i = 0; refusals_are_open(n) && i < n->refusals->count; i++)
-        if (n->refusals->at[i].kind == REFUSAL_OLDER && hash_equal(n->refusals->at[i].key_hash, key_hash))
-            remove_refusal(n->refusals, &n->refusals->at[i]);
+    struct device d;
+    const struct refusal_party p = party_of_certificate(n, key_hash, uri);
+    note_refusal(n, &p, find_workload(n, key_hash, &d) == ENROLLED ? REFUSAL_OLDER : REFUSAL_DENIED, cause);
 }
 
 void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, bool has_expired)

@@ -48,11 +48,9 @@ void refusals_note_user(const struct node *n, const struct refusal_party *p);
 void refusals_note_denial(const struct node *n, const struct refusal_party *p, const char *cause);
 /* The certificate is valid, but its workload is revoked or no longer enrolled. */
 void refusals_note_key(const struct node *n, const uint8_t key_hash[HASH_LEN], bool is_revoked);
-/* A workload below level 9 has asked for a secret of this owner whose current version it cannot verify. */
-void refusals_note_older(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri,
-                         const uint8_t owner[ED25519_PUBLIC_LEN], const char *cause);
-/* It has asked at level 9. That ends the refusal, as a grant does, of which a configuration server never learns. */
-void refusals_note_upgraded(const struct node *n, const uint8_t key_hash[HASH_LEN]);
+/* The workload's connection has a level below LEVEL_OLDEST_WORKLOAD. If it is enrolled, no grant ends the report,
+ * because its initramfs may have an older client than the system that it boots. */
+void refusals_note_older(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, unsigned level);
 /* The handshake has refused the dates of a device CA's certificate, which is an unverified hint. `uri` may be "". */
 void refusals_note_outdated(const struct node *n, const uint8_t key_hash[HASH_LEN], const char *uri, bool has_expired);
 /* The handshake has accepted a device CA's certificate, which ends that hint. */

@@ -11,12 +11,14 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/net/alpn.h"
+#include "node/base/refusals.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/documents/intake.h"
-#include "node/release/older_workload.h"
 #include "node/release/peer.h"
 #include "node/release/session_inside.h"
 #include "node/sync/sync.h"
+#include "proto/level.h"
 
 #define IDLE_MS 60000u
 #define BUSY_RETRY_MS 250u
@@ -335,13 +337,6 @@ static void on_get_documents(struct session *s, struct message *m)
 
     papers_find(n->shelf, audience, m->get_documents.wants.at, m->get_documents.wants.count, notes,
                 &reply.documents.notes.count);
-    const bool is_workload = audience != PAPERS_FOR_NETWORK && !is_approver;
-    if (is_workload && older_workload_check_fetch(n, &s->peer, &m->get_documents)) {
-        message_free(m);
-        close_with_error(s, ERR_VERSION);
-        return;
-    }
-
     session_send(s, &reply);
     message_free(m);
 
@@ -385,6 +380,34 @@ static void hand_over(struct session *s, struct message *m)
     close_with_error(s, rc);
 }
 
+/* Only its first request tells a person's command or a signer service from a workload. */
+static bool is_too_old(const struct session *s, enum message_type type)
+{
+    const bool is_of_person = type == MESSAGE_LOGIN || type == MESSAGE_INTRODUCE || type == MESSAGE_WATCH;
+    if (s->peer.level < LEVEL_OLDEST_WORKLOAD && !mutant("OLDER_WORKLOAD"))
+        return true;
+    if (s->peer.level >= LEVEL_OLDEST_PEER || mutant("OLDER_PEER"))
+        return false;
+    return is_of_person || peer_is_member(s->host->visits->node->shelf, &s->peer);
+}
+
+/* An upgrade would not help a revoked workload, so that one is refused and reported as revoked. */
+static void refuse_as_too_old(struct session *s)
+{
+    if (s->is_device && session_refuse_if_revoked(s, NULL))
+        return;
+
+    struct err why = {.code = 0};
+    const int rc = alpn_explain_older("it", s->peer.level, &why);
+    if (log_throttle_allows(&s->host->log_throttle, why.text))
+        log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
+
+    visit_stats_add_denial(&s->host->visits->stats, rc);
+    if (s->is_device && s->peer.level < LEVEL_OLDEST_WORKLOAD)
+        refusals_note_older(s->host->visits->node, s->peer.key_hash, s->peer.uri, s->peer.level);
+    close_with_error(s, rc);
+}
+
 void session_on_message(struct conn *c, void *arg, struct message *m)
 {
     struct session *s = arg;
@@ -406,6 +429,11 @@ void session_on_message(struct conn *c, void *arg, struct message *m)
 
     size_t i = 0, count = COUNT_OF(handlers);
     s->asked_ms = monotonic_ms(s);
+    if (is_too_old(s, m->type)) {
+        message_free(m);
+        refuse_as_too_old(s);
+        return;
+    }
     if (needs_place(s, m->type)) {
         message_free(m);
         s->host->visits->node->counters.refused++;

@@ -2,64 +2,16 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/secret_name.h"
-#include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_records.h"
 #include "common/documents/shelf_team.h"
 #include "common/factors/spiffe.h"
 #include "node/documents/entry_details.h"
-#include "node/release/older_workload.h"
 #include "node/release/visit_inside.h"
 #include <inttypes.h>
 #include <string.h>
 
 /* An EntryDetails has at most 2,048 bytes. Its other fields and its framing need fewer than 512. */
 #define SUBJECT_AND_EVIDENCE_MAX 1536u
-
-/* Is `test` true of the current version or the record? A version that cannot be read counts as that. */
-static bool is_decided_by(bool (*test)(const struct document *root, const struct document *d), const struct visit *v,
-                          const struct shelf_secret *secret, const struct document *opened)
-{
-    const struct shelf *shelf = v->node->shelf;
-    shelf_load_archived(shelf, DOCUMENT_RECORD, bytes_str(opened->name), NULL);
-    const struct document *record = shelf_find_record(shelf, opened->envelope.owner, opened->envelope.id);
-    if (record != NULL && test(v->root, record))
-        return true;
-
-    shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, secret->hash);
-    const struct document *current = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, secret->hash);
-    return current == NULL ? !hash_equal(secret->hash, opened->hash) || test(v->root, opened) : test(v->root, current);
-}
-
-static bool is_of_member(const struct document *root, const struct document *d)
-{
-    (void)root;
-    return d->signed_by.role != TEAM_FIRST_KEY;
-}
-
-/* A workload before level 9 ignores what it cannot verify. That may include a root, and so a new member or owner. */
-static int check_older_workload(struct visit *v, const struct shelf_secret *secret, const struct document *opened)
-{
-    if (!older_workload_is(v->root, &v->peer) || mutant("OLDER_WORKLOAD"))
-        return 0;
-
-    const bool is_current = shelf_secret_has_current(secret) && secret_version_of(opened).origin == secret->best.origin;
-    if (is_current && !is_decided_by(older_workload_is_misled, v, secret, opened))
-        return 0;
-    return older_workload_explain(&v->peer, &v->err);
-}
-
-/* A workload that does not know records takes the highest generation that it has seen, and would ignore the name of a
- * lower one. One that does not know teams ignores what a member has signed. A Begin does not show whether it has asked
- * for a particular version. */
-static bool can_find_current(const struct visit *v, const struct shelf_secret *secret, const struct document *opened)
-{
-    if (!shelf_secret_has_current(secret))
-        return false;
-    const bool ignores_members = v->peer.level < LEVEL_TEAMS && v->root->root.team_line_count > 0;
-    if (ignores_members && is_decided_by(is_of_member, v, secret, opened))
-        return false;
-    return v->peer.level >= LEVEL_OWNER_RECORDS || secret->best.generation > opened->version;
-}
 
 int visit_secret_blame(struct visit *v, size_t position, int rc)
 {
@@ -96,7 +48,6 @@ static int check_version(struct visit *v, const struct document *envelope, struc
     s->current_generation = secret.best.generation;
     memcpy(s->current_hash, secret.hash, HASH_LEN);
 
-    TRY(check_older_workload(v, &secret, envelope));
     if (mutant("REMOVED_VERSION"))
         return 0;
     if (secret_state_is_closed(&secret.state, opened))
@@ -106,7 +57,7 @@ static int check_version(struct visit *v, const struct document *envelope, struc
         return err_set(&v->err, ERR_REVOKED,
                        "version %" PRIu64 " is withdrawn, or stays closed until a holder signs a record",
                        opened.generation);
-    if (opened.origin != secret.best.origin && !can_find_current(v, &secret, envelope))
+    if (opened.origin != secret.best.origin && !shelf_secret_has_current(&secret))
         return err_set(&v->err, ERR_REVOKED,
                        "version %" PRIu64 " is not current, and the workload could take it for the current one",
                        opened.generation);

@@ -104,15 +104,11 @@ GROUPS = {
         Row("Forms.step_9", "HARDWARE_SUCCESSOR", "Still to sign: dave", "is applied"),
         Row("Forms.step_7", "FORMS_COUNT", "line.publish(alone)", r"\['ok'\] != \['threshold'\]"),
         Row("Forms.step_a", "SSHSIG_STATUS", "key, card))", r"\['ok'\] != \['threshold'\]")]),
-    "older_release": ("integration/hardware/older_test.py", [
-        Row("Older.step_1", "OLDER_RELEASES", 'w.plan("alice"', EXIT_0)]),
-    "older_workload": ("integration/hardware/older_test.py", [
-        Row("Older.step_1"),
-        Row("Older.step_2_it"),
-        # The denied request for documents would stop this attack too, unless a dishonest server answered it.
-        Row("Older.step_3", "OLDER_WORKLOAD,OLDER_FETCH", "NAMES[1:]", "'old'")]),
-    "older_fetch": ("integration/hardware/older_test.py", [
-        Row("Running.test_get_and_the_agent", "OLDER_FETCH", 'self.old_fails("secret"', "there is no secret")]),
+    "older": ("attacks/attack_older.py", [
+        Row("Older.test_a_workload_that_is_too_old_gets_nothing", "OLDER_WORKLOAD", "self.answers(level, node)", "'GetDocuments': 'Documents'"),
+        Row("Older.test_a_command", "OLDER_PEER", "self.log_in(PEER - 1)", "'LoggedIn' != 'version'"),
+        Row("Older.test_a_node_gets_no_documents", "OLDER_PEER", "self.fetch(PEER - 1)", "'Documents' != 'version'"),
+        Row("Older.test_a_node_gets_no_gossip", "OLDER_PEER", "self.is_greeted(PEER - 1)", "True is not false")]),
     "holders": ("attacks/attack_holders.py", [
         Row("Holders.step_1", "ROW_COMMITMENTS", "OPENINGS)", r"\('pay/key', 'web-9'\)"),
         Row("Holders.step_2", "READER_NEXT_HOLDER", "OPENINGS)", r"\[\('\?', '\?'\), \('\?', '\?'\)\] !="),
@@ -158,7 +154,6 @@ GROUPS = {
     "owner": ("integration/chains/owner_test.py", [
         Row("BoundShares.test_an_edited_envelope", "TEMPLATE_BOUND", 'self.assertEqual(done.out, "")', "'open sesame' != ''")]),
     "parsers": ("attacks/attack_parsers.py", [
-        Row("Parsers.test_the_replication_port", "REPLICATION_TLS12", "self.assertFalse(offers_tls_1_2(", "True is not false"),
         Row("Parsers.test_1", "STRANGER_UNREAD", 'self.assertEqual(answer, "tls")', "'decoded' != 'tls'"),
         Row("Parsers.test_3", "CHAIN_TYPE_FIRST", '"readers of a Begin"', "'roster_schema'"),
         Row("Parsers.test_4", "GUEST_OFFER", '"parsers of a guest"', "'record_schema'"),

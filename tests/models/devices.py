@@ -23,7 +23,7 @@ FLAGS = {
     "VOUCHERS": "on",       # off: the policy asks for none
     "LACKS": "nothing",     # the field that a voucher does not name: network, key, ak, chip
     "SIGNERS": "listed",    # any: a voucher of any key counts; repeated: one signer counts twice
-    "CHIP": "compared",     # ignored: as at level 2; absent: the inventory names none
+    "CHIP": "compared",     # ignored: it is not compared; absent: the inventory names none
     "ADMITS": "certified",  # listed: the root admits enrolled keys, so no certificate is needed
     "REQUESTS": "none",     # the signers list the attacker's request: proved (once a genuine TPM has answered), absent (at once)
     "ASK": "secret",        # reach: the honest workload gets it
@@ -31,9 +31,9 @@ FLAGS = {
 BOTH, THIEF = {"DEVICEKEY": "stolen"}, {"ENROLMENT": "kept", "DEVICEKEY": "stolen", "VOUCHERS": "off"}
 STRANGER = {"ENROLMENT": "kept", "VOUCHERS": "off"}
 VARIANTS = [  # name, changes, whether the goal is derived
-    ("level2-enrolment-opens-alone", {"VOUCHERS": "off"}, True),
-    ("level2-stolen-device-key-tee", {**THIEF, "EVIDENCE": "tee", "CHIP": "ignored"}, True),
-    ("level2-stolen-device-key-tpm", {**THIEF, "CHIP": "ignored"}, False),
+    ("unvouched-enrolment-opens-alone", {"VOUCHERS": "off"}, True),
+    ("chip-ignored-stolen-device-key-tee", {**THIEF, "EVIDENCE": "tee", "CHIP": "ignored"}, True),
+    ("chip-ignored-stolen-device-key-tpm", {**THIEF, "CHIP": "ignored"}, False),
     ("chip", {**THIEF, "EVIDENCE": "tee"}, False),
     ("chip-reach", {**THIEF, "EVIDENCE": "tee", "ASK": "reach"}, True),
     ("chip-not-in-inventory", {**THIEF, "EVIDENCE": "tee", "CHIP": "absent"}, True),

@@ -3,7 +3,7 @@
  * Each change admits or removes the workload, and its policy may arrive after its status. The node hands over its documents at
  * its start, after a change, and after a refusal. After a refusal it then checks the visit again, and retries once. Either
  * process may restart, which ends the visit without a verdict. The operator resets the list, and switches enforcement on or off.
- * With OLDER, the node is of an earlier release, and sends neither documents nor a quote.
+ * With SILENT, the node sends neither documents nor a quote.
  * Left out: several visits at a time, which share nothing but the handover, and the rules for documents (tpm_list.pml).
  *
  *   served     a workload that is admitted throughout its visit is not denied
@@ -36,7 +36,7 @@ bool is_denied, is_denied_while_counting, has_disagreed, has_served_retry;
 #else
 #define WORKERS_LIST list
 #endif
-#ifdef OLDER
+#ifdef SILENT
 #define PASSES false
 #else
 #define PASSES ADMITS(WORKERS_LIST)
@@ -86,14 +86,14 @@ inline first_attempt()
 {
     if
     :: PASSES -> end_visit()
-#if defined(OLDER) && !defined(MUT_REFUSES_OLDER)
+#if defined(SILENT) && !defined(MUT_REFUSES_SILENT)
     :: !enforces -> end_visit()
 #endif
     :: else ->
 #ifdef MUT_COUNTS_FIRST
        has_disagreed = true;
 #endif
-#if defined(OLDER) || defined(MUT_NO_RETRY)
+#if defined(SILENT) || defined(MUT_NO_RETRY)
        deny()
 #elif defined(MUT_JOINS)
        visit = (sent != 0 -> HANDING : REFUSED)
@@ -135,7 +135,7 @@ end:
     :: d_step { held / 2 < VERSIONS && list <= held -> list = held / 2 * 2 + 3 }
 #endif
 
-#ifndef OLDER
+#ifndef SILENT
     :: d_step { sent == 0 && (is_due || visit == REFUSED) -> sent = held; is_due = false;
                 visit = (visit == REFUSED -> HANDING : visit) }
     :: d_step { sent != 0 -> list = (REPLACES -> sent : list); sent = 0; was_reset = false;

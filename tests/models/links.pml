@@ -11,7 +11,7 @@
  *   usable      a workload that waits only for approvers, and for each less than WITHIN, is not refused
  *   reached     must break: the last stage does answer
  *
- * The MUT_ switches remove one defence each; ./run says which property each must break. MUT_LEVEL2 is release 0.2. */
+ * The MUT_ switches remove one defence each; ./run says which property each must break. */
 #define STAGES 3
 #define WITHIN 3
 #define CLOSES 2 /* the window */
@@ -50,7 +50,7 @@ bool after_revocation, after_end, refused_unfairly, answered;
 inline check_links()
 {
     holds = now < CHAIN_END;
-#ifndef MUT_LEVEL2
+#ifndef MUT_UNCHECKED
     for (j : 0 .. stage - 1) {
         holds = holds && now < not_after[j];
 #ifndef MUT_TRUST_ISSUER

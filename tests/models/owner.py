@@ -1,15 +1,15 @@
 """owner: what a thief of the owner key can get past templates, pins, approvals and the binding of a token key.
 
 The attacker owns the network, an enrolled device with a TEE that runs an image of his own, and the owner key. He signs
-any envelope, in the format of any level, and gives it to a node that never saw the original. The policy role is honest.
+any envelope, bound or unbound, and gives it to a node that never saw the original. The policy role is honest.
 Its policy `pol` has two templates: anybody passes `routine`, and `guarded` needs an approval. The approver approves
 every session of the honest workload, and one request of the attacker's: to sign the digest `harmless`.
 
-- A share that was sealed for `guarded` under "share" or "pinned-share" opens under `routine`, also at a node of level 3.
+- A share that was sealed for `guarded` under "share" or "pinned-share" opens under `routine`.
   Under "template-share" it does not, provided that the node hashes the template that it enforced.
 - A token key without a weakest template signs and decrypts under `routine`. One that is bound to `guarded` does not,
   provided that the binding comes from the token and that a policy without that template is refused.
-- At level 3 a share also keeps its operation, and stays closed when its policy gains templates. A token key is not bound to
+- A bound share also keeps its operation, and stays closed when its policy gains templates. A token key is not bound to
   an operation: its approvers must read the envelope's id and the input.
 - A pin holds only if it is both in the share's context and compared with evidence for this session.
 - An approval must name the session, the stage and an approver other than the requester, and the session the input.
@@ -21,8 +21,7 @@ from formulas import FIXED, th
 
 FLAGS = {
     "OWNER": "stolen",       # kept: only the victim's envelopes carry the owner's signature
-    "NODE": "3",             # the node's level: at 2 it knows no "template-share"
-    "SEALED": "3",           # the level of the victim's envelopes
+    "SEALED": "bound",       # unbound: the victim's envelopes are stored data without "template-share"
     "TEMPLATE": "enforced",  # in "template-share": the one that the node enforced; claimed: any that the envelope says; none
     "OPERATION": "on",       # off: not in "template-share"
     "DRILL": "refused",      # approved: the approver says yes to every request for the operation `drill`
@@ -55,27 +54,26 @@ GOALS = {
     "reach-approved": att("sign(harmless,signkey)"),
     "reach-stronger": "workload(sign(h(honestmessage),routinekey))",
 }
-OLD = {"NODE": "2", "SEALED": "2", "WEAKEST": "none"}
+OLD = {"SEALED": "unbound", "WEAKEST": "none"}
 VARIANTS = [  # name, changes, whether the goal is derived
-    ("level2-share-moved-to-weaker-template", OLD, True),
-    ("level2-key-signs-under-weaker-template", {**OLD, "ASK": "signature"}, True),
-    ("level2-key-decrypts-under-weaker-template", {**OLD, "ASK": "decryption"}, True),
-    ("level2-share-owner-key-kept", {**OLD, "OWNER": "kept"}, False),
-    ("level2-key-owner-key-kept", {**OLD, "OWNER": "kept", "ASK": "signature"}, False),
-    ("level2-pin", {**OLD, "ASK": "pinned"}, False),
-    ("level2-pin-reach", {**OLD, "ASK": "reach-pinned"}, True),
-    ("level2-pin-not-in-context", {**OLD, "PIN": "unhashed", "ASK": "pinned"}, True),
+    ("unbound-share-moved-to-weaker-template", OLD, True),
+    ("unbound-key-signs-under-weaker-template", {**OLD, "ASK": "signature"}, True),
+    ("unbound-key-decrypts-under-weaker-template", {**OLD, "ASK": "decryption"}, True),
+    ("unbound-share-owner-key-kept", {**OLD, "OWNER": "kept"}, False),
+    ("unbound-key-owner-key-kept", {**OLD, "OWNER": "kept", "ASK": "signature"}, False),
+    ("unbound-pin", {**OLD, "ASK": "pinned"}, False),
+    ("unbound-pin-reach", {**OLD, "ASK": "reach-pinned"}, True),
+    ("unbound-pin-not-in-context", {**OLD, "PIN": "unhashed", "ASK": "pinned"}, True),
     ("template", {}, False),
     ("template-reach-routine", {"ASK": "reach-routine"}, True),
     ("template-reach-guarded", {"ASK": "reach-guarded"}, True),
-    ("template-envelope-of-level2", {"SEALED": "2"}, True),
-    ("template-envelope-of-level2-reach", {"SEALED": "2", "ASK": "reach-guarded"}, True),
-    ("template-at-node-of-level2", {"NODE": "2"}, False),
+    ("template-unbound-envelope", {"SEALED": "unbound"}, True),
+    ("template-unbound-envelope-reach", {"SEALED": "unbound", "ASK": "reach-guarded"}, True),
     ("template-not-in-context", {"TEMPLATE": "none"}, True),
     ("template-as-the-envelope-claims", {"TEMPLATE": "claimed"}, True),
-    ("level2-policy-gains-templates", {**OLD, "ASK": "grown"}, True),
+    ("unbound-policy-gains-templates", {**OLD, "ASK": "grown"}, True),
     ("template-policy-gains-templates", {"ASK": "grown"}, False),
-    ("level2-share-moved-to-other-operation", {**OLD, "DRILL": "approved", "ASK": "strongest"}, True),
+    ("unbound-share-moved-to-other-operation", {**OLD, "DRILL": "approved", "ASK": "strongest"}, True),
     ("operation", {"DRILL": "approved", "ASK": "strongest"}, False),
     ("operation-not-in-context", {"DRILL": "approved", "OPERATION": "off", "ASK": "strongest"}, True),
     ("key-under-other-operation", {"DRILL": "approved", "ASK": "signature"}, True),
@@ -113,11 +111,11 @@ SHARES = [("routineshare", "pol", "routine", "none"), ("guardedshare", "pol", "g
           ("flatshare", "grown", "flat", "none"), ("strictshare", "strict", "guarded", "none")]
 
 
-def share_context(f, level, policy, envelope, operation, template, pin):
+def share_context(f, form, policy, envelope, operation, template, pin):
     fields = dict(profile=FIXED, network=FIXED, owner="owner(ownerkey)", policy_name=policy, envelope_id=envelope,
                   generation=FIXED, stage=FIXED, slot=FIXED)
     pin = "none" if f["PIN"] == "unhashed" else pin
-    if level == "3":
+    if form == "bound":
         return th("template-share", **fields, operation=operation if f["OPERATION"] == "on" else "none",
                   template="none" if f["TEMPLATE"] == "none" else template, pin=pin)
     return th("share", **fields) if pin == "none" else th("pinned-share", **fields, pin=pin)
@@ -151,17 +149,17 @@ def approval(f, s, stage, key):
 
 
 def victim(c, f):
-    """envelope(policy, id, level, operation, template, pin): the owner key signed it. kept(id, rule, key): a key in the token."""
+    """envelope(policy, id, form, operation, template, pin): the owner key signed it. kept(id, rule, key): a key in the token."""
     for name, policy, template, pin in SHARES:
         context = share_context(f, f["SEALED"], policy, "id(%s)" % name, "unlock", template, pin)
         c.knows("the victim's sealed share", "id(%s)" % name, "kw(%s,kdf(dh(r,seal),%s))" % (name, context))
-        c.rule("the victim's envelope", [], ["envelope(%s,id(%s),level%s,unlock,%s,%s)" % (policy, name, f["SEALED"], template, pin)])
+        c.rule("the victim's envelope", [], ["envelope(%s,id(%s),%s,unlock,%s,%s)" % (policy, name, f["SEALED"], template, pin)])
     for key, use, weakest in (("signkey", "tosign", "guarded"), ("decryptkey", "todecrypt", "guarded"), ("routinekey", "tosign", "routine")):
         c.knows("the victim's token key", "id(%s)" % key, "pk(%s)" % key)
         name = key_id(f, "pol", "id(%s)" % key, use)
         rule = "none" if f["WEAKEST"] == "none" else th("key-weakest", key_id=name, template=weakest)
         c.rule("the victim's token key", [], ["kept(%s,%s,%s)" % (name, rule, key),
-                                              "envelope(pol,id(%s),level%s,unlock,guarded,none)" % (key, f["SEALED"])])
+                                              "envelope(pol,id(%s),%s,unlock,guarded,none)" % (key, f["SEALED"])])
     c.rule("the holder of the owner key signs anything", [att("ownerkey")], ["envelope(P,I,L,O,T,Pin)"])
 
 
@@ -195,12 +193,12 @@ def admitted(f, s, asks_people, pin):
 def release_shares(c, f, policy, template, asks_people):
     s = session_id(f, "E", "D", "I", "O", "none")
     claimed = "T" if f["TEMPLATE"] == "claimed" else template
-    for level in sorted({"2", f["NODE"]}):
+    for form in ("unbound", "bound"):
         for pin in ("none", th("pin", format=FIXED, claim=FIXED, value=["V"])):
-            sealed = att("kw(M,kdf(dh(seal,R),%s))" % share_context(f, level, policy, "I", "O", claimed, pin))
+            sealed = att("kw(M,kdf(dh(seal,R),%s))" % share_context(f, form, policy, "I", "O", claimed, pin))
             for needs in admitted(f, s, asks_people, pin):
                 c.rule("the node releases a share under %s/%s" % (policy, template),
-                       ["envelope(%s,I,level%s,O,%s,%s)" % (policy, level, claimed, pin), sealed, att("pk(E)")] + needs,
+                       ["envelope(%s,I,%s,O,%s,%s)" % (policy, form, claimed, pin), sealed, att("pk(E)")] + needs,
                        [att("kw(M,%s)" % kek("E", s))])
 
 

@@ -10,7 +10,7 @@
  *   apart     no operator gets shares of both stages
  *   reached   must break: both slots are repaired, one by a successor without a line, and node 0 has left the roster
  *
- * With LEVEL3 the roster has no lines, and the properties hold only if every record is PUBLISHED.
+ * With NO_LINES the roster has no lines, and the properties hold only if every record is PUBLISHED.
  * The MUT_ switches remove one rule each. */
 #define LINES 3
 #define HAS(set, i) ((set) >> (i) & 1)
@@ -42,7 +42,7 @@ byte count, stage[LINES], replaced[LINES], successor[LINES]; /* the roster's lin
 #define COUNTS(i) true
 #endif
 #define BLOCKS(i) (i < count && stage[i] != s && COUNTS(i) && IS_ELIGIBLE(1 - s, successor[i]) && HAS(OPERATOR(n), successor[i]))
-#if defined(LEVEL3) || defined(MUT_NO_LINE_NEEDED)
+#if defined(NO_LINES) || defined(MUT_NO_LINE_NEEDED)
 #define NEEDS_NO_LINE true
 #else
 #define NEEDS_NO_LINE HAS(OPERATOR(holder[s]), n)
@@ -63,7 +63,7 @@ end:
         if :: s = 0 :: s = 1 fi;
         if :: n = 2 :: n = 3 :: n = 4 fi;
         if
-#ifndef LEVEL3
+#ifndef NO_LINES
         :: count < LINES && n != holder[s] -> stage[count] = s; replaced[count] = holder[s]; successor[count] = n; count++
 #endif
         :: n != holder[s] && !HAS(revoked, n) && IS_ELIGIBLE(s, n) && IS_ALLOWED ->

@@ -16,7 +16,7 @@
  *   opens      the secret is closed only by a record in the list, or by a stronger value that waits for adoption
  *   kept       a put that was acknowledged is still stored, so that a holder can adopt it
  *   strong     a node that has accepted a stronger value never releases a weaker one, even if the list omits the stronger one
- *   old        a workload that knows only the first key gets the current value or an error
+ *   old        a workload that skips signatures which it does not know gets no older value, because nodes refuse its release
  *   permanent  no later root makes Frank a member again
  *
  *   spreads    every honest node can accept the removal
@@ -133,11 +133,11 @@ inline release(n)
     current = (current == OLD && is_stronger && (held[n] & NEW) -> CLOSED : current);
 #endif
 
-    /* Only Frank's is the first key, and an adopted value has the holder's signature in place of his. */
+    /* Such a workload knows only Frank's key, which is the first. */
 #ifdef MUT_FALLS_BACK
     older_gets = (current == MALLORY -> valid & OLD : current);
 #else
-    older_gets = (current == MALLORY || (current == NEW && (valid & ADOPTION)) -> CLOSED : current);
+    older_gets = CLOSED;
 #endif
 
 #ifndef ADMINS

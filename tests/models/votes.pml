@@ -1,8 +1,8 @@
 /* votes: two administrators undo what a hostile holder of the status key does, and no acknowledged write is missed.
  *
  * There are five nodes, and she operates the first two, which refuse any request that she likes. While the root lists her
- * key, she revokes any nodes, uses up the status's numbers, deletes the pending change, and lowers the level so that
- * nobody can log in. An owner writes once, by the revocations of that moment. The administrators read from a majority,
+ * key, she revokes any nodes, uses up the status's numbers, and deletes the pending change.
+ * An owner writes once, by the revocations of that moment. The administrators read from a majority,
  * publish the root that replaces her key, reserve a number, and lift her revocations.
  * Left out: changes of the roster, lies, lost disks, and halts and withdrawals, which are lifted like revocations.
  *
@@ -38,10 +38,10 @@
 #endif
 
 byte revoked, stored;
-bool has_key = true, is_used_up, is_deleted, is_level_low, is_acknowledged;
+bool has_key = true, is_used_up, is_deleted, is_acknowledged;
 bool blocked, missed, finished;
 
-/* Any of the voters answer. Her nodes may refuse, and the others answer in the end if they accept logins. */
+/* Any of the voters answer. Her nodes may refuse, and the others answer in the end. */
 inline ask(voters, need)
 {
     select(answered : 0 .. ALL);
@@ -49,8 +49,7 @@ inline ask(voters, need)
     if
     :: COUNT(answered) < need -> answered = answered | voters & ~HERS
     :: else
-    fi;
-    answered = (is_level_low -> 0 : answered)
+    fi
 }
 
 active proctype thief()
@@ -64,9 +63,6 @@ end:
     :: d_step { has_key -> revoked = revoked | 16 }
     :: d_step { has_key -> is_used_up = true }
     :: d_step { has_key -> is_deleted = true }
-#ifdef MUT_LEVEL_FALLS
-    :: d_step { has_key -> is_level_low = true }
-#endif
     od
 }
 

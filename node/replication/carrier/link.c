@@ -1,5 +1,6 @@
 /* link: the mailbox, and one stream with one receive and one send under way at most. */
 #include "node/replication/carrier/link.h"
+#include "common/base/mutant.h"
 #include "proto/frame.h"
 #include "proto/level.h"
 #include <nng/nng.h>
@@ -322,6 +323,10 @@ static void take_head(struct link *l)
     if (!l->opened) {
         if (memcmp(l->head, PREFACE, PREFACE_LEN) != 0) {
             link_end(l, ERR_VERSION, "the other side uses a different protocol");
+            return;
+        }
+        if (tls_level(l->tls) < LEVEL_OLDEST_PEER && !mutant("OLDER_PEER")) {
+            link_end(l, ERR_VERSION, "the other side runs a release that is too old");
             return;
         }
         l->opened = l->on_receive.is_routine = l->on_send.is_routine = true;

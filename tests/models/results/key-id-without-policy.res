@@ -1,4 +1,4 @@
 model walk.py key-id-without-policy
-sha256 33daafe147a9238fd6174ff111c131d4f4441f564972d4b58e2f84d5d9f20a70
+sha256 43a6aa72fd4538f4c28300682b063d9bc07d691c6d23bed31e711a7c3a3afe24
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict attack

@@ -1,4 +1,4 @@
 model walk.py key-sign
-sha256 ad9a71868df4ff5d76e439a83ac4aa315d721e7c126156e9c9e238de8dccf7bf
+sha256 921f02d1ddfb30d0e74c454e61a4d73935808d820aec9c2fc9e7257d0d473853
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict secret

@@ -1,4 +1,4 @@
 model walk.py template-not-in-context
-sha256 882fc33163aefa2f539686af769250d3fda60233900fab021e8d0d3f1353286b
+sha256 33f49a71eb676a063357b2566480917f7d5cebbd88ae784b02b28c33ce3d94b8
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict attack

@@ -1,4 +1,4 @@
 model walk.py template-reach-guarded
-sha256 5e5fdb672862c9889298c6813f99370efeb9061e48d36b8c44ec81b48d644e61
+sha256 1c26f041469413852328e6ee762dd2b4fe1a9dc5a97a56c44725c5ea86d35ee8
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict attack

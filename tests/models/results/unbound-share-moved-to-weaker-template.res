@@ -1,4 +1,4 @@
-model walk.py level2-share-moved-to-other-operation
-sha256 d762d2bdef0734cb9381a90eeb8961463a5cd3a86d45ae8a8abc07c561b79a21
+model walk.py unbound-share-moved-to-weaker-template
+sha256 c3229622530273988b6dbc4426d5eb5ae6f769e4b015e9eeea7363dde524918d
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict attack

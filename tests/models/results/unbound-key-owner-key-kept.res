@@ -1,4 +1,4 @@
-model walk.py template-at-node-of-level2
-sha256 e3ce6131d22e47487728c4bb708a2d9ab8df71ede521906bb2e7cdab01092d39
+model walk.py unbound-key-owner-key-kept
+sha256 df41d5b66ee837fae89fcaadd69ecd03444e00c6544ceb0f58daab55233fff08
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict secret

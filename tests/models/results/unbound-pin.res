@@ -1,4 +1,4 @@
-model walk.py level2-stolen-device-key-tpm
-sha256 159f1f689ea00dd0c24c3ecd4a42f3f800c31d3883182c30f23b392c5b9bbbb1
+model walk.py unbound-pin
+sha256 d6bcac38c0cec4c508543bdfae2e62f434ab423c6bf60a6b891424d65629cb4f
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict secret
