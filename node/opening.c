@@ -149,8 +149,7 @@ static void on_mesh_ready(void *arg, const struct err *err)
     s->opened = true;
     node_watch(&s->node); /* not with the next tick: the clock may be set before that */
     s->start_entry = (struct log_append){.entry = {.type = ENTRY_START}, .done = on_start_entry, .arg = s};
-    if (shelf_level(s->node.shelf) >= LEVEL_ENTRY_RELEASE)
-        s->start_entry.entry.release = bytes_str(ENFILADE_VERSION);
+    s->start_entry.entry.release = bytes_str(ENFILADE_VERSION);
     int rc = node_log_append(s->node.log, &s->start_entry);
     if (rc != 0) {
         struct err mine = {.code = 0};

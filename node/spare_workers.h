@@ -8,7 +8,7 @@
  *   closed ──needed──> connecting ──a worker answers──> open ──failure, or not needed for SPARE_LINGER_MS──> closed
  *
  * The spare workers exist only while this connection does, so they hold no HSM sessions in normal operation. If the
- * second socket does not exist (`spare_workers: 0`, or an older tokend), all requests use the main connection.
+ * second socket does not exist (`spare_workers: 0`), all requests use the main connection.
  * Reserving one of the ordinary workers instead would halve the throughput of a token that has two. */
 #ifndef ENFILADE_NODE_SPARE_WORKERS_H
 #define ENFILADE_NODE_SPARE_WORKERS_H

@@ -62,8 +62,7 @@ extern "C" {
 
 /* ---- Versions */
 
-/* The release that this header belongs to. Release 0.1 had none of these, so `#if ENF_VERSION >= 200`
- * is false there.
+/* The release that this header belongs to.
  *
  * A program runs with the library of its header's release and with every later one. Functions are only added, error
  * codes keep their numbers, and structs, which only the library allocates, grow at the end. The soname therefore
@@ -75,16 +74,16 @@ extern "C" {
 #define ENF_VERSION (ENF_VERSION_MAJOR * 10000 + ENF_VERSION_MINOR * 100 + ENF_VERSION_PATCH)
 #define ENF_ABI 0
 
-/* ENF_VERSION of the library that was loaded. Since 0.2. */
+/* ENF_VERSION of the library that was loaded. */
 ENF_API int enf_version(void);
 
-/* ---- The process. Since 0.2 */
+/* ---- The process */
 
 #define ENF_ALLOW_DEBUGGERS 1u  /* keep ptrace and /proc/PID, but still disable core dumps */
 #define ENF_ALLOW_CORE_DUMPS 2u /* keep core dumps too; they omit secrets, but not your copies or OpenSSL's keys */
 #define ENF_ALLOW_SWAP 4u       /* continue if memory cannot be locked; secrets may then be written to swap */
 /* Keep secrets in OpenSSL's secure heap, and start it unless you have. That also locks OpenSSL's private keys and
- * random generators. Your own use of OpenSSL then shares that heap, and fails when it is full. Since 0.7. */
+ * random generators. Your own use of OpenSSL then shares that heap, and fails when it is full. */
 #define ENF_ALLOW_SECURE_HEAP 8u
 
 /* Optional. Call it before the first enf_open, or it fails with ENF_ERR_USAGE. enf_error(NULL) says why it failed.
@@ -106,9 +105,9 @@ ENF_API int enf_open(const char *config_path, struct enf **ret);
 /* Running requests end with ENF_ERR_CANCELLED. You must still free requests and secrets. NULL is fine. */
 ENF_API void enf_close(struct enf *e);
 /* The name of the secret at this index of `operations` in client.yaml, from 0. NULL after the last one. Secrets that
- * are found through `owners` are not listed. Since 0.2. */
+ * are found through `owners` are not listed. */
 ENF_API const char *enf_name(const struct enf *e, size_t index);
-/* The path in that entry's `certificate`, or NULL if it has none. Since 0.3. */
+/* The path in that entry's `certificate`, or NULL if it has none. */
 ENF_API const char *enf_certificate_path(const struct enf *e, size_t index);
 
 /* ---- Secrets: in locked memory that is not dumped. In a forked child they are readable, but not locked */
@@ -124,21 +123,21 @@ struct enf_secret;
 ENF_API int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret);
 /* Opens 1 to ENF_NAMES_MAX secrets in as few walks as possible, as enf_request_unseal_many does. Blocks. It stores
  * either all `count` secrets in ret_secrets, in the order of the names, or none. enf_error then names the secret that
- * could not be opened, or all that do not exist: it looks the names up first, as with enf_set_all_needed. Since 0.4. */
+ * could not be opened, or all that do not exist: it looks the names up first, as with enf_set_all_needed. */
 #define ENF_NAMES_MAX 1024
 ENF_API int enf_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_secret **ret_secrets);
 ENF_API const void *enf_secret_data(const struct enf_secret *s);
 ENF_API size_t enf_secret_len(const struct enf_secret *s);
-ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* increases with each sealing. Since 0.2 */
-/* When its envelope expires, in Unix time. Since 0.2. */
+ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* increases with each sealing */
+/* When its envelope expires, in Unix time. */
 ENF_API int64_t enf_secret_expires_s(const struct enf_secret *s);
-/* When its envelope was issued, in Unix time. Since 0.5. */
+/* When its envelope was issued, in Unix time. */
 ENF_API int64_t enf_secret_issued_s(const struct enf_secret *s);
-/* The version in which its value was put. It is lower than enf_secret_generation after a reseal. Since 0.5. */
+/* The version in which its value was put. It is lower than enf_secret_generation after a reseal. */
 ENF_API uint64_t enf_secret_origin(const struct enf_secret *s);
 /* Copies one field of a secret that is JSON or a dotenv file into a new secret, as `enfilade secret get NAME#FIELD`
  * does. `field` is a key, or for JSON a pointer such as "/db/hosts/0". ENF_ERR_CONFIG: the secret has no such field.
- * enf_error(NULL) says why it failed. Since 0.5. */
+ * enf_error(NULL) says why it failed. */
 #define ENF_FIELD_MAX 255 /* the length of `field` */
 ENF_API int enf_secret_field(const struct enf_secret *s, const char *field, struct enf_secret **ret);
 ENF_API void enf_secret_free(struct enf_secret *s); /* wipes it; NULL is fine */
@@ -167,7 +166,7 @@ struct enf_visit {
     size_t entry_len;
     const char *receipt;
     size_t receipt_len;
-    uint64_t retry_after_ms; /* the delay that a refusing node asked for, or 0. Since 0.2 */
+    uint64_t retry_after_ms; /* the delay that a refusing node asked for, or 0 */
 };
 
 /* A notice warns about something that expires soon or does not work as it should. */
@@ -193,10 +192,10 @@ typedef void (*enf_notice_observer)(void *arg, const struct enf_notice *notice);
 
 /* Sets the observer for requests that are created afterwards. NULL is fine. */
 ENF_API void enf_observe(struct enf *e, enf_observer observer, void *arg);
-/* Sets the observer for notices, and immediately calls it with the notices so far. Since 0.2. */
+/* Sets the observer for notices, and immediately calls it with the notices so far. */
 ENF_API void enf_observe_notices(struct enf *e, enf_notice_observer observer, void *arg);
 
-/* ---- Requests. Since 0.2
+/* ---- Requests
  *
  *     struct enf_request *r;
  *     if (enf_request_unseal(e, "unlock-db", &r) != 0) …
@@ -220,8 +219,7 @@ ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_reque
  * The request stops at the first secret that fails, and its result names that secret. Those that it has opened by then
  * can still be taken, and those that it has not tried have ENF_ERR_CANCELLED. With enf_set_wait, it retries only the
  * missing ones. The deadline starts again whenever a secret has been opened, and a shared walk may take up to five
- * times as long, because the HSMs need time for each secret. enf_set_chain and enf_set_output do not apply.
- * Since 0.4. */
+ * times as long, because the HSMs need time for each secret. enf_set_chain and enf_set_output do not apply. */
 ENF_API int enf_request_unseal_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret);
 /* Waits for a change. The request succeeds when the secret's envelope, its policy or the device's certificate
  * differs from what the handle's last request for this secret saw. `changed` in the result says which. A watch
@@ -232,16 +230,16 @@ ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_reques
  * the handle's other requests have seen. versions[i] is from enf_secret_generation, or 0 if the caller has none.
  * enf_result_at has each secret's current `generation`, and `changed` is ENF_CHANGED_SECRET if that differs. A rollback
  * is a change, but any other lower version is taken for an outdated server's. A removal, a new policy and a new
- * certificate are no change. Otherwise it works as enf_request_watch does. Since 0.5. */
+ * certificate are no change. Otherwise it works as enf_request_watch does. */
 ENF_API int enf_request_watch_many(struct enf *e, const char *const *names, const uint64_t *versions, size_t count,
                                    struct enf_request **ret);
 /* Asks the configuration servers and some nodes which version of the secret is current. The result has `generation`
  * and `expires_s`. It walks no chain, so it needs no evidence, quota or approval. ENF_ERR_NOT_FOUND: there is no such
- * secret, or it was removed. Since 0.4. */
+ * secret, or it was removed. */
 ENF_API int enf_request_version(struct enf *e, const char *name, struct enf_request **ret);
 /* The same for 1 to ENF_NAMES_MAX names, of which up to 32 share each message. The request succeeds once it has asked
  * about all of them, and enf_result_at has each one's result. The deadline starts again for each name that needs
- * messages of its own, and enf_set_wait has no effect. Since 0.5. */
+ * messages of its own, and enf_set_wait has no effect. */
 ENF_API int enf_request_version_many(struct enf *e, const char *const *names, size_t count, struct enf_request **ret);
 /* These are for a name whose envelope refers to a key that stays in an HSM. For other names they end with
  * ENF_ERR_USAGE. Each use of the key is one walk. The input is copied and may have up to 512 KiB. Take the result
@@ -252,7 +250,7 @@ ENF_API int enf_request_version_many(struct enf *e, const char *const *names, si
  *                  P-384     a digest of SHA-256, SHA-384 or SHA-512; r and s of ECDSA, 48 bytes each
  *                  RSA       such a digest; RSASSA-PKCS1-v1_5
  *                  Ed25519   the message itself, 1 to 4096 bytes; 64 bytes
- *   sign_pss     for RSA: RSASSA-PSS, with the digest's hash in MGF1 and a salt as long as the digest. Since 0.3
+ *   sign_pss     for RSA: RSASSA-PSS, with the digest's hash in MGF1 and a salt as long as the digest
  *   decrypt      jwe: compact, with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM. Gives the plaintext
  *   public_key   gives the SubjectPublicKeyInfo (DER) of a key for that use, from the envelope, without a walk */
 #define ENF_KEY_SIGN 1
@@ -290,7 +288,7 @@ ENF_API int enf_set_approval_wait(struct enf_request *r, uint64_t ms);
 ENF_API int enf_set_warm(struct enf_request *r);
 /* For enf_request_unseal_many, if the caller has no use for only some of the secrets. The request then looks up all
  * names before its first visit. If any do not exist, it ends with ENF_ERR_NOT_FOUND and a text that names them all, and
- * has used no quota and asked no approver. Since 0.5. */
+ * has used no quota and asked no approver. */
 ENF_API int enf_set_all_needed(struct enf_request *r);
 ENF_API int enf_set_observer(struct enf_request *r, enf_observer observer, void *arg); /* replaces the handle's */
 
@@ -336,15 +334,15 @@ struct enf_result {
     int64_t expires_s;        /* when its envelope expires, in Unix time */
     uint64_t len;             /* of the secret, when code is 0 */
     unsigned changed;         /* ENF_CHANGED_* bits, relative to the handle's last success for this secret */
-    const char *name;         /* of the secret; "" if the result is about several. Since 0.4 */
-    int is_missing;           /* not 0: ENF_ERR_NOT_FOUND is about the secret, and not about a file. Since 0.5 */
+    const char *name;         /* of the secret; "" if the result is about several */
+    int is_missing;           /* not 0: ENF_ERR_NOT_FOUND is about the secret, and not about a file */
 };
 ENF_API const struct enf_result *enf_result_of(const struct enf_request *r);
 /* The caller frees the secret. Returns NULL if the request has not succeeded, if it wrote to a descriptor, or if the
  * secret was already taken. */
 ENF_API struct enf_secret *enf_take_secret(struct enf_request *r);
 /* For a request with several names: the same for the secret at this index of the names. They return NULL while the
- * request is pending, after the last name, and for other requests. Since 0.4. */
+ * request is pending, after the last name, and for other requests. */
 ENF_API const struct enf_result *enf_result_at(const struct enf_request *r, size_t index);
 ENF_API struct enf_secret *enf_take_secret_at(struct enf_request *r, size_t index);
 /* The visits and notices of this request so far, whether or not an observer is set. The index counts from 0, and the
@@ -360,7 +358,7 @@ ENF_API const char *enf_error(const struct enf *e);
 ENF_API const char *enf_error_name(int code); /* "quota" for ENF_ERR_QUOTA */
 ENF_API int enf_exit_code(int code);          /* the programs' exit code, as grouped below */
 
-/* The manual's page "Errors" says what each means and what to do. Later releases may add more. Since 0.2. */
+/* The manual's page "Errors" says what each means and what to do. Later releases may add more. */
 enum enf_code {
     /* exit code 1: this host */
     ENF_ERR_INTERNAL = -1,

@@ -4,15 +4,13 @@
 
 #define COUNTS_FILE "counts" /* in the directory of `identity` in tokend.yaml */
 
-/* The value of TokenPublicGet.only_workers that also asks for counts_fault, which an older node cannot read. */
-#define COUNTS_ASKED 2u
 #define COUNTS_TEXT_OK "ok"
 #define COUNTS_TEXT_FULL "full"
 
 /* The counter `counts_fault` of a Status. */
 enum counts_state {
     COUNTS_OK,   /* or not known yet */
-    COUNTS_NONE, /* tokend cannot keep the record, or its release has none */
+    COUNTS_NONE, /* tokend cannot keep the record */
     COUNTS_FULL, /* it has recently counted secrets without their ids */
 };
 

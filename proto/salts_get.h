@@ -4,10 +4,10 @@
 
 /* SaltsGet.with_details */
 #define SALTS_ONLY_DOCUMENTS 2u
-#define SALTS_LEVEL_6_DETAILS 3u /* a node before level 6 takes it for 1, which asks for the details of level 5 */
+#define SALTS_LEVEL_6_DETAILS 3u /* release 0.10 sends all fields of the details only for this value */
 
 /* SaltsGet.with_inputs */
-#define SALTS_WITH_ENDINGS 2u /* a node before level 10 takes it for 1, which asks for the inputs alone */
+#define SALTS_WITH_ENDINGS 2u /* and the inputs */
 
 /* SegmentGet.former */
 #define FORMER_CONFIRMED 1u

@@ -44,11 +44,12 @@
 #define DETAIL_MAX 256 /* addresses, expected and actual values */
 #define TEXT_MAX 1024  /* sentences */
 
+/* A connection below `level` does not carry the field. */
 #define SINCE(level, s, m, kind, max, sub)                                                                             \
     {                                                                                                                  \
 #m, SHAPE_##kind, offsetof(struct msg_##s, m), (max), (sub), (level)                                           \
     }
-#define FIELD(s, m, kind, max, sub) SINCE(LEVEL_FIRST, s, m, kind, max, sub)
+#define FIELD(s, m, kind, max, sub) SINCE(0, s, m, kind, max, sub)
 #define B(s, m, max) FIELD(s, m, BYTES, max, NULL)
 #define S(s, m, max) FIELD(s, m, STRING, max, NULL)
 #define T(s, m) FIELD(s, m, TEXT, TEXT_MAX, NULL)
@@ -70,16 +71,13 @@ DEFINE(note, B(note, text, NOTE_MAX))
 DEFINE(link, B(link, body, BODY_MAX), B(link, entry, ENTRY_MAX), B(link, receipt, RECEIPT_MAX))
 DEFINE(factor, S(factor, name, FACTOR_MAX))
 DEFINE(evidence, S(evidence, format, WORD_MAX), B(evidence, data, EVIDENCE_MAX))
-DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32),
-       SINCE(LEVEL_APPROVALS, attest, reason, STRING, REASON_MAX, NULL), SINCE(LEVEL_APPROVALS, attest, wait_ms, U64, 0, NULL),
-       SINCE(LEVEL_DEVICES, attest, vouchers, BYTES, VOUCHERS_MAX, NULL),
-       SINCE(LEVEL_ONE_FLIGHT, attest, bindings, BYTES, BINDINGS_LEN_MAX, NULL),
-       SINCE(LEVEL_BUILDS, attest, pcr_signatures, BYTES, PCR_SIGNATURES_MAX, NULL))
+DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32), S(attest, reason, REASON_MAX),
+       U(attest, wait_ms), B(attest, vouchers, VOUCHERS_MAX), B(attest, bindings, BINDINGS_LEN_MAX),
+       B(attest, pcr_signatures, PCR_SIGNATURES_MAX))
 DEFINE(begin, S(begin, network, WORD_MAX), S(begin, node, WORD_MAX), B(begin, chain, CHAIN_MAX), U(begin, stage),
        U(begin, slot), B(begin, session_key, POINT_MAX), B(begin, client_nonce, NONCE_MAX), L(begin, links, link, 240),
-       L(begin, versions, document_version, 64), SINCE(LEVEL_ONE_FLIGHT, begin, nonce, BYTES, NONCE_MAX, NULL),
-       SINCE(LEVEL_ONE_FLIGHT, begin, attest, MESSAGE, 0, &shape_attest),
-       SINCE(LEVEL_ONLINE, begin, opened_with, BYTES, HASH_MAX, NULL))
+       L(begin, versions, document_version, 64), B(begin, nonce, NONCE_MAX), M(begin, attest, attest),
+       B(begin, opened_with, HASH_MAX))
 DEFINE(nonce, B(nonce, nonce, NONCE_MAX), U(nonce, acknowledges))
 static const struct shape shape_working = {&enfilade__working__descriptor, sizeof(struct msg_working), NULL, 0};
 DEFINE(document_want, S(document_want, type, WORD_MAX), S(document_want, name, WORD_MAX), B(document_want, hash, HASH_MAX))
@@ -87,14 +85,13 @@ DEFINE(get_documents, L(get_documents, wants, document_want, 64))
 DEFINE(documents, L(documents, notes, note, 2048))
 DEFINE(challenge, B(challenge, nonce, NONCE_MAX), U(challenge, ttl_ms), L(challenge, factors, factor, 64),
        L(challenge, versions, document_version, 64))
-DEFINE(need_documents, L(need_documents, wants, document_want, 64), SINCE(2, need_documents, refused, U64, 0, NULL))
+DEFINE(need_documents, L(need_documents, wants, document_want, 64), U(need_documents, refused))
 DEFINE(busy, U(busy, retry_after_ms))
 DEFINE(release, M(release, link, link), B(release, answer, ANSWER_MAX))
-DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms), SINCE(LEVEL_BATCH, deny, secret, U64, 0, NULL))
+DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms), U(deny, secret))
 DEFINE(wrapped_tag, U(wrapped_tag, slot), B(wrapped_tag, tag, TAG_MAX))
-DEFINE(answer, B(answer, share, SEALED_MAX), L(answer, tags, wrapped_tag, 16),
-       SINCE(2, answer, result, BYTES, SEALED_MAX, NULL), SINCE(LEVEL_KEY_TYPES, answer, signature, BYTES, 520, NULL),
-       SINCE(LEVEL_BATCH, answer, other_shares, BYTES, OTHERS_MAX * SEALED_MAX, NULL))
+DEFINE(answer, B(answer, share, SEALED_MAX), L(answer, tags, wrapped_tag, 16), B(answer, result, SEALED_MAX),
+       B(answer, signature, 520), B(answer, other_shares, OTHERS_MAX * SEALED_MAX))
 DEFINE(link_body, S(link_body, network, WORD_MAX), B(link_body, sid, HASH_MAX), B(link_body, eid, HASH_MAX),
        B(link_body, chain_hash, HASH_MAX), B(link_body, policy_hash, HASH_MAX), B(link_body, envelope_hash, HASH_MAX),
        U(link_body, generation), U(link_body, stage), U(link_body, slot), S(link_body, node, WORD_MAX),
@@ -107,10 +104,9 @@ DEFINE(approver, S(approver, name, WORD_MAX), B(approver, key, KEY_MAX), B(appro
 DEFINE(entry, E(entry, type), U(entry, index), U(entry, time_ms), B(entry, walk_id, ID_MAX), U(entry, code),
        B(entry, policy_hash, HASH_MAX), B(entry, evidence, HASH_MAX), B(entry, subject, HASH_MAX),
        B(entry, secret, HASH_MAX), B(entry, link_hash, HASH_MAX), B(entry, response_hash, HASH_MAX), U(entry, count),
-       B(entry, document_hash, HASH_MAX), B(entry, root, HASH_MAX), L(entry, items, frontier_item, 64), U(entry, minimum),
-       U(entry, size), SINCE(LEVEL_ENTRY_RELEASE, entry, release, STRING, RELEASE_MAX, NULL),
-       SINCE(LEVEL_APPROVALS, entry, approvers, LIST, 16, &shape_approver),
-       SINCE(LEVEL_BUILDS, entry, builds, LIST, 16, &shape_document_version))
+       B(entry, document_hash, HASH_MAX), B(entry, root, HASH_MAX), L(entry, items, frontier_item, 64),
+       U(entry, minimum), U(entry, size), S(entry, release, RELEASE_MAX), L(entry, approvers, approver, 16),
+       L(entry, builds, document_version, 16))
 DEFINE(tpm_pcr, U(tpm_pcr, index), B(tpm_pcr, value, HASH_MAX))
 DEFINE(tpm_evidence, B(tpm_evidence, attest, TPM_MAX), B(tpm_evidence, signature, TPM_MAX), B(tpm_evidence, ak, TPM_MAX),
        L(tpm_evidence, pcrs, tpm_pcr, 24))
@@ -126,7 +122,7 @@ DEFINE(collateral_get, L(collateral_get, names, collateral_name, 64))
 DEFINE(collateral, L(collateral, items, piece, 64))
 DEFINE(collateral_outcome, U(collateral_outcome, is_new), U(collateral_outcome, code), T(collateral_outcome, text))
 DEFINE(collateral_taken, L(collateral_taken, outcomes, collateral_outcome, 64))
-DEFINE(status_get, SINCE(LEVEL_CHEAP_LISTS, status_get, without_secrets, U64, 0, NULL))
+DEFINE(status_get, U(status_get, without_secrets))
 DEFINE(counter, S(counter, name, WORD_MAX), U(counter, value))
 DEFINE(status, S(status, network, WORD_MAX), S(status, node, WORD_MAX), S(status, role, WORD_MAX),
        S(status, version, WORD_MAX), U(status, uptime_ms), S(status, token, WORD_MAX), U(status, tree_size),
@@ -151,19 +147,16 @@ DEFINE(token_quote, U(token_quote, attempt), B(token_quote, evidence, 16 * 1024)
        B(token_quote, nonce, NONCE_MAX), B(token_quote, exporter, HASH_MAX), B(token_quote, client_leaf_hash, HASH_MAX),
        B(token_quote, server_key_hash, HASH_MAX), B(token_quote, bindings, BINDINGS_LEN_MAX))
 DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(token_release, policy_name, WORD_MAX),
-       B(token_release, envelope_id, ID_MAX), U(token_release, generation), U(token_release, stage), U(token_release, slot),
-       B(token_release, point, POINT_MAX), B(token_release, sealed, SEALED_MAX), B(token_release, session_key, POINT_MAX),
-       B(token_release, client_key_hash, HASH_MAX), B(token_release, client_nonce, NONCE_MAX),
-       B(token_release, chain, CHAIN_MAX), B(token_release, prevhash, HASH_MAX), B(token_release, link_hash, HASH_MAX),
-       L(token_release, previous, token_peer, 16), L(token_release, next, token_peer, 16), U(token_release, tag_profile),
-       SINCE(2, token_release, pin, BYTES, HASH_MAX, NULL), SINCE(LEVEL_BOUND, token_release, is_bound, U64, 0, NULL),
-       SINCE(LEVEL_BOUND, token_release, templates, LIST, 8, &shape_factor),
-       SINCE(LEVEL_POST_QUANTUM, token_release, mlkem, BYTES, 1088, NULL),
-       SINCE(LEVEL_ROTATION, token_release, seal, BYTES, POINT_MAX, NULL),
-       SINCE(LEVEL_ROTATION, token_release, kem, BYTES, POINT_MAX, NULL),
-       SINCE(LEVEL_ROTATION, token_release, own_peers, BYTES, 16 * POINT_MAX, NULL),
-       SINCE(LEVEL_BATCH, token_release, others, LIST, OTHERS_MAX, &shape_token_share),
-       SINCE(LEVEL_TPM_CHECK, token_release, quote, MESSAGE, 0, &shape_token_quote))
+       B(token_release, envelope_id, ID_MAX), U(token_release, generation), U(token_release, stage),
+       U(token_release, slot), B(token_release, point, POINT_MAX), B(token_release, sealed, SEALED_MAX),
+       B(token_release, session_key, POINT_MAX), B(token_release, client_key_hash, HASH_MAX),
+       B(token_release, client_nonce, NONCE_MAX), B(token_release, chain, CHAIN_MAX),
+       B(token_release, prevhash, HASH_MAX), B(token_release, link_hash, HASH_MAX),
+       L(token_release, previous, token_peer, 16), L(token_release, next, token_peer, 16),
+       U(token_release, tag_profile), B(token_release, pin, HASH_MAX), U(token_release, is_bound),
+       L(token_release, templates, factor, 8), B(token_release, mlkem, 1088), B(token_release, seal, POINT_MAX),
+       B(token_release, kem, POINT_MAX), B(token_release, own_peers, 16 * POINT_MAX),
+       L(token_release, others, token_share, OTHERS_MAX), M(token_release, quote, token_quote))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))
@@ -172,18 +165,14 @@ DEFINE(token_signature, U(token_signature, id), B(token_signature, signature, SI
 DEFINE(token_leaf, U(token_leaf, id), B(token_leaf, spki, KEY_MAX), U(token_leaf, not_before_ms), U(token_leaf, not_after_ms),
        S(token_leaf, address, DETAIL_MAX))
 DEFINE(token_certificate, U(token_certificate, id), B(token_certificate, certificate, CERTIFICATE_MAX))
-DEFINE(token_public_get, U(token_public_get, id), SINCE(LEVEL_BOUND, token_public_get, with_unprotected, U64, 0, NULL),
-       SINCE(LEVEL_WORKERS, token_public_get, only_workers, U64, 0, NULL))
+DEFINE(token_public_get, U(token_public_get, id), U(token_public_get, with_unprotected),
+       U(token_public_get, only_workers))
 DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_MAX), B(token_public, kem, KEY_MAX),
        B(token_public, seal, KEY_MAX), B(token_public, peer, KEY_MAX), B(token_public, log, KEY_MAX),
-       B(token_public, mirror, KEY_MAX), U(token_public, profile), SINCE(2, token_public, tag_profile, U64, 0, NULL),
-       SINCE(LEVEL_BOUND, token_public, unprotected, BYTES, 256 * HASH_MAX, NULL),
-       SINCE(LEVEL_ROTATION, token_public, next_keys, BYTES, 3 * POINT_MAX, NULL),
-       SINCE(LEVEL_WORKERS, token_public, workers, U64, 0, NULL),
-       SINCE(LEVEL_COUNTS, token_public, counts_fault, TEXT, TEXT_MAX, NULL),
-       SINCE(LEVEL_SIGNING_KEYS, token_public, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL),
-       SINCE(LEVEL_TPM_CHECK, token_public, tpm_check, U64, 0, NULL), SINCE(LEVEL_TPM_CHECK, token_public, disagreements, U64, 0, NULL),
-       SINCE(LEVEL_TPM_CHECK, token_public, disagreed_ms, U64, 0, NULL))
+       B(token_public, mirror, KEY_MAX), U(token_public, profile), U(token_public, tag_profile),
+       B(token_public, unprotected, 256 * HASH_MAX), B(token_public, next_keys, 3 * POINT_MAX),
+       U(token_public, workers), T(token_public, counts_fault), B(token_public, signing_keys, SIGNING_KEYS_LEN_MAX),
+       U(token_public, tpm_check), U(token_public, disagreements), U(token_public, disagreed_ms))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),
@@ -199,23 +188,22 @@ DEFINE(token_repair, U(token_repair, id), U(token_repair, step), U(token_repair,
        B(token_repair, encapsulated, 1088), L(token_repair, parcels, token_parcel, 16), B(token_repair, commitment, HASH_MAX),
        U(token_repair, commitment_slot))
 DEFINE(repair_consent, S(repair_consent, replaced, WORD_MAX), S(repair_consent, successor, WORD_MAX), U(repair_consent, given_ms))
-DEFINE(token_repaired, U(token_repaired, id), L(token_repaired, parcels, token_parcel, 16), B(token_repaired, point, POINT_MAX),
-       B(token_repaired, sealed, SEALED_MAX), B(token_repaired, encapsulated, 1088), U(token_repaired, is_verified),
-       B(token_repaired, commitment, HASH_MAX), U(token_repaired, consent_ms),
-       SINCE(LEVEL_SUCCESSORS, token_repaired, consents, LIST, REPAIR_CONSENTS_MAX, &shape_repair_consent))
+DEFINE(token_repaired, U(token_repaired, id), L(token_repaired, parcels, token_parcel, 16),
+       B(token_repaired, point, POINT_MAX), B(token_repaired, sealed, SEALED_MAX),
+       B(token_repaired, encapsulated, 1088), U(token_repaired, is_verified), B(token_repaired, commitment, HASH_MAX),
+       U(token_repaired, consent_ms), L(token_repaired, consents, repair_consent, REPAIR_CONSENTS_MAX))
 DEFINE(gossip_hello, S(gossip_hello, network, WORD_MAX), S(gossip_hello, node, WORD_MAX), S(gossip_hello, to, WORD_MAX))
 DEFINE(gossip_nonce, B(gossip_nonce, nonce, NONCE_MAX))
 DEFINE(gossip_proof, B(gossip_proof, nonce, NONCE_MAX), B(gossip_proof, leaf, CERTIFICATE_MAX),
        B(gossip_proof, signature, KEY_MAX))
-DEFINE(gossip_session, B(gossip_session, session, SESSION_MAX), SINCE(2, gossip_session, release, STRING, RELEASE_MAX, NULL))
+DEFINE(gossip_session, B(gossip_session, session, SESSION_MAX), S(gossip_session, release, RELEASE_MAX))
 DEFINE(segment, B(segment, session, SESSION_MAX), S(segment, author, WORD_MAX), U(segment, from),
        L(segment, entries, entry_bytes, 4096), L(segment, proof, hash, 63), B(segment, note, CHECKPOINT_MAX),
-       B(segment, confirmed, CHECKPOINT_MAX), L(segment, range, hash, 63), SINCE(3, segment, is_spare, U64, 0, NULL),
-       SINCE(LEVEL_NAMES, segment, named_size, U64, 0, NULL))
+       B(segment, confirmed, CHECKPOINT_MAX), L(segment, range, hash, 63), U(segment, is_spare), U(segment, named_size))
 DEFINE(segment_answer, U(segment_answer, result), U(segment_answer, size), B(segment_answer, cosignature, SEALED_MAX),
        U(segment_answer, retry_after_ms))
 DEFINE(segment_get, B(segment_get, session, SESSION_MAX), S(segment_get, author, WORD_MAX), U(segment_get, from),
-       SINCE(LEVEL_NAMES, segment_get, names, BYTES, NAMES_WINDOW / 8, NULL), SINCE(LEVEL_NAMES, segment_get, former, U64, 0, NULL))
+       B(segment_get, names, NAMES_WINDOW / 8), U(segment_get, former))
 DEFINE(frontier, B(frontier, session, SESSION_MAX), S(frontier, after, WORD_MAX), U(frontier, with_notes),
        L(frontier, items, frontier_item, 1024))
 DEFINE(frontier_answer, L(frontier_answer, items, frontier_item, 1024), S(frontier_answer, next, WORD_MAX))
@@ -232,7 +220,7 @@ DEFINE(fork, S(fork, author, WORD_MAX), B(fork, note_a, CHECKPOINT_MAX), B(fork,
 static const struct shape shape_audit_get = {&enfilade__audit_get__descriptor, sizeof(struct msg_audit_get), NULL, 0};
 DEFINE(audit_peer, S(audit_peer, node, WORD_MAX), S(audit_peer, state, WORD_MAX), U(audit_peer, size),
        U(audit_peer, held), U(audit_peer, cosigned), U(audit_peer, seen_ms), S(audit_peer, text, DETAIL_MAX),
-       U(audit_peer, acked), SINCE(LEVEL_VERDICT, audit_peer, no_cosign, TEXT, DETAIL_MAX, NULL))
+       U(audit_peer, acked), FIELD(audit_peer, no_cosign, TEXT, DETAIL_MAX, NULL))
 DEFINE(audit_time, U(audit_time, ms), U(audit_time, count))
 DEFINE(audit, U(audit, size), U(audit, signed_size), U(audit, confirmed_size), U(audit, mirrors), U(audit, quorum),
        S(audit, state, WORD_MAX), L(audit, peers, audit_peer, 1000), U(audit, minimum),
@@ -246,8 +234,7 @@ DEFINE(forks, L(forks, forks, fork_bytes, 128))
 static const struct shape shape_endings_get = {&enfilade__endings_get__descriptor, sizeof(struct msg_endings_get), NULL, 0};
 DEFINE(ending, S(ending, type, WORD_MAX), S(ending, name, WORD_MAX), U(ending, version), U(ending, expires_ms))
 DEFINE(endings, L(endings, endings, ending, 2048))
-DEFINE(health_get, SINCE(LEVEL_VERDICT, health_get, only_issuers, U64, 0, NULL),
-       SINCE(LEVEL_TEAMS, health_get, users_of, STRING, WORD_MAX, NULL))
+DEFINE(health_get, U(health_get, only_issuers), S(health_get, users_of, WORD_MAX))
 DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(health_peer, release, RELEASE_MAX))
 DEFINE(health_line, T(health_line, text))
 DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX), U(closure, stage), T(closure, cause),
@@ -255,20 +242,15 @@ DEFINE(closure, S(closure, policy, WORD_MAX), S(closure, template_name, WORD_MAX
 DEFINE(refusal, S(refusal, policy, WORD_MAX), T(refusal, cause), S(refusal, workload, WORD_MAX), U(refusal, is_unverified))
 DEFINE(log_copy, S(log_copy, node, WORD_MAX), U(log_copy, size), U(log_copy, keeps_names), U(log_copy, from), U(log_copy, to),
        U(log_copy, missing), U(log_copy, is_late), U(log_copy, gap))
-DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
-       T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64),
-       L(health, in_host, health_line, 1000), SINCE(LEVEL_VERDICT, health, no_cosign, TEXT, TEXT_MAX, NULL),
-       SINCE(LEVEL_VERDICT, health, closures, LIST, 1024, &shape_closure),
-       SINCE(LEVEL_VERDICT, health, refusals, LIST, 256, &shape_refusal),
-       SINCE(LEVEL_VERDICT, health, issuers, BYTES, 20000 * 48, NULL), SINCE(LEVEL_TEAMS, health, set_aside_count, U64, 0, NULL),
-       SINCE(LEVEL_TEAMS, health, set_aside, LIST, 64, &shape_health_line), SINCE(LEVEL_TEAMS, health, users, BYTES, 20000 * 41, NULL),
-       SINCE(LEVEL_NAMES, health, copies, LIST, LOG_COPIES_MAX, &shape_log_copy),
-       SINCE(LEVEL_SIGNING_KEYS, health, signing_keys, BYTES, SIGNING_KEYS_LEN_MAX, NULL),
-       SINCE(LEVEL_SIGNING_KEYS, health, lists_signing_keys, U64, 0, NULL),
-       SINCE(LEVEL_TPM_CHECK, health, tpm_check, U64, 0, NULL), SINCE(LEVEL_TPM_CHECK, health, disagreements, U64, 0, NULL),
-       SINCE(LEVEL_TPM_CHECK, health, disagreed_ms, U64, 0, NULL), SINCE(LEVEL_TPM_CHECK, health, has_stale_tpm_list, U64, 0, NULL))
-DEFINE(margins_get, L(margins_get, lost, health_line, 128),
-       SINCE(LEVEL_ROTATION, margins_get, seal, BYTES, POINT_MAX, NULL))
+DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears),
+       U(health, lacks), T(health, bears_why), T(health, unconfirmed), U(health, left_out_count),
+       L(health, left_out, health_line, 64), L(health, in_host, health_line, 1000), T(health, no_cosign),
+       L(health, closures, closure, 1024), L(health, refusals, refusal, 256), B(health, issuers, 20000 * 48),
+       U(health, set_aside_count), L(health, set_aside, health_line, 64), B(health, users, 20000 * 41),
+       L(health, copies, log_copy, LOG_COPIES_MAX), B(health, signing_keys, SIGNING_KEYS_LEN_MAX),
+       U(health, lists_signing_keys), U(health, tpm_check), U(health, disagreements), U(health, disagreed_ms),
+       U(health, has_stale_tpm_list))
+DEFINE(margins_get, L(margins_get, lost, health_line, 128), B(margins_get, seal, POINT_MAX))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
        U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))
 DEFINE(margins, L(margins, margins, margin, 1024))
@@ -281,37 +263,31 @@ DEFINE(exposures, L(exposures, envelopes, exposure, 1024), L(exposures, keys, ex
 DEFINE(pending, U(pending, until_ms), L(pending, approvals, note, 32), U(pending, again))
 DEFINE(await, B(await, sid, HASH_MAX), U(await, stage))
 DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, SSHSIG_MAX))
-DEFINE(request, B(request, chain, 16 * 1024), U(request, stage), B(request, eid, HASH_MAX), B(request, device_key, HASH_MAX),
-       B(request, client_nonce, NONCE_MAX), S(request, device, WORD_MAX), B(request, address, 16),
-       S(request, from, WORD_MAX), S(request, reason, REASON_MAX), U(request, until_ms), U(request, is_guest),
-       U(request, is_awaited), SINCE(LEVEL_REQUEST_CALLER, request, caller, BYTES, 2048, NULL),
-       SINCE(LEVEL_ENDINGS, request, ending, U64, 0, NULL), SINCE(LEVEL_ENDINGS, request, ended_ms, U64, 0, NULL))
+DEFINE(request, B(request, chain, 16 * 1024), U(request, stage), B(request, eid, HASH_MAX),
+       B(request, device_key, HASH_MAX), B(request, client_nonce, NONCE_MAX), S(request, device, WORD_MAX),
+       B(request, address, 16), S(request, from, WORD_MAX), S(request, reason, REASON_MAX), U(request, until_ms),
+       U(request, is_guest), U(request, is_awaited), B(request, caller, 2048), U(request, ending), U(request, ended_ms))
 DEFINE(uses, B(uses, standing, HASH_MAX), U(uses, count))
 DEFINE(board, L(board, requests, request, 256), L(board, notes, note, 512), L(board, uses, uses, 512),
-       SINCE(LEVEL_ENDINGS, board, ended, LIST, BOARD_ENDED_MAX, &shape_request))
+       L(board, ended, request, BOARD_ENDED_MAX))
 DEFINE(post, B(post, note, APPROVAL_MAX))
 DEFINE(posted, U(posted, code), T(posted, text))
 static const struct shape shape_heads_get = {&enfilade__heads_get__descriptor, sizeof(struct msg_heads_get), NULL, 0};
 DEFINE(heads, B(heads, newest, CHECKPOINT_MAX), B(heads, confirmed, CHECKPOINT_MAX), B(heads, witnessed, 2 * CHECKPOINT_MAX),
        B(heads, witnesses, CHECKPOINT_MAX))
-DEFINE(salts_get, U(salts_get, from), SINCE(3, salts_get, with_inputs, U64, 0, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, salts_get, with_details, U64, 0, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, salts_get, secret_id, BYTES, ID_MAX, NULL), SINCE(LEVEL_NAMES, salts_get, author, STRING, WORD_MAX, NULL))
+DEFINE(salts_get, U(salts_get, from), U(salts_get, with_inputs), U(salts_get, with_details),
+       B(salts_get, secret_id, ID_MAX), S(salts_get, author, WORD_MAX))
 DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX),
-       SINCE(3, salt, input, BYTES, CHAIN_MAX + 2 * BODY_MAX, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, salt, details, BYTES, BODY_MAX, NULL), SINCE(LEVEL_NAMES, salt, holders, STRING, HOLDERS_MAX_LEN, NULL),
-       SINCE(LEVEL_ENDINGS, salt, ending, BYTES, ENDING_MAX, NULL))
+       B(salt, input, CHAIN_MAX + 2 * BODY_MAX), B(salt, details, BODY_MAX), S(salt, holders, HOLDERS_MAX_LEN),
+       B(salt, ending, ENDING_MAX))
 DEFINE(request_ending, U(request_ending, ending), S(request_ending, reason, REASON_MAX),
        L(request_ending, approvers, approver, REQUEST_ENDING_ANSWERS_MAX), B(request_ending, notes, REQUEST_ENDING_ANSWERS_MAX * APPROVAL_MAX))
-DEFINE(entry_details, B(entry_details, owner, HASH_MAX), B(entry_details, id, ID_MAX), S(entry_details, name, DETAIL_MAX),
-       U(entry_details, version), S(entry_details, operation, WORD_MAX), S(entry_details, device, WORD_MAX),
-       B(entry_details, device_key, HASH_MAX), T(entry_details, subject), S(entry_details, action, WORD_MAX),
-       SINCE(LEVEL_TEAMS, entry_details, signer, STRING, 200, NULL),
-       SINCE(LEVEL_CALLERS, entry_details, address, STRING, WORD_MAX, NULL),
-       SINCE(LEVEL_CALLERS, entry_details, evidence, LIST, 8, &shape_health_line),
-       SINCE(LEVEL_DOCUMENT_DETAILS, entry_details, type, STRING, WORD_MAX, NULL),
-       SINCE(LEVEL_CALLERS, entry_details, stage, U64, 0, NULL))
-DEFINE(salts, L(salts, salts, salt, 4096), SINCE(LEVEL_NAMES, salts, author, STRING, WORD_MAX, NULL))
+DEFINE(entry_details, B(entry_details, owner, HASH_MAX), B(entry_details, id, ID_MAX),
+       S(entry_details, name, DETAIL_MAX), U(entry_details, version), S(entry_details, operation, WORD_MAX),
+       S(entry_details, device, WORD_MAX), B(entry_details, device_key, HASH_MAX), T(entry_details, subject),
+       S(entry_details, action, WORD_MAX), S(entry_details, signer, 200), S(entry_details, address, WORD_MAX),
+       L(entry_details, evidence, health_line, 8), S(entry_details, type, WORD_MAX), U(entry_details, stage))
+DEFINE(salts, L(salts, salts, salt, 4096), S(salts, author, WORD_MAX))
 DEFINE(names, L(names, salts, salt, NAMES_WINDOW))
 DEFINE(denials_get, B(denials_get, after, ID_MAX))
 DEFINE(denials, L(denials, records, note, 1024))
@@ -325,35 +301,26 @@ DEFINE(login, B(login, key, KEY_MAX), U(login, expires_ms), B(login, signature, 
        B(login, leaf, CERTIFICATE_MAX))
 DEFINE(logged_in, U(logged_in, rights))
 DEFINE(login_get, B(login_get, key_hash, HASH_MAX))
-DEFINE(view_get, SINCE(LEVEL_MANY_POLICIES, view_get, is_selective, U64, 0, NULL),
-       SINCE(LEVEL_MANY_POLICIES, view_get, policies, LIST, 64, &shape_health_line),
-       SINCE(LEVEL_MANY_POLICIES, view_get, containing, STRING, DETAIL_MAX, NULL),
-       SINCE(LEVEL_SIGNERS, view_get, signer_state, TEXT, TEXT_MAX, NULL))
+DEFINE(view_get, U(view_get, is_selective), L(view_get, policies, health_line, 64), S(view_get, containing, DETAIL_MAX),
+       T(view_get, signer_state))
 DEFINE(signer, T(signer, name), U(signer, level), T(signer, fault))
 DEFINE(view, L(view, documents, document_version, 2052), U(view, is_catching_up), U(view, time_ms),
-       B(view, items_digest, HASH_MAX), S(view, signer, WORD_MAX), SINCE(LEVEL_SIGNERS, view, signers, LIST, 16, &shape_signer))
+       B(view, items_digest, HASH_MAX), S(view, signer, WORD_MAX), L(view, signers, signer, 16))
 DEFINE(publish, L(publish, notes, note, 2048))
 DEFINE(published, L(published, outcomes, posted, 2048))
 DEFINE(secrets_get, B(secrets_get, owner, KEY_MAX), B(secrets_get, id, ID_MAX), B(secrets_get, after, CURSOR_MAX),
-       SINCE(LEVEL_OWNER_RECORDS, secrets_get, all_versions, U64, 0, NULL),
-       SINCE(LEVEL_CHEAP_LISTS, secrets_get, prefix, STRING, 128, NULL),
-       SINCE(LEVEL_CHEAP_LISTS, secrets_get, in_chunks, U64, 0, NULL),
-       SINCE(LEVEL_CHEAP_LISTS, secrets_get, known, BYTES, SECRETS_CHUNKS_MAX * SECRETS_DIGEST_LEN, NULL),
-       SINCE(LEVEL_TEAMS, secrets_get, set_aside, U64, 0, NULL),
-       SINCE(LEVEL_LAYOUTS, secrets_get, layouts, U64, 0, NULL),
-       SINCE(LEVEL_LAYOUTS, secrets_get, policy, STRING, WORD_MAX, NULL))
+       U(secrets_get, all_versions), S(secrets_get, prefix, 128), U(secrets_get, in_chunks),
+       B(secrets_get, known, SECRETS_CHUNKS_MAX * SECRETS_DIGEST_LEN), U(secrets_get, set_aside),
+       U(secrets_get, layouts), S(secrets_get, policy, WORD_MAX))
 DEFINE(secret_version, B(secret_version, owner, KEY_MAX), B(secret_version, id, ID_MAX), U(secret_version, generation),
-       B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX),
-       SINCE(LEVEL_OWNER_RECORDS, secret_version, origin, U64, 0, NULL),
-       SINCE(LEVEL_OWNER_RECORDS, secret_version, delete_ms, U64, 0, NULL))
+       B(secret_version, hash, HASH_MAX), B(secret_version, repairs, HASH_MAX), U(secret_version, origin),
+       U(secret_version, delete_ms))
 DEFINE(secrets, L(secrets, versions, secret_version, 1024), B(secrets, next, CURSOR_MAX),
-       SINCE(LEVEL_OWNER_RECORDS, secrets, records, LIST, 1024, &shape_secret_version),
-       SINCE(LEVEL_CHEAP_LISTS, secrets, chunks, LIST, SECRETS_CHUNKS_MAX, &shape_note),
-       SINCE(LEVEL_CHEAP_LISTS, secrets, unchanged, BYTES, SECRETS_CHUNKS_MAX / 8, NULL))
-DEFINE(reserve, B(reserve, owner, KEY_MAX), B(reserve, id, ID_MAX), U(reserve, version),
-       B(reserve, attempt, NONCE_MAX), U(reserve, root_version), U(reserve, roster_version),
-       SINCE(LEVEL_OWNER_RECORDS, reserve, fence, U64, 0, NULL),
-       SINCE(LEVEL_RESERVE_MANY, reserve, more_ids, BYTES, (RESERVE_IDS_MAX - 1) * 16, NULL))
+       L(secrets, records, secret_version, 1024), L(secrets, chunks, note, SECRETS_CHUNKS_MAX),
+       B(secrets, unchanged, SECRETS_CHUNKS_MAX / 8))
+DEFINE(reserve, B(reserve, owner, KEY_MAX), B(reserve, id, ID_MAX), U(reserve, version), B(reserve, attempt, NONCE_MAX),
+       U(reserve, root_version), U(reserve, roster_version), U(reserve, fence),
+       B(reserve, more_ids, (RESERVE_IDS_MAX - 1) * 16))
 DEFINE(reserved, U(reserved, code), U(reserved, highest))
 DEFINE(lease, B(lease, holder, NONCE_MAX), S(lease, name, WORD_MAX), U(lease, duration_ms))
 DEFINE(leased, U(leased, code), S(leased, name, WORD_MAX), U(leased, left_ms))
@@ -361,17 +328,15 @@ DEFINE(item, S(item, topic, TOPIC_MAX), B(item, body, ITEM_MAX), L(item, readers
        B(item, author, KEY_MAX), B(item, hash, HASH_MAX))
 DEFINE(item_put, M(item_put, item, item))
 DEFINE(items_get, S(items_get, prefix, TOPIC_MAX), B(items_get, after, CURSOR_MAX), U(items_get, with_bodies),
-       SINCE(LEVEL_SKIP_OLD, items_get, without_finished, U64, 0, NULL))
+       U(items_get, without_finished))
 DEFINE(items, L(items, items, item, 256), B(items, next, CURSOR_MAX))
 DEFINE(item_delete, S(item_delete, topic, TOPIC_MAX), B(item_delete, hash, HASH_MAX))
-DEFINE(feed_get, B(feed_get, cursor, CURSOR_MAX), U(feed_get, wait_ms),
-       SINCE(LEVEL_OWNER_RECORDS, feed_get, reservations_after, BYTES, CURSOR_MAX, NULL))
+DEFINE(feed_get, B(feed_get, cursor, CURSOR_MAX), U(feed_get, wait_ms), B(feed_get, reservations_after, CURSOR_MAX))
 DEFINE(feed, L(feed, current, document_version, 2048), L(feed, envelopes, secret_version, 1024),
-       B(feed, cursor, CURSOR_MAX), U(feed, has_more),
-       SINCE(LEVEL_OWNER_RECORDS, feed, records, LIST, 1024, &shape_secret_version),
-       SINCE(LEVEL_OWNER_RECORDS, feed, reservations, LIST, 1024, &shape_secret_version))
+       B(feed, cursor, CURSOR_MAX), U(feed, has_more), L(feed, records, secret_version, 1024),
+       L(feed, reservations, secret_version, 1024))
 DEFINE(payload_put, B(payload_put, hash, HASH_MAX), U(payload_put, length), U(payload_put, offset),
-       B(payload_put, data, CHUNK_MAX), SINCE(LEVEL_TEAMS, payload_put, owner, BYTES, KEY_MAX, NULL))
+       B(payload_put, data, CHUNK_MAX), B(payload_put, owner, KEY_MAX))
 DEFINE(payload_get, B(payload_get, envelope_hash, HASH_MAX), U(payload_get, offset), U(payload_get, length))
 DEFINE(payload, U(payload, stored), B(payload, data, CHUNK_MAX))
 DEFINE(repair_slot, B(repair_slot, envelope_hash, HASH_MAX), U(repair_slot, stage), U(repair_slot, slot), U(repair_slot, is_skipped),
@@ -383,7 +348,7 @@ DEFINE(repair_result, U(repair_result, code), T(repair_result, text), L(repair_r
        B(repair_result, point, POINT_MAX), B(repair_result, sealed, SEALED_MAX), B(repair_result, encapsulated, 1088),
        B(repair_result, commitment, HASH_MAX))
 DEFINE(repair_answer, L(repair_answer, results, repair_result, REPAIR_SLOTS_MAX), M(repair_answer, proof, repair_proof),
-       SINCE(LEVEL_SUCCESSORS, repair_answer, consents, LIST, REPAIR_CONSENTS_MAX, &shape_repair_consent))
+       L(repair_answer, consents, repair_consent, REPAIR_CONSENTS_MAX))
 static const struct shape shape_payloads_get = {&enfilade__payloads_get__descriptor, sizeof(struct msg_payloads_get), NULL, 0};
 DEFINE(payloads, B(payloads, held, ITEM_MAX), B(payloads, lacking, ITEM_MAX))
 /* clang-format on */

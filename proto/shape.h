@@ -31,7 +31,7 @@ struct shape_field {
     size_t offset;           /* in the plain struct */
     size_t max;              /* bytes of BYTES, STRING and TEXT, elements of LIST; else 0 */
     const struct shape *sub; /* MESSAGE and LIST */
-    unsigned level;          /* the first that has it */
+    unsigned level;          /* the first that has it, or 0 if every connection has it */
 };
 
 struct shape {

@@ -3,6 +3,6 @@
 #define ENFILADE_PROTO_STATUS_GET_H
 
 #define STATUS_WITHOUT_SECRETS 1u
-#define STATUS_WITHOUT_POLICIES 2u /* and without secrets; a node before level 5 takes it for 1 */
+#define STATUS_WITHOUT_POLICIES 2u /* and without secrets */
 
 #endif

@@ -20,7 +20,7 @@
 #define TPM_CHECK_USED "used-"    /* and a policy's name: an empty file, once a request for that policy has passed */
 #define TPM_CHECK_DISAGREEMENTS "disagreements" /* their number and the time of the last, as two big-endian u64 */
 
-#define TPM_CHECK_ASKED 3u /* as TokenPublicGet.only_workers: the answer also reports the check */
+#define TPM_CHECK_ASKED 3u /* as TokenPublicGet.only_workers: release 0.10 reports the check only for this value */
 #define TPM_CHECK_DISAGREEMENT_MS (UINT64_C(24) * 3600 * 1000) /* for how long one is reported */
 
 /* The two times may come from different clocks. A date far in the future must not keep a warning alive until then. */
@@ -31,14 +31,14 @@ static inline bool tpm_check_is_recent(uint64_t disagreed_ms, uint64_t now_ms)
 
 /* The values of TokenQuote.attempt. */
 enum tpm_check_attempt {
-    TPM_ATTEMPT_NONE,  /* The node does not know the check. */
+    TPM_ATTEMPT_NONE,  /* The node has found no tokend that accepts its documents. */
     TPM_ATTEMPT_FIRST, /* After a refusal, the node hands over its documents and asks again. */
     TPM_ATTEMPT_LAST,
     TPM_ATTEMPT_UNLISTED, /* The workload can never pass another stage, or tokend is still making its list. */
 };
 
 enum tpm_check_mode {
-    TPM_CHECK_UNKNOWN,     /* tokend has not said it yet, or is of an earlier release */
+    TPM_CHECK_UNKNOWN,     /* tokend has not said it yet */
     TPM_CHECK_UNAVAILABLE, /* tokend lacks the program or a directory, or shares its user with the node */
     TPM_CHECK_COUNTS,
     TPM_CHECK_ENFORCES,

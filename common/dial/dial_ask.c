@@ -27,12 +27,10 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 {
     struct dial_ask *a = arg;
     struct err why = {0};
-    (void)peer;
+    (void)c, (void)peer;
     a->is_ready = true;
 
-    if (tls_level(conn_tls(c)) < a->level)
-        (void)err_set(&why, ERR_VERSION, "%s", a->too_old);
-    if (why.code != 0 || send_question(a, &why) != 0)
+    if (send_question(a, &why) != 0)
         finish(a, NULL, &why);
 }
 

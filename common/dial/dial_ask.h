@@ -7,11 +7,9 @@
 /* The owner zeroes it and fills in the first group. It must not move while it is open. */
 struct dial_ask {
     /* Runs on the loop, once for each question. It gets the answer, which it must free, or else NULL and the reason:
-     * the code of a Deny, ERR_BUSY, ERR_VERSION, or why the connection has ended. It may close and free the asker. */
+     * the code of a Deny, ERR_BUSY, or why the connection has ended. It may close and free the asker. */
     void (*on_answer)(void *arg, struct message *answer, const struct err *why);
     void *arg;
-    unsigned level;      /* the lowest that the node may have */
-    const char *too_old; /* the text of ERR_VERSION, if `level` is not 0 */
 
     struct dial *dial; /* NULL if it is not open. The rest is private. */
     struct message question;

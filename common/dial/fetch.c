@@ -5,7 +5,6 @@
 #include "common/dial/root_pages.h"
 #include "common/documents/parts.h"
 #include "common/documents/shelf.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +14,6 @@ struct fetch {
     size_t count;
     struct root_pages pages;
     uint64_t retry_after_ms;
-    unsigned level;
     bool was_ready, met_stranger;
     fetch_done done;
     void *arg;
@@ -48,8 +46,6 @@ static void send_request(struct fetch *f, struct conn *c)
     struct msg_document_want wants[FETCH_WANTS_MAX] = {0};
     size_t count = 0;
     for (const struct fetch_want *w = f->wants; w < f->wants + f->count; w++) {
-        if (w->hint != NULL && f->level < LEVEL_ONLINE)
-            continue;
         wants[count++] =
             (struct msg_document_want){.type = bytes_str(w->hint != NULL ? w->hint : document_type_name(w->type)),
                                        .name = bytes_str(w->name),
@@ -75,7 +71,6 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     struct fetch *f = arg;
     (void)peer;
     f->was_ready = true;
-    f->level = tls_level(conn_tls(c));
     send_request(f, c);
 }
 
@@ -187,9 +182,9 @@ const struct dial *fetch_dial(const struct fetch *f)
     return f != NULL ? f->dial : NULL;
 }
 
-unsigned fetch_level(const struct fetch *f)
+bool fetch_was_connected(const struct fetch *f)
 {
-    return f != NULL ? f->level : 0;
+    return f != NULL && f->was_ready;
 }
 
 bool fetch_met_stranger(const struct fetch *f)

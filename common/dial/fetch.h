@@ -17,7 +17,7 @@ struct fetch_want { /* newest of type and name, or the one with this hash */
     char name[NAME_MAX_LEN + 1];
     bool by_hash;
     uint8_t hash[HASH_LEN];
-    const char *hint; /* if not NULL, it is sent in place of the type, and only at level 3 (want_hints.h) */
+    const char *hint; /* if not NULL, it is sent in place of the type (want_hints.h) */
 };
 
 /* documents: a DOCUMENTS message, valid during the call; NULL when err says why not (ERR_BUSY: the server said so,
@@ -31,7 +31,7 @@ uint64_t fetch_retry_after_ms(const struct fetch *f); /* what a Busy named, FETC
 /* Returns how long it is worth waiting for the answer, given what has been heard of the server (dial_responsive_ms). */
 uint64_t fetch_patience_ms(const struct fetch *f);
 const struct dial *fetch_dial(const struct fetch *f); /* NULL for NULL, and once it has ended */
-unsigned fetch_level(const struct fetch *f);          /* of the connection; 0 before it is ready */
+bool fetch_was_connected(const struct fetch *f);      /* false for NULL */
 /* Did it fail because we did not accept the server's certificate (and not because it refused ours)? */
 bool fetch_met_stranger(const struct fetch *f);
 void fetch_free(struct fetch *f); /* cancels; NULL is fine; also needed after done */

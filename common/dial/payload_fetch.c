@@ -49,8 +49,7 @@ int payload_fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct d
         return err_nomem(err);
 
     *f = (struct payload_fetch){.order = *order};
-    f->ask = (struct dial_ask){
-        .on_answer = on_answer, .arg = f, .level = LEVEL_ONLINE, .too_old = "its release does not store payloads"};
+    f->ask = (struct dial_ask){.on_answer = on_answer, .arg = f};
     int rc = dial_ask_open(&f->ask, loop, tls, from, err);
     if (rc == 0)
         rc = payload_fetch_next(f, err);

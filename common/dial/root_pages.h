@@ -1,9 +1,9 @@
 /* root_pages: collects a long chain of roots from the answers to several GetDocuments.
  *
- * A want of the type `root` with the name "from-N" asks for a page of the chain that begins at version N. A release
- * before 0.4 ignores the name and sends all its roots. The pages are collected before any root is verified, because a
- * root in the middle of the chain may invalidate the roster that is needed to ask for the rest. The collection ends
- * at SHELF_ROOTS_MAX roots or SHELF_ROOTS_BYTES_MAX bytes, whatever a server sends. */
+ * A want of the type `root` with the name "from-N" asks for a page of the chain that begins at version N. The pages are
+ * collected before any root is verified, because a root in the middle of the chain may invalidate the roster that is
+ * needed to ask for the rest. The collection ends at SHELF_ROOTS_MAX roots or SHELF_ROOTS_BYTES_MAX bytes, whatever a
+ * server sends. */
 #ifndef ENFILADE_COMMON_DIAL_ROOT_PAGES_H
 #define ENFILADE_COMMON_DIAL_ROOT_PAGES_H
 

@@ -56,6 +56,6 @@ unsigned alpn_level(struct bytes name)
 
 int alpn_explain_older(const char *who, unsigned level, struct err *err)
 {
-    return err_set(err, ERR_VERSION, "%s runs release 0.%u%s, which is too old: upgrade it to release 0.%u or later", who,
-                   level, level == UNNAMED_LEVEL ? " (unless it is not Enfilade)" : "", LEVEL_OLDEST_PEER);
+    return err_set(err, ERR_VERSION, "%s runs release 0.%u%s, which is too old: upgrade it to release 0.%u or later",
+                   who, level, level == UNNAMED_LEVEL ? " (unless it is not Enfilade)" : "", LEVEL_OLDEST_PEER);
 }

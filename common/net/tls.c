@@ -14,7 +14,6 @@
 #include "common/net/identity.h"
 #include "common/net/trust_store.h"
 #include "common/walk/context.h"
-#include "proto/level.h"
 #include <assert.h>
 #include <openssl/buffer.h>
 #include <openssl/err.h>
@@ -33,7 +32,7 @@
 struct tls_context {
     SSL_CTX *ssl;
     struct trust_store *trust;
-    bool server, also_1_2;
+    bool server;
     atomic_uint references;
     uint8_t key_hash[HASH_LEN], leaf_hash[HASH_LEN];
 };
@@ -250,7 +249,7 @@ static bool negotiate_levels(SSL_CTX *c)
     return ok;
 }
 
-/* The client sends the extension empty. OpenSSL calls the server only if it did, and after ALPN has chosen a level. */
+/* The client sends the extension empty. OpenSSL calls the server only if it did. */
 static int on_write_nonce(SSL *ssl, unsigned type, unsigned context, const unsigned char **ret, size_t *ret_len,
                           X509 *certificate, size_t position, int *ret_alert, void *arg)
 {
@@ -260,7 +259,7 @@ static int on_write_nonce(SSL *ssl, unsigned type, unsigned context, const unsig
     *ret_len = context == SSL_EXT_CLIENT_HELLO ? 0 : NONCE_LEN;
     if (context == SSL_EXT_CLIENT_HELLO)
         return 1;
-    t->has_nonce = t->offers_nonce && tls_level(t) >= LEVEL_ONE_FLIGHT && RAND_bytes(t->nonce, NONCE_LEN) == 1;
+    t->has_nonce = t->offers_nonce && RAND_bytes(t->nonce, NONCE_LEN) == 1;
     return t->has_nonce;
 }
 
@@ -310,16 +309,6 @@ static bool set_parameters(SSL_CTX *c, bool server)
                                          server ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER) == 1;
 }
 
-/* With forward secrecy and AEAD only. Two ends that both speak 1.3 notice a downgrade (RFC 8446
- * §4.1.3). mbedTLS names all its anchors when it asks for a certificate, in one record at most. */
-static bool allow_1_2(SSL_CTX *c)
-{
-    SSL_CTX_set_max_cert_list(c, SSL3_RT_MAX_PLAIN_LENGTH);
-    if (SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION) != 1)
-        return false;
-    return SSL_CTX_set_cipher_list(c, "ECDHE+ECDSA+AESGCM:ECDHE+ECDSA+CHACHA20") == 1;
-}
-
 static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct err *err)
 {
     X509 *leaf = identity_cert(s->leaf_der);
@@ -341,11 +330,9 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
         return err_set(err, ERR_NOMEM, "TLS context");
     atomic_init(&c->references, 1);
     c->server = s->server;
-    c->also_1_2 = s->also_1_2;
     c->ssl = SSL_CTX_new(s->server ? TLS_server_method() : TLS_client_method());
     int rc = 0;
-    if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || !negotiate_levels(c->ssl) ||
-        !(s->also_1_2 ? allow_1_2(c->ssl) : exchange_nonce(c->ssl)))
+    if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || !negotiate_levels(c->ssl) || !exchange_nonce(c->ssl))
         rc = err_set(err, ERR_TLS, "OpenSSL refuses our TLS parameters");
     ERR_clear_error();
     if (rc == 0 && s->any_server && !s->server)
@@ -369,7 +356,6 @@ int tls_context_toward(const struct tls_context *c, struct bytes anchor, struct 
     if (len <= 0)
         return err_set(err, ERR_NOMEM, "TLS context");
     const struct tls_settings s = {
-        .also_1_2 = c->also_1_2,
         .leaf_der = BYTES(leaf, (size_t)len),
         .leaf_key = SSL_CTX_get0_privatekey(c->ssl),
         .anchors = &anchor,
@@ -650,7 +636,7 @@ bool tls_is_hybrid(const struct tls *t)
 
 const uint8_t *tls_nonce(const struct tls *t)
 {
-    return t->has_nonce && tls_level(t) >= LEVEL_ONE_FLIGHT ? t->nonce : NULL;
+    return t->has_nonce ? t->nonce : NULL;
 }
 
 void tls_replace_nonce(struct tls *t, const uint8_t nonce[TLS_NONCE_LEN])

@@ -21,7 +21,6 @@ struct tls_context; /* immutable, reference-counted: shared by connections, repl
 
 struct tls_settings {
     bool server;
-    bool also_1_2;               /* for gossip alone: release 0.1 speaks nothing newer there */
     bool anonymous;              /* a client without a certificate: it learns identity and level, and is refused */
     bool any_server;             /* a client that does not verify the server: tls_peer fails */
     struct bytes leaf_der;       /* own certificate */
@@ -31,7 +30,7 @@ struct tls_settings {
     size_t identity_count; /* a server's first anchors that are identities, whose dates are ignored (trust_store.h) */
 };
 MUST_CHECK int tls_context_new(const struct tls_settings *s, struct tls_context **ret, struct err *err);
-/* A client's context with c's leaf and versions, which trusts this one anchor (DER). */
+/* A client's context with c's leaf, which trusts this one anchor (DER). */
 MUST_CHECK int tls_context_toward(const struct tls_context *c, struct bytes anchor, struct tls_context **ret,
                                   struct err *err);
 /* For a client whose clock may be wrong: the context verifies everything about a peer's certificate except its dates,
@@ -48,7 +47,7 @@ void tls_admit_guest(struct tls *t);
 /* A server, before the handshake: if is_listed accepts the hash of the client's P-256 key, the client passes with any
  * certificate, whatever its issuer and dates. It must still prove that it has the key, and is never a guest. */
 void tls_admit_listed(struct tls *t, bool (*is_listed)(void *arg, const uint8_t key_hash[HASH_LEN]), void *arg);
-/* A server, before the handshake: a client of LEVEL_ONE_FLIGHT that asks for a nonce gets a random one. */
+/* A server, before the handshake: a client that asks for a nonce gets a random one. */
 void tls_offer_nonce(struct tls *t);
 /* Handshake, decrypt, encrypt: each consumes what it can and never blocks. Bytes for the peer collect in tls_outgoing.
  * ERR_TLS with the reason ("the node refused our certificate: …"), ERR_CLOSED on close_notify. A client gets

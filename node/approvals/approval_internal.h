@@ -116,7 +116,7 @@ void subscriber_notify(struct subscriber *l); /* NULL is fine */
 void subscriber_notify_approvers(struct approval_state *b);
 void subscriber_deny(struct subscriber *l, int code); /* sends a Deny and removes l; l may be NULL */
 void subscriber_remove(struct subscriber *l);         /* sends nothing */
-/* Does the root list this key as an auditor, at a level at which auditors may watch? */
+/* Does the root list this key as an auditor? */
 bool subscriber_is_auditor(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Is l an approver under this policy? */
 bool subscriber_approves_policy(const struct subscriber *l, const char *policy);

@@ -111,9 +111,9 @@ static void drop_oldest_if_full(struct approval_state *b)
         request_drop(b, oldest);
 }
 
-static int pack(const struct msg_request *request, unsigned level, struct buf *ret, struct err *err)
+static int pack(const struct msg_request *request, struct buf *ret, struct err *err)
 {
-    const struct message m = {.type = MESSAGE_REQUEST, .level = level, .request = *request};
+    const struct message m = {.type = MESSAGE_REQUEST, .request = *request};
     buf_init(ret, message_max(MESSAGE_REQUEST));
     return message_pack(&m, ret, err);
 }
@@ -121,7 +121,7 @@ static int pack(const struct msg_request *request, unsigned level, struct buf *r
 static int copy_record(const struct msg_request *request, struct message **ret, struct err *err)
 {
     CLEANUP(buf_done) struct buf packed;
-    TRY(pack(request, LEVEL_NEWEST_CONNECTION, &packed, err));
+    TRY(pack(request, &packed, err));
     return message_unpack(MESSAGE_REQUEST, buf_view(&packed), ret, err);
 }
 
@@ -226,15 +226,12 @@ static int make_room(struct approval_state *b, uint64_t now_ms)
 static int announce(struct approval_state *b, struct request *r)
 {
     const struct msg_request *request = &r->record->request;
-    struct row_key key = key_of(r);
+    const struct row_key key = key_of(r);
     struct err err = {.code = 0};
     CLEANUP(buf_done) struct buf packed;
-    TRY(pack(request, LEVEL_NEWEST, &packed, &err));
+    TRY(pack(request, &packed, &err));
     TRY(approval_table_write(b->node, &key, request->until_ms, buf_view(&packed), NULL, NULL, NULL));
 
-    key.kind = ROW_CALLER;
-    if (request->caller.len > 0)
-        TRY(approval_table_write(b->node, &key, request->until_ms, request->caller, NULL, NULL, NULL));
     r->is_announced = true;
     r->announced_ms = clock_monotonic_ms(&b->node->clock);
 

@@ -6,8 +6,8 @@
  *                       'u' ‖ a standing approval's hash        u64be end ms ‖ u64be uses
  *
  * "end" is the row's expiry. A row is deleted only when the time of the log's last entry has passed it, so that a
- * clock that jumps ahead cannot delete a counter or a withdrawal. Releases before 0.7 cannot read a Request with
- * `caller`, but they ignore its separate row. */
+ * clock that jumps ahead cannot delete a counter or a withdrawal. The rows 's' are only read: releases 0.7 to 0.10
+ * have stored a Request without its `caller`. */
 #ifndef ENFILADE_NODE_APPROVALS_APPROVAL_TABLE_H
 #define ENFILADE_NODE_APPROVALS_APPROVAL_TABLE_H
 

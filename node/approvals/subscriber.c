@@ -26,7 +26,7 @@ static bool has_approver(const struct shelf *s, const uint8_t *key)
 
 bool subscriber_approvers_exist(const struct shelf *s)
 {
-    return shelf_level(s) >= LEVEL_APPROVALS && has_approver(s, NULL);
+    return has_approver(s, NULL);
 }
 
 static int check_watcher(const struct approval_state *b, const uint8_t *key, uint64_t expires_ms)
@@ -113,14 +113,13 @@ int subscriber_await(struct approval_state *b, struct subscriber *l, const struc
 }
 
 int subscriber_watch(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg,
-                     const uint8_t tls_key_hash[HASH_LEN], unsigned level, const struct msg_watch *watch)
+                     const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch)
 {
     TRY(check_pass(b, tls_key_hash, watch));
 
     add_subscriber(b, l, io, arg);
     memcpy(l->key, watch->key.p, ED25519_PUBLIC_LEN);
     l->expires_ms = watch->expires_ms;
-    l->level = level;
     subscriber_notify(l);
     return 0;
 }
@@ -206,9 +205,8 @@ static int post(struct subscriber *l, struct bytes note, struct err *err)
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
     if (note_has_sshsig(note) && document_forms(shelf_root(b->node->shelf)) == SIGNATURE_PLAIN_ONLY)
-        return err_set(
-            err, ERR_VERSION,
-            "this network accepts no hardware key before level 9; an administrator must add your marked line");
+        return err_set(err, ERR_VERSION,
+                       "this network accepts no hardware key yet; an administrator must add your marked line");
     TRY(check_note(l, &a, now_ms, err));
 
     const struct approval *added = NULL;

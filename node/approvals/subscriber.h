@@ -3,7 +3,7 @@
  *   workload   Await ──► Pending … Pending … until the connection ends, or Deny
  *   approver   Watch ──► Board … Board …     until the connection ends, or Deny;     Post ──► Posted
  *
- * From LEVEL_AUDIT_WATCH on, an auditor subscribes like an approver. It sees all requests, and its notes are refused.
+ * An auditor subscribes like an approver. It sees all requests, and its notes are refused.
  *
  * Each message contains the whole state, so updates never queue up. A subscriber gets a message at least every
  * SUBSCRIBER_QUIET_TICKS. */
@@ -27,7 +27,6 @@ struct subscriber { /* Owned by its connection. A zeroed one is inactive. */
     struct request *request;         /* NULL for an approver */
     uint8_t key[ED25519_PUBLIC_LEN]; /* of an approver */
     uint64_t expires_ms;             /* of the approver's pass */
-    unsigned level;                  /* of an approver's connection */
     struct row_job *post;            /* the write of the last Post, until it is done */
     bool needs_update;
     unsigned sent, quiet_ticks; /* messages in this tick; ticks since the last message */
@@ -45,8 +44,7 @@ MUST_CHECK int subscriber_await(struct approval_state *b, struct subscriber *l, 
 /* Subscribes an approver. ERR_APPROVALS (the key is neither that nor an auditor's), ERR_REVOKED, ERR_EXPIRED,
  * ERR_SIGNATURE, and the errors of node_now. */
 MUST_CHECK int subscriber_watch(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io,
-                                void *arg, const uint8_t tls_key_hash[HASH_LEN], unsigned level,
-                                const struct msg_watch *watch);
+                                void *arg, const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch);
 bool subscriber_is_active(const struct subscriber *l);
 bool subscriber_is_approver(const struct subscriber *l);
 bool subscriber_may_post(const struct subscriber *l); /* true for an approver whose last Post has been answered */

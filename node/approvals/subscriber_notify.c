@@ -80,7 +80,7 @@ bool subscriber_approves_policy(const struct subscriber *l, const char *policy)
 bool subscriber_is_auditor(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     const struct document *root = shelf_root(s);
-    if (root == NULL || shelf_level(s) < LEVEL_AUDIT_WATCH)
+    if (root == NULL)
         return false;
 
     return note_keys_find(root->root.auditors, root->root.auditor_count, key) != NULL;
@@ -149,12 +149,10 @@ static void send_board(struct subscriber *l, struct note_list *s, uint64_t now_m
             uses[board->uses.count++] = (struct msg_uses){BYTES_OF(p->a.hash), p->used};
     }
 
-    if (l->level >= LEVEL_ENDINGS) {
-        add_ended(l, l->state->requests, true, now_ms, s, board);
-        add_ended(l, l->state->ended, true, now_ms, s, board);
-        add_ended(l, l->state->requests, false, now_ms, s, board);
-        add_ended(l, l->state->ended, false, now_ms, s, board);
-    }
+    add_ended(l, l->state->requests, true, now_ms, s, board);
+    add_ended(l, l->state->ended, true, now_ms, s, board);
+    add_ended(l, l->state->requests, false, now_ms, s, board);
+    add_ended(l, l->state->ended, false, now_ms, s, board);
 
     board->notes.count = list_finish(s);
     l->io->send(l->arg, &m);

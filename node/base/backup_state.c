@@ -8,8 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define RECORDING_LEVEL 5u /* from this level on, all hosts run a release that records its backups */
-
 void backup_state_read(const struct node_config *config, struct backup_state *ret)
 {
     const bool is_local = state_file_number(config, DATA_EXPORT_LOCAL_FILE) != 0;
@@ -44,10 +42,10 @@ enum backup_keys backup_state_keys(const struct backup_state *state, const struc
 {
     const struct document *roster = shelf_roster(n->shelf);
     const struct roster_node *listed = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
-    if (listed == NULL || shelf_level(n->shelf) < RECORDING_LEVEL)
+    if (listed == NULL)
         return BACKUP_KEYS_UNKNOWN;
 
-    /* Release 0.6 took a SoftHSM token without softhsm_conf for hardware, and saved none of its keys. */
+    /* A backup of release 0.6 has none of the keys of a SoftHSM token without softhsm_conf. */
     if (backup_state_lacks_token(state) && !has_line(state, DATA_EXPORT_ALL_SOFTHSM))
         return BACKUP_KEYS_UNSAVED;
     return backup_keys_cover(BYTES(state->keys, state->keys_len), listed) ? BACKUP_KEYS_SAVED : BACKUP_KEYS_UNSAVED;

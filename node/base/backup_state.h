@@ -12,7 +12,7 @@ struct backup_state {
 };
 
 enum backup_keys {
-    BACKUP_KEYS_UNKNOWN, /* below level 5, a release that recorded nothing may have saved them */
+    BACKUP_KEYS_UNKNOWN, /* the roster does not list this node */
     BACKUP_KEYS_SAVED,
     BACKUP_KEYS_UNSAVED,
 };

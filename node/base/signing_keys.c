@@ -27,8 +27,7 @@ static void on_listed(void *node, const struct message *reply, const struct err 
     k->is_known = false;
     k->next_ms = clock_monotonic_ms(&n->clock) + (reply != NULL ? PERIOD_MS : RETRY_MS);
 
-    /* An earlier tokend answers with the node's own keys instead. */
-    if (reply == NULL || reply->token_public.identity.len > 0 || reply->token_public.signing_keys.len > sizeof(k->ids))
+    if (reply == NULL || reply->token_public.signing_keys.len > sizeof(k->ids))
         return;
 
     k->is_known = true;

@@ -8,7 +8,7 @@
 #include "node/base/node.h"
 
 void signing_keys_tick(struct node *n); /* at the start and once a second, on HSM nodes only */
-/* Returns false if the list is not known, for example because tokend is of an earlier release. */
+/* Returns false if the list is not known, for example because tokend has not answered yet. */
 bool signing_keys_list(const struct node *n, struct bytes *ret_ids);
 /* Returns ERR_KEYS if the HSM is known to lack the envelope's key. The next tick then lists the keys again. */
 MUST_CHECK int signing_keys_check(struct node *n, const struct document *envelope, struct err *err);

@@ -9,7 +9,6 @@
 #include "common/evidence/evidence.h"
 #include "node/collateral/collateral_quota.h"
 #include "node/collateral/collateral_store.h"
-#include "proto/level.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -112,12 +111,6 @@ static int add_item(struct collateral_batch *d, struct batch_item *p)
 {
     const struct shelf *shelf = d->queue->node->shelf;
     struct collateral_quota quota = d->quota;
-
-    /* Below this level, an older node could fetch an early item from here and store it under the ordinary name. */
-    const struct document *status = shelf_last_status(shelf);
-    const bool has_level = status != NULL && status->status.level >= LEVEL_TCB;
-    if (!has_level && bytes_start_with(bytes_str(p->item->label.name), TCB_EARLY_PREFIX))
-        return 0;
 
     TRY(collateral_issuers_check(shelf, p->item->label.name, &p->err));
     if (d->has_quota)

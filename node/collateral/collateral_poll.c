@@ -207,10 +207,7 @@ static int call(struct collateral_poll *r, const struct leaf *l, const struct ro
 
     memcpy(c->server, server->name, sizeof(c->server));
     c->began_ms = clock_monotonic_ms(&r->node->clock);
-    c->ask = (struct dial_ask){.on_answer = on_answer,
-                               .arg = r,
-                               .level = LEVEL_COLLATERAL,
-                               .too_old = "that server's release does not serve collateral: upgrade it"};
+    c->ask = (struct dial_ask){.on_answer = on_answer, .arg = r};
     r->is_calling = true;
 
     TRY(tls_context_toward(leaf_context(l), BYTES(server->identity.der, server->identity.len), &tls, &c->why));
@@ -234,7 +231,7 @@ static void note_missing(void *arg, const struct expiry_item *i, enum expiry_ste
 static bool asks_hsm_nodes(const struct collateral_poll *r)
 {
     const struct node *n = r->node;
-    return r->is_refilling && !n->is_catching_up && shelf_level(n->shelf) >= LEVEL_ONLINE;
+    return r->is_refilling && !n->is_catching_up && shelf_last_status(n->shelf) != NULL;
 }
 
 static void end_round(struct collateral_poll *r)

@@ -264,7 +264,7 @@ static int start_reservation(struct job *j)
     int rc = ERR_UNAVAILABLE;
     if (!n->is_catching_up)
         rc = reservation_prepare(n->shelf, j->who, &j->request->reserve, &j->reservation);
-    if (rc == 0 && j->reservation.kind == RESERVATION_SECRET && shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
+    if (rc == 0 && j->reservation.kind == RESERVATION_SECRET)
         rc = secret_state_check_number(j->reservation.version, node_believed_ms(n), NULL);
 
     if (rc == 0)
@@ -309,7 +309,7 @@ uint64_t coordination_join_percent(const struct node *n)
 
 uint64_t coordination_change_age_ms(const struct node *n)
 {
-    if (n->coordination == NULL || shelf_level(n->shelf) < LEVEL_SKIP_OLD)
+    if (n->coordination == NULL)
         return 0;
 
     const uint64_t now_ms = clock_now_ms(&n->clock);

@@ -23,7 +23,7 @@ bool coordination_is_invited(const struct node *n, const uint8_t key[ED25519_PUB
                              bool (*may_invite)(const void *arg, const uint8_t *key), const void *arg);
 /* Returns how full the table of requests to join is. */
 uint64_t coordination_join_percent(const struct node *n);
-/* Returns the age of the oldest open change, or 0. Below LEVEL_SKIP_OLD nothing marks a finished one, so it is 0. */
+/* Returns the age of the oldest open change, or 0. */
 uint64_t coordination_change_age_ms(const struct node *n);
 /* The digest is equal at nodes that have the same items, apart from those of anonymous senders. */
 void coordination_items_digest(const struct node *n, uint8_t ret[HASH_LEN]);

@@ -53,11 +53,11 @@ static bool is_renewal(struct store_txn *t, const struct document *d)
 }
 
 static int put_envelope(struct store_txn *t, uint64_t entry_index, const struct document *d, struct bytes signer,
-                        unsigned level, struct err *err)
+                        struct err *err)
 {
     struct msg_entry_details details = entry_details_of_envelope(d);
     details.action = bytes_str(d->envelope.origin == d->envelope.generation ? "put" : "reseal");
-    if (level >= LEVEL_DOCUMENT_DETAILS && is_renewal(t, d))
+    if (is_renewal(t, d))
         details.action = bytes_str("renew");
     details.signer = signer;
     return salts_put_details(t, entry_index, NULL, &details, err);
@@ -70,22 +70,21 @@ static int put_other(struct store_txn *t, uint64_t entry_index, const struct doc
     return salts_put_details(t, entry_index, NULL, &details, err);
 }
 
-int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const struct document *d, unsigned level,
-                               struct err *err)
+int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const struct document *d, struct err *err)
 {
-    const struct bytes signer = bytes_str(level >= LEVEL_TEAMS ? d->signed_by.key.name : "");
+    const struct bytes signer = bytes_str(d->signed_by.key.name);
     switch (d->type) {
     case DOCUMENT_RECORD:
         return put_record(t, entry_index, d, signer, err);
     case DOCUMENT_ENVELOPE:
-        return put_envelope(t, entry_index, d, signer, level, err);
+        return put_envelope(t, entry_index, d, signer, err);
     case DOCUMENT_ROOT:
     case DOCUMENT_REMOVAL:
     case DOCUMENT_ROSTER:
     case DOCUMENT_INVENTORY:
     case DOCUMENT_POLICY:
     case DOCUMENT_STATUS:
-        return level >= LEVEL_DOCUMENT_DETAILS ? put_other(t, entry_index, d, err) : 0;
+        return put_other(t, entry_index, d, err);
     case DOCUMENT_CHAIN:
     case DOCUMENT_APPROVAL:
     case DOCUMENT_NONE:

@@ -7,9 +7,9 @@
 
 /* Fills in the fields of the secret. The views point into the envelope. */
 struct msg_entry_details entry_details_of_envelope(const struct document *envelope);
-/* Stores the details of a DOCUMENT entry. Below level 6, only envelopes and records get any. Call it
- * before the document is stored, because a record is compared with the one that it replaces. */
+/* Stores the details of a DOCUMENT entry. Call it before the document is stored, because a record is compared with the
+ * one that it replaces. */
 MUST_CHECK int entry_details_put_document(struct store_txn *t, uint64_t entry_index, const struct document *d,
-                                          unsigned level, struct err *err);
+                                          struct err *err);
 
 #endif

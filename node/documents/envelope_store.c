@@ -284,7 +284,7 @@ int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC
 
 /* ---- writing */
 
-/* Release 0.2 changes the total size without changing this mark. Release 0.3 writes it without its last byte. */
+/* In a store of release 0.2, the total size may have changed since this mark. In one of 0.3, it lacks its last byte. */
 bool envelope_store_is_indexed(struct store_txn *t)
 {
     struct cursor mark = {BYTES_NONE};

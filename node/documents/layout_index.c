@@ -74,7 +74,7 @@ int layout_index_next(struct store_txn *t, struct bytes policy, struct layout_po
         common_len += sizeof(at->policy);
     }
 
-    /* An older release deletes envelopes without their rows in this index. */
+    /* A store that release 0.4 or earlier has written to can have rows of deleted envelopes in this index. */
     int rc = ERR_NOT_FOUND;
     while (rc == ERR_NOT_FOUND) {
         uint8_t no_value = 0;

@@ -240,8 +240,7 @@ static int check_new(const struct node *n, struct store_txn *t, const struct doc
         return err_set(err, ERR_STALE, "envelope %s, version %llu: its owner has removed it, and it was deleted",
                        d->name, (unsigned long long)d->version);
 
-    if (shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS)
-        TRY(secret_state_check_number(d->version, clock_now_ms(&n->clock), err));
+    TRY(secret_state_check_number(d->version, clock_now_ms(&n->clock), err));
 
     TRY(team_admission_check_envelope(n, t, d, is_replica, err));
     return record_admission_check_space(n, t, d, e->owner, err);

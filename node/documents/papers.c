@@ -31,7 +31,6 @@ struct paper { /* one accepted document on its way to the disk */
     struct document *document;
     bool is_held, is_baseline; /* it is on the shelf; as a baseline (shelf_baseline), too */
     bool mends_parts;
-    unsigned level;     /* of the network */
     uint64_t now_ms;    /* when a recovery window would begin */
     struct paper *next; /* role config: in the same transaction */
     struct err err;
@@ -125,8 +124,7 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
         return removals_apply_envelope(t, d, p->now_ms, err);
     }
     if (d->type == DOCUMENT_RECORD) {
-        if (p->level >= LEVEL_TEAMS)
-            TRY(record_store_remember(t, d, err));
+        TRY(record_store_remember(t, d, err));
         TRY(set_aside_settle(t, d, err));
         TRY(record_store_put(t, d, err));
         return removals_apply_record(t, d, p->now_ms, err);
@@ -221,8 +219,7 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
 {
     struct paper *p = a->arg;
     (void)time_ms;
-    if (p->level >= LEVEL_OWNER_RECORDS)
-        TRY(entry_details_put_document(t, entry_index, p->document, p->level, err));
+    TRY(entry_details_put_document(t, entry_index, p->document, err));
     return put_document(t, p, err);
 }
 
@@ -301,7 +298,6 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
     p->is_held = is_on_shelf(n, d);
     p->is_baseline = shelf_baseline(n->shelf, d->type) == d;
     p->now_ms = not_before_status(n);
-    p->level = shelf_level(n->shelf);
     p->mends_parts = (owner->damaged_parts & 1u << d->type) != 0;
     p->append = (struct log_append){.entry = {.type = ENTRY_DOCUMENT, .document_hash = BYTES_OF(p->document->hash)},
                                     .with = with_entry,

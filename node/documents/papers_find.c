@@ -77,7 +77,7 @@ static void put_root(void *arg, struct document *d)
     put_note(arg, d);
 }
 
-/* A peer that names no page gets as much of the chain as an older release can hold. */
+/* A peer that names no page gets the end of the chain. */
 static void put_roots(struct reply *r)
 {
     uint64_t from = 0;

@@ -9,7 +9,6 @@
 #include "node/documents/removals.h"
 #include "node/documents/stored_versions.h"
 #include "node/documents/team_admission.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -35,14 +34,12 @@ int record_admission_check_space(const struct node *n, struct store_txn *t, cons
     if (!is_own && all + d->note.len <= store / STORE_DIVISOR_ALL_OWNERS)
         return 0;
 
-    const char *remedy = shelf_level(n->shelf) >= LEVEL_OWNER_RECORDS
-                             ? "withdraw old versions as their owner, destroy removed ones,"
-                             : "raise the network's level to 4 and withdraw old versions as their owner,";
     return err_set(err, ERR_FULL,
                    "%s %s, version %" PRIu64 ": %s envelopes have used their %" PRIu64
-                   " MiB of the store; %s or raise store_gib in the limits of node.yaml, and restart",
+                   " MiB of the store; withdraw old versions as their owner, destroy removed ones, or raise store_gib "
+                   "in the limits of node.yaml, and restart",
                    document_type_name(d->type), d->name, d->version, is_own ? "its owner's" : "all owners'",
-                   (store / (is_own ? STORE_DIVISOR_PER_OWNER : STORE_DIVISOR_ALL_OWNERS)) >> 20, remedy);
+                   (store / (is_own ? STORE_DIVISOR_PER_OWNER : STORE_DIVISOR_ALL_OWNERS)) >> 20);
 }
 
 /* ---- the first record of a secret */
@@ -148,7 +145,6 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
 {
     const struct owner_record *o = &record->record;
     struct document *stored = NULL;
-    TRY(level_require(shelf_level(n->shelf), LEVEL_OWNER_RECORDS, err, ERR_VERSION, "an owner's record"));
     TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
 
     const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);

@@ -23,9 +23,8 @@ static inline uint64_t record_admission_charged(uint64_t all, uint64_t removed, 
 /* Checks that the owner may store this envelope or record in addition. ERR_FULL, ERR_STORAGE. */
 MUST_CHECK int record_admission_check_space(const struct node *n, struct store_txn *t, const struct document *d,
                                             const uint8_t owner[ED25519_PUBLIC_LEN], struct err *err);
-/* Errors: ERR_VERSION (the network's level is too low), ERR_STALE, ERR_THRESHOLD (it needs the policy role),
- * ERR_DOCUMENTS (no policy lists its owner), ERR_FULL, ERR_TOO_LONG, ERR_STORAGE, ERR_NOMEM, and those of
- * team_admission.h. */
+/* Errors: ERR_STALE, ERR_THRESHOLD (it needs the policy role), ERR_DOCUMENTS (no policy lists its owner), ERR_FULL,
+ * ERR_TOO_LONG, ERR_STORAGE, ERR_NOMEM, and those of team_admission.h. */
 MUST_CHECK int record_admission_check(const struct node *n, struct store_txn *t, const struct document *record,
                                       bool is_replica, struct err *err);
 /* Returns true if the record destroys versions with the approval of an earlier root's policy role, and this node holds

@@ -25,7 +25,7 @@ struct stored_state {          /* all zero for a secret without a record */
 
 /* Stores a record that the node has accepted. It does nothing if a newer one is stored. */
 MUST_CHECK int record_store_put(struct store_txn *t, const struct document *record, struct err *err);
-/* From level 5 on, call this first. It adds the record that `next` replaces to record_history.h, and ends a hold. */
+/* Call this before record_store_put. It adds the record that `next` replaces to record_history.h, and ends a hold. */
 MUST_CHECK int record_store_remember(struct store_txn *t, const struct document *next, struct err *err);
 /* Leaves the secret without its newest record. The caller then stores `earlier`, unless that is NULL. */
 MUST_CHECK int record_store_take_back(struct store_txn *t, const struct document *newest,

@@ -2,7 +2,7 @@
  *
  *   table STORE_DOCUMENTS   "kept-roster/" ‖ u64be issued ‖ hash   the note
  *
- * These rows never make a roster current again. Releases 0.1 and 0.2 ignore them. */
+ * These rows never make a roster current again. */
 #ifndef ENFILADE_NODE_DOCUMENTS_ROSTER_HISTORY_H
 #define ENFILADE_NODE_DOCUMENTS_ROSTER_HISTORY_H
 

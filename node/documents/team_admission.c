@@ -160,8 +160,8 @@ static bool closes_more(struct secret_bounds a, struct secret_bounds b)
     return a.removed_below > b.removed_below || a.withdrawn_below > b.withdrawn_below;
 }
 
-/* Finds the last state in which the secret had a current version. The history lacks the records from before level 5,
- * so the former owner's hint stands in for those. */
+/* Finds the last state in which the secret had a current version. The history lacks the records that release 0.4 has
+ * stored, so the former owner's hint stands in for those. */
 static int find_last_open(struct store_txn *t, const struct document *previous, const struct stored_versions *v,
                           struct secret_state *ret)
 {

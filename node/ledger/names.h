@@ -2,16 +2,16 @@
  *
  * A row is stored only for an entry that is held here, and only after common/documents/entry_row.h has verified it. An
  * empty author means this node's own log, whose lost rows come back into this table too. So does the ending beside an
- * own denial, because release 0.9 ignores it here and still erases it. Store thread only.
+ * own denial, which is where release 0.10 looks for it. Store thread only.
  *
  *   table STORE_NAMES   u8 length ‖ author ‖ u64be index   u8 flags, then salt, approvals, input, details, holders
- *                                                          and ending, each after its u32be length. Release 0.9 omits
- *                                                          and ignores the last.
+ *                                                          and ending, each after its u32be length. A row stored by
+ *                                                          release 0.9 lacks the last.
  *                       0xfe ‖ author                      u64be for each member of struct names_position
  *                       0xff ‖ author                      u64be bytes of its rows
  *   table STORE_META    "names-erased"                     u64be own index ‖ u64be time, of the last `erase-salts`
  *
- * Release 0.7 ignores both. Its `erase-salts` drops the first table and keeps the second. */
+ * After an `erase-salts` of release 0.7, a store lacks the first table and still has the second. */
 #ifndef ENFILADE_NODE_LEDGER_NAMES_H
 #define ENFILADE_NODE_LEDGER_NAMES_H
 

@@ -95,9 +95,8 @@ static int take_row(const struct held_log *log, struct names_window *w, struct n
 
     const bool is_complete = (entry_row_expected(&m->entry) & ~arrived.parts) == 0 || mutant("NAMES_COMPLETE");
     const bool is_fresh = is_original && m->entry.time_ms + FRESH_MS > d->now_ms;
-    const bool may_stop_early = !d->has_older_peer || mutant("NAMES_OLDER_PEER");
-    const bool is_second = may_stop_early && (r.row.parts & ROW_DETAILS) != 0 &&
-                           are_independent(w->author, r.row.views.holders, arrived.views.holders);
+    const bool is_second =
+        (r.row.parts & ROW_DETAILS) != 0 && are_independent(w->author, r.row.views.holders, arrived.views.holders);
     r.is_settled = is_complete && (is_fresh || is_second || mutant("NAMES_SECOND_HOLDER"));
     const bool has_news = entry_row_merge(&r.row, &arrived);
     note_row(w, &m->entry, &r);

@@ -29,7 +29,6 @@ MUST_CHECK int names_window_examine(struct store_txn *t, struct names_window *w,
 struct names_delivery {
     const char *network, *sender;
     bool is_from_author;
-    bool has_older_peer; /* one of release 0.8, which passes an author's late row on without saying so */
     uint64_t now_ms;
     const struct msg_names *rows;
     size_t true_bytes, stored_bytes; /* these and the next are results */

@@ -8,9 +8,9 @@
 
 #define TILE (UINT64_C(1) << MIRROR_NODE_LEVEL)
 
-bool retention_is_default(uint64_t retention_days, bool is_store_new, unsigned level)
+bool retention_is_default(uint64_t retention_days, bool is_store_new)
 {
-    return retention_days == 0 && (is_store_new || level >= RETENTION_DEFAULT_LEVEL);
+    return retention_days == 0 && is_store_new;
 }
 
 unsigned retention_percent(const struct store_fill *fill)

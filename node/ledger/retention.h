@@ -19,15 +19,14 @@
 #define RETENTION_STEP 8192u /* entries that leave at once */
 
 /* Where the roster sets no retention, entries stay until the store needs their room. An age is still the limit, so
- * nobody can flush recent entries out by writing many. Release 0.1 promised that nothing is pruned: in a store that it
- * wrote, this holds until the operator raises the network to this level. */
-#define RETENTION_DEFAULT_LEVEL 2u
+ * nobody can flush recent entries out by writing many. A store of release 0.1 was written under the promise that
+ * nothing is pruned, so it is pruned only if the roster has retention_days. */
 #define RETENTION_LONG_PERCENT 75u /* of the store */
 #define RETENTION_LONG_DAYS 400u   /* a yearly audit finds its year */
 #define RETENTION_SHORT_PERCENT 80u
 #define RETENTION_SHORT_DAYS 90u
 #define RETENTION_WARN_PERCENT 50u
-bool retention_is_default(uint64_t retention_days, bool is_store_new, unsigned level);
+bool retention_is_default(uint64_t retention_days, bool is_store_new);
 unsigned retention_percent(const struct store_fill *fill);
 unsigned retention_percent_with_names(const struct store_fill *fill);
 uint64_t retention_default_ms(const struct store_fill *fill); /* a keep_ms */

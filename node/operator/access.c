@@ -220,7 +220,7 @@ static bool knows_root(const struct node *n, const uint8_t hash[HASH_LEN])
 int access_prove(const struct node *n, const struct message *m, struct access *a)
 {
     struct access next = {.peer = a->peer, .proof = ACCESS_INTRODUCTION};
-    if (shelf_level(n->shelf) < LEVEL_ONLINE)
+    if (shelf_last_status(n->shelf) == NULL)
         return ERR_VERSION;
 
     if (m->type == MESSAGE_LOGIN) {

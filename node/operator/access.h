@@ -19,9 +19,9 @@ struct access { /* what the other end of a TLS connection has proved */
     uint64_t expires_ms;  /* of the login */
 };
 
-/* Verifies an Introduce or a Login, and records it in *a. Errors: ERR_VERSION (the network's level is too low),
- * ERR_NOT_FOUND (no root has that hash), ERR_FORMAT, ERR_SIGNATURE, ERR_EXPIRED (also for an expiry too far ahead),
- * ERR_REFUSED (the key has no rights). */
+/* Verifies an Introduce or a Login, and records it in *a. Errors: ERR_VERSION (the node has no status), ERR_NOT_FOUND
+ * (no root has that hash), ERR_FORMAT, ERR_SIGNATURE, ERR_EXPIRED (also for an expiry too far ahead), ERR_REFUSED (the
+ * key has no rights). */
 MUST_CHECK int access_prove(const struct node *n, const struct message *m, struct access *a);
 bool access_has_expired(const struct node *n, const struct access *a);
 /* Returns bits of enum login_right and enum caller_right. */

@@ -11,7 +11,6 @@
 #include "common/base/mutant.h"
 #include "node/operator/access.h"
 #include "node/release/peer.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +28,6 @@
 #define KEY_REQUESTS_PER_MINUTE 6000u
 #define STRANGER_REQUESTS_PER_MINUTE 1200u
 #define SIGNERS_MAX 16u
-#define SIGNER_POLLS 6u    /* more ViewGets than a command sends */
 #define ACCOUNT_ID_LEN 16u /* an address, or the first bytes of a hash */
 
 static const struct pool_limits {
@@ -75,7 +73,7 @@ struct client {
     uint64_t since_ms; /* when its last request arrived */
     uint64_t busy_until_ms;
     unsigned too_early_count;
-    unsigned poll_count;    /* from SIGNER_POLLS on, it counts as a signer service */
+    bool is_signer;
     char signer_fault[256]; /* why that cannot renew the status, or "" */
     struct client *next, *previous;
 };
@@ -230,7 +228,6 @@ static void client_free(struct client *c)
 
 /* ---- signer services */
 
-/* An older one does not say what it is, and as a standby it only polls. */
 static void notice_signer(struct client *c, const struct message *m)
 {
     if ((c->caller.rights & LOGIN_STATUS) == 0)
@@ -238,9 +235,7 @@ static void notice_signer(struct client *c, const struct message *m)
 
     const struct bytes state = m->type == MESSAGE_VIEW_GET ? m->view_get.signer_state : BYTES_NONE;
     if (state.len > 0 || m->type == MESSAGE_LEASE)
-        c->poll_count = SIGNER_POLLS;
-    else if (m->type == MESSAGE_VIEW_GET && tls_level(conn_tls(c->conn)) < LEVEL_SIGNERS)
-        c->poll_count++;
+        c->is_signer = true;
     if (state.len > 0)
         (void)snprintf(c->signer_fault, sizeof(c->signer_fault), "%.*s", bytes_is(state, "ok") ? 0 : (int)state.len,
                        (const char *)state.p);
@@ -251,7 +246,7 @@ static size_t list_signers(const struct clients *all, struct msg_signer ret[SIGN
     const struct role_keys *role = &shelf_root(all->context.node->shelf)->root.role[ROLE_STATUS];
     size_t count = 0;
     for (const struct client *c = all->first; c != NULL; c = c->next) {
-        if (c->conn == NULL || c->poll_count < SIGNER_POLLS)
+        if (c->conn == NULL || !c->is_signer)
             continue;
         for (size_t i = 0; i < role->count && count < SIGNERS_MAX; i++)
             if (memcmp(role->keys[i].public, c->caller.key, ED25519_PUBLIC_LEN) == 0)
@@ -310,11 +305,11 @@ static void send_view(struct client *c, struct message m)
 {
     struct msg_signer signers[SIGNERS_MAX];
     m.view.signers.at = signers;
-    m.view.signers.count = c->poll_count < SIGNER_POLLS ? list_signers(c->all, signers) : 0;
+    m.view.signers.count = !c->is_signer ? list_signers(c->all, signers) : 0;
     send_answer(c, &m);
 }
 
-/* Older programs on the control socket do not expect Busy. */
+/* Commands on the control socket do not expect Busy. */
 static void send_error(struct client *c, int code)
 {
     if (code == ERR_BUSY && c->account != NULL)
@@ -510,7 +505,7 @@ int clients_accept_local(struct clients *all, uv_stream_t *listener)
     return 0;
 }
 
-/* A session serves the requests of the earlier levels itself. */
+/* A session serves the requests of a visit itself. */
 static bool wants_session(void *arg, const struct visit_peer *peer, enum message_type type)
 {
     if (type < MESSAGE_INTRODUCE)

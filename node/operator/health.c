@@ -115,9 +115,11 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
 {
     struct msg_health *m = &ret->message.health;
     ret->message.type = MESSAGE_HEALTH;
-    const unsigned level = shelf_level(p->node->shelf);
-    *m = (struct msg_health){.level = level >= LEVEL_SSHSIG ? LEVEL_SSHSIG : LEVEL_NEWEST,
-                             .network_level = level,
+
+    /* The commands of release 0.10 require `level` to be at least `network_level`. */
+    const unsigned written = shelf_written_level(p->node->shelf);
+    *m = (struct msg_health){.level = written >= STATUS_LEVEL_SSHSIG ? STATUS_LEVEL_SSHSIG : STATUS_LEVEL,
+                             .network_level = written,
                              .peers.at = ret->peers,
                              .left_out.at = ret->left_out,
                              .in_host.at = ret->in_host};
@@ -144,9 +146,8 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
     m->peers.count = mesh_levels(mesh, ret->peers, HEALTH_PEERS_MAX);
     fill_losses(p->node, mesh, ret);
 
-    /* The control socket has no levels, so an older command could not read them there. */
     m->copies.at = ret->copies;
-    if (who == NULL || (who->rights & CALLER_LOCAL) != 0)
+    if (who == NULL)
         return;
     m->copies.count = mesh_copies(mesh, ret->copies, LOG_COPIES_MAX);
     m->lists_signing_keys = signing_keys_list(p->node, &m->signing_keys);

@@ -8,7 +8,7 @@
 struct owner_filter {
     struct document *root;
     uint8_t owner[ED25519_PUBLIC_LEN]; /* or a holder */
-    /* Optional. A grant from before level 4 has no details, and is admitted only if it commits to this secret. */
+    /* Optional. A grant in an old log may have no details, and is then admitted only if it commits to this secret. */
     uint8_t id[ENVELOPE_ID_LEN];
     bool has_id;
 };

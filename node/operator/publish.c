@@ -17,7 +17,6 @@
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
 #include "node/operator/publish_check.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -301,29 +300,10 @@ static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
     return is_found;
 }
 
-/* Only a publication is refused. In a feed or at the start, the status with that level may follow the root. */
-static int check_level(const struct publication *p, const struct document *d, struct err *err)
-{
-    const struct document *status = shelf_last_status(p->host->papers->node->shelf);
-    if (status == NULL || status->status.level >= LEVEL_TEAMS)
-        return 0;
-
-    bool needs_teams = document_type_info(d->type)->is_of_secret && d->signed_by.role != TEAM_FIRST_KEY;
-    if (d->type == DOCUMENT_ROOT) {
-        TRY(enrolled_keys_check_level(d, status, err));
-        needs_teams = d->root.team_line_count > 0;
-    }
-
-    if (needs_teams)
-        TRY(level_require(status->status.level, LEVEL_TEAMS, err, ERR_VERSION, "a team"));
-    return 0;
-}
-
 /* The intake has verified the document, and is about to accept it. */
 static int on_verified(void *arg, struct document *d, struct err *err)
 {
     struct publication *p = arg;
-    TRY(check_level(p, d, err));
     if (!document_type_info(d->type)->is_of_secret)
         return 0;
 

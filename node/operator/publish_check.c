@@ -29,7 +29,7 @@ static int check_record(struct store_txn *t, const struct document *record, stru
     return check_owned(t, record->record.owner, UINT64_C(2) * PUBLISH_OWNED_MAX, err);
 }
 
-/* Programs of release 0.3 do not know that such a secret must never change. */
+/* A secret that holds a bridge's key must never change. */
 static int check_bridge_key(struct store_txn *t, const struct document *d, struct err *err)
 {
     const struct envelope *e = &d->envelope;

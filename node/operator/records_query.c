@@ -26,7 +26,6 @@ struct query {
     struct message *explanation;
     struct buf values;
     bool with_inputs, with_endings, with_details, is_only_documents, is_filtered;
-    bool reads_level_6;
     struct owner_filter filter;
     struct store_txn *txn; /* during read_run */
     size_t skipped_count;  /* rows that were left out */
@@ -86,24 +85,6 @@ static bool take_denial(void *arg, struct bytes key, struct bytes value)
     return false;
 }
 
-/* A reader refuses details with a field that it does not know, and would report them as false. */
-static int adapt_details(const struct query *r, struct msg_salt *row, struct buf *storage)
-{
-    if (r->reads_level_6 || row->details.len == 0)
-        return 0;
-
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    const int rc = message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &m, NULL);
-    if (rc != 0)
-        return rc == ERR_NOMEM ? rc : 0; /* the reader reports the damage */
-
-    m->level = LEVEL_CALLERS - 1;
-    if (m->entry_details.type.len == 0) /* it knows only details that are about a secret */
-        TRY(message_pack(m, storage, NULL));
-    row->details = buf_view(storage);
-    return 0;
-}
-
 static int read_salts(struct query *r, struct store_txn *t)
 {
     const bool is_own = r->author[0] == '\0' || str_equal(r->author, r->node->config->name);
@@ -123,15 +104,11 @@ static int read_salts(struct query *r, struct store_txn *t)
         if (!r->with_details)
             row.details = BYTES_NONE;
         if (r->author[0] == '\0')
-            row.holders = BYTES_NONE; /* the reader may be of an earlier release */
+            row.holders = BYTES_NONE; /* the reader has not asked for copies */
 
         /* An owner learns only the index of an entry that is about somebody else's secret. */
         if (r->is_filtered && !owner_filter_admits_entry(&r->filter, &log, index))
             row = (struct msg_salt){.index = index};
-
-        CLEANUP(buf_done) struct buf adapted;
-        buf_init(&adapted, message_max(MESSAGE_ENTRY_DETAILS));
-        TRY(adapt_details(r, &row, &adapted));
 
         /* Only an entry about a document has details and no salt. Every SKIPPED_MAX-th other row ends the page. */
         const bool is_skipped = r->is_only_documents && (row.salt.len > 0 || row.details.len == 0);
@@ -239,7 +216,6 @@ static void take_question(struct query *r, const struct message *question)
         r->with_endings = question->salts_get.with_inputs == SALTS_WITH_ENDINGS;
         r->with_details = question->salts_get.with_details != 0;
         r->is_only_documents = question->salts_get.with_details == SALTS_ONLY_DOCUMENTS;
-        r->reads_level_6 = question->salts_get.with_details == SALTS_LEVEL_6_DETAILS;
         r->filter.has_id = question->salts_get.secret_id.len == ENVELOPE_ID_LEN;
         if (r->filter.has_id)
             memcpy(r->filter.id, question->salts_get.secret_id.p, ENVELOPE_ID_LEN);

@@ -281,7 +281,7 @@ static int on_heads(const struct call *c)
 static int on_records(const struct call *c)
 {
     const bool sees_all = (c->who->rights & LOGIN_AUDIT) != 0;
-    if (!sees_all && (!c->who->has_key || shelf_level(c->node->shelf) < LEVEL_OWNER_RECORDS))
+    if (!sees_all && !c->who->has_key)
         return ERR_REFUSED;
     return records_query_start(c->node, c->m, sees_all ? NULL : c->who->key, c->reply, c->arg);
 }

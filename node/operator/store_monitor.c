@@ -15,7 +15,7 @@
 static bool has_old_entries(const struct store_monitor *m)
 {
     const struct roster *roster = &m->roster->roster;
-    const bool is_default = retention_is_default(roster->retention_days, store_is_new(m->node->store), m->level);
+    const bool is_default = retention_is_default(roster->retention_days, store_is_new(m->node->store));
     const uint64_t keep_ms = (is_default ? RETENTION_SHORT_DAYS : roster->retention_days) * RETENTION_DAY_MS;
     if (keep_ms == 0)
         return false;
@@ -80,7 +80,6 @@ void store_monitor_tick(struct store_monitor *m, struct node *n)
     m->next_ms = now_ms + PERIOD_MS;
     m->roster = document_ref(roster);
     m->now_ms = node_believed_ms(n);
-    m->level = shelf_level(n->shelf);
     m->fill.limit = 0;
     if (worker_submit(n->store_thread, &m->job) != 0)
         on_measured(&m->job, true);

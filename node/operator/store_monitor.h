@@ -11,9 +11,8 @@ struct store_monitor { /* zero it */
     struct node *node;
     uint64_t next_ms; /* monotonic */
 
-    struct document *roster; /* set while the job runs, which owns the next four members */
+    struct document *roster; /* set while the job runs, which owns the next three members */
     uint64_t now_ms;
-    unsigned level;
     struct store_fill fill; /* its limit is 0 if the store could not be measured */
     bool cannot_prune;
 

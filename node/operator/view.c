@@ -8,7 +8,6 @@
 #include <string.h>
 
 #define VIEW_MAX (SHELF_VERSIONS_MAX + 4u) /* as in proto/shape.c */
-#define VIEW_EARLIER_MAX 512u              /* below LEVEL_MANY_POLICIES */
 #define FEW_POLICIES 8u                    /* so many are always listed, which keeps the callers' caches complete */
 
 struct listing {
@@ -16,7 +15,7 @@ struct listing {
     const struct msg_view_get *request;
     bool lists_all;
     const struct document *sorted_status; /* NULL unless the names of its entries ascend */
-    size_t owner_count, count, max;
+    size_t owner_count, count;
     const uint8_t *owners[1 + ROOT_TEAM_LINES_MAX]; /* the caller's key, and the first keys of its teams */
     struct msg_document_version documents[VIEW_MAX];
 };
@@ -50,7 +49,7 @@ static bool concerns_caller(const struct listing *l, const struct document *poli
 
 static void add(struct listing *l, const struct document *d)
 {
-    if (d != NULL && l->count < l->max)
+    if (d != NULL && l->count < VIEW_MAX)
         l->documents[l->count++] = (struct msg_document_version){bytes_str(document_type_name(d->type)),
                                                                  bytes_str(d->name), d->version, BYTES_OF(d->hash)};
 }
@@ -125,7 +124,6 @@ int view_answer(struct node *n, const struct caller *who, const struct msg_view_
 
     l->shelf = n->shelf;
     l->request = request;
-    l->max = shelf_level(n->shelf) < LEVEL_MANY_POLICIES ? VIEW_EARLIER_MAX : VIEW_MAX;
     list_documents(l, who);
 
     uint8_t digest[HASH_LEN];

@@ -175,7 +175,7 @@ void payload_upkeep_tick(struct payload_upkeep *u, const struct leaf *leaf)
     const bool has_documents = roster != NULL && status != NULL && !n->is_catching_up;
     if (!is_idle || !has_documents)
         return;
-    if (shelf_level(n->shelf) < LEVEL_ONLINE || leaf == NULL || leaf_key(leaf) == NULL)
+    if (leaf == NULL || leaf_key(leaf) == NULL)
         return;
 
     u->leaf = leaf;

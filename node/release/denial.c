@@ -347,7 +347,7 @@ static void write_for_secret(struct denials *d, const struct request_denial *r, 
     uint8_t walk_id[WALK_ID_LEN];
     context_secret_walk_id(r->c->asked.subject, position, walk_id);
     f.walk_id = walk_id;
-    f.details = shelf_level(d->node->shelf) >= LEVEL_OWNER_RECORDS ? &details : NULL;
+    f.details = &details;
 
     /* A workload can make unanswered requests at will, but only approvers can use up the other limit. */
     const bool is_answered = (r->answers.count > 0 || r->answers.no != NULL) && !mutant("ANSWERS_BUDGET");
@@ -358,7 +358,7 @@ static void write_for_secret(struct denials *d, const struct request_denial *r, 
         s->unwritten++;
 }
 
-/* Release 0.9 takes everybody in a denial's entry for a refuser, so the approvals are stored beside it. */
+/* Everybody in a denial's entry is a refuser, so the approvals are stored beside it. */
 void denial_of_request(void *arg, const struct request_denial *r)
 {
     struct denials *d = arg;

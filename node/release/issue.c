@@ -23,8 +23,7 @@ static struct quota_facts quota_facts(const struct visit *v, size_t position)
                                 .template = v->chain->chain.template,
                                 .stage = v->begin->begin.stage,
                                 .device = v->device,
-                                .device_key = counted_key(v),
-                                .level = v->status->status.level};
+                                .device_key = counted_key(v)};
 }
 
 /* Marks the quota that is used up in the verdict, for the operator. The verdict lists them in the policy's order. */

@@ -16,7 +16,6 @@
 #include "common/documents/shelf_archive.h"
 #include "node/release/peer.h"
 #include "node/release/visit_inside.h"
-#include "proto/level.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -522,10 +521,8 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
                                .now_ms = v->now_ms,
                                .skew_ms = CLOCK_SKEW_MS,
                                .stages = s->stage,
-                               .stage_count = linked_stage_count(v)};
-
-    if (v->status->status.level >= LEVEL_STALE_LINKS)
-        x->roster_version = v->roster->version;
+                               .stage_count = linked_stage_count(v),
+                               .roster_version = v->roster->version};
 
     memcpy(x->sid, v->sid, HASH_LEN);
     memcpy(x->eid, v->eid, HASH_LEN);

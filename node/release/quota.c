@@ -127,26 +127,7 @@ static int check_room(struct store_txn *t, struct err *err)
     return 0;
 }
 
-static int add_one(struct store_txn *t, struct row *row, struct err *err)
-{
-    row->c.count++;
-    return put(t, row->key, &row->c, err);
-}
-
 /* ---- the counters of release 0.2 */
-
-struct old_rows {
-    struct row all, copied;
-};
-
-static int find_old(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t position,
-                    uint64_t now_ms, struct old_rows *ret, struct err *err)
-{
-    key_by_position("quota", position, q, f, ret->all.key);
-    key_by_position("quota-copied", position, q, f, ret->copied.key);
-    TRY(find(t, q, now_ms, &ret->all, err));
-    return find(t, q, now_ms, &ret->copied, err);
-}
 
 static int granted_by_old(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q,
                           uint64_t now_ms, uint64_t *ret, struct err *err)
@@ -155,19 +136,15 @@ static int granted_by_old(struct store_txn *t, const struct quota_facts *f, cons
     key_of_place(q, f, place.key);
     TRY(find(t, q, now_ms, &place, err));
 
-    struct old_rows old;
-    TRY(find_old(t, f, q, place.c.count != 0 ? place.c.count : f->stage, now_ms, &old, err));
-    *ret = old.all.c.count > old.copied.c.count ? old.all.c.count - old.copied.c.count : 0;
-    return 0;
-}
+    const uint64_t position = place.c.count != 0 ? place.c.count : f->stage;
+    struct row all, copied;
+    key_by_position("quota", position, q, f, all.key);
+    key_by_position("quota-copied", position, q, f, copied.key);
+    TRY(find(t, q, now_ms, &all, err));
+    TRY(find(t, q, now_ms, &copied, err));
 
-static int copy_to_old(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t now_ms,
-                       struct err *err)
-{
-    struct old_rows old;
-    TRY(find_old(t, f, q, f->stage, now_ms, &old, err));
-    TRY(add_one(t, &old.all, err));
-    return add_one(t, &old.copied, err);
+    *ret = all.c.count > copied.c.count ? all.c.count - copied.c.count : 0;
+    return 0;
 }
 
 struct placing {
@@ -255,9 +232,8 @@ static int count_quota(struct store_txn *t, const struct quota_facts *f, const s
     if (!take)
         return 0;
 
-    if (f->level < LEVEL_STAGE_QUOTAS)
-        TRY(copy_to_old(t, f, q, now_ms, err));
-    return add_one(t, &own, err);
+    own.c.count++;
+    return put(t, own.key, &own.c, err);
 }
 
 /* The policy's parser allows a quota only as the whole tree, or directly under the top `all`. */

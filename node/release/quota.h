@@ -6,11 +6,11 @@
  * counts on its own. Grants whose records were lost with the disk count against every quota (node/ledger/lost.h). This
  * module reads no clock.
  *
- * Release 0.2 counted by the stage's position, and a node may go back to it until the network has LEVEL_STAGE_QUOTAS.
- * Three more kinds of record, of the same form, keep the counts in both directions:
+ * A store of release 0.2 has counters by the stage's position. Three more kinds of record, of the same form, keep those
+ * counts in force. The first two are only read:
  *
- *   TH("quota", policy name, position, per, window, subject)   the counter of 0.2; below that level grants go here too
- *   TH("quota-copied", the same)                               how many of those; the rest were granted by 0.2
+ *   TH("quota", policy name, position, per, window, subject)   the counter of 0.2
+ *   TH("quota-copied", the same)                               how many of those are also counted by the stage's name
  *   TH("quota-place", policy name, template, stage name, per, window)   the stage's position when this node started
  *
  * Release 0.2 did not record the template, so its grants count against the stage at that position in every template. */
@@ -30,7 +30,6 @@ struct quota_facts {
     uint64_t stage;              /* from 1 */
     const struct device *device; /* or NULL; then grants are counted for device_key */
     const uint8_t *device_key;   /* [HASH_LEN] */
-    unsigned level;              /* the network's */
     uint64_t planned;            /* for quota_check: other secrets that the same visit will count first */
 };
 

@@ -63,13 +63,12 @@ void revoked_request_log(struct visits *all, const struct visit_peer *peer, cons
     struct denial_facts facts = {
         .why = why, .address = peer->address, .address_text = peer->address_text, .device = device.id};
     struct msg_entry_details details;
-    if (wanted.envelope != NULL && shelf_level(shelf) >= LEVEL_OWNER_RECORDS) {
+    if (wanted.envelope != NULL) {
         details = entry_details_of_envelope(wanted.envelope);
         details.version = wanted.generation;
         details.device = bytes_str(device.id);
         details.device_key = BYTES_OF(peer->key_hash);
-        if (shelf_level(shelf) >= LEVEL_CALLERS)
-            details.address = bytes_str(peer->address_text);
+        details.address = bytes_str(peer->address_text);
         facts.details = &details;
         facts.policy_hash = wanted.envelope->envelope.policy_hash;
     }

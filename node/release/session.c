@@ -124,7 +124,7 @@ static void on_listen(struct session *s, struct message *m)
     if (b != NULL && m->type == MESSAGE_AWAIT)
         rc = subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await);
     else if (b != NULL)
-        rc = subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, s->peer.level, &m->watch);
+        rc = subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->watch);
 
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
     message_free(m);
@@ -209,7 +209,7 @@ static void on_begin(struct session *s, struct message *m)
     struct node *n = s->host->visits->node;
     struct message busy = {.type = MESSAGE_BUSY};
     uint64_t now_ms = monotonic_ms(s);
-    if (m->begin.nonce.len > 0 && s->peer.level >= LEVEL_ONE_FLIGHT)
+    if (m->begin.nonce.len > 0)
         send_nonce(s, true);
 
     bool within = limits_begin(limits_of(s), s->peer.address, now_ms, &busy.busy.retry_after_ms);
@@ -380,7 +380,7 @@ static void hand_over(struct session *s, struct message *m)
     close_with_error(s, rc);
 }
 
-/* Only its first request tells a person's command or a signer service from a workload. */
+/* Only the request tells a person's command or a signer service from a workload. */
 static bool is_too_old(const struct session *s, enum message_type type)
 {
     const bool is_of_person = type == MESSAGE_LOGIN || type == MESSAGE_INTRODUCE || type == MESSAGE_WATCH;

@@ -50,7 +50,7 @@ static inline struct limits *limits_of(const struct session *s)
 
 static inline bool admits_logins(const struct session_host *host)
 {
-    return host->successor.take != NULL && shelf_level(host->visits->node->shelf) >= LEVEL_ONLINE;
+    return host->successor.take != NULL && shelf_last_status(host->visits->node->shelf) != NULL;
 }
 
 /* May the log have a line about this peer? */

@@ -355,14 +355,12 @@ static void join_owner(struct visit *v)
         (void)fair_queue_admit(q, &v->ticket, NULL, now_ms);
 }
 
-/* A workload wants the current version, and its configuration server may lag behind. Older releases expect to hear of
- * another one only for a secret with a name. */
+/* A workload wants the current version, and its configuration server may lag behind. */
 static struct msg_document_version current_envelope(const struct visit *v, size_t position)
 {
     const struct document *d = v->envelopes[position];
     const struct visit_secret *s = &v->secrets[position];
-    bool is_named = d->envelope.secret_name[0] != '\0' && v->status->status.level >= LEVEL_ONLINE;
-    bool is_other = (is_named || v->peer.level >= LEVEL_ONE_FLIGHT) && s->current_generation != d->version;
+    const bool is_other = s->current_generation != d->version;
     return (struct msg_document_version){bytes_str(document_type_name(d->type)), bytes_str(d->name),
                                          is_other ? s->current_generation : d->version,
                                          BYTES(is_other ? s->current_hash : d->hash, HASH_LEN)};
@@ -383,7 +381,7 @@ static size_t list_versions(const struct visit *v, struct msg_document_version r
 
     for (size_t i = 0; i < v->secret_count && count < ANNOUNCED_MAX; i++) {
         const struct envelope_repairs *repairs = &v->envelopes[i]->envelope.repairs;
-        if (repairs->count > 0 && v->peer.level >= LEVEL_ONLINE)
+        if (repairs->count > 0)
             ret[count++] =
                 (struct msg_document_version){bytes_str(HOLDERS_VERSION_TYPE), bytes_str(v->envelopes[i]->name),
                                               repairs->count, BYTES(repairs->digest, HASH_LEN)};

@@ -143,7 +143,7 @@ static void collect_facts(const struct visit *v, struct caller_facts *c)
                                 .device_key = v->peer.key_hash,
                                 .device_ca = v->peer.is_guest || v->peer.is_only_listed ? NULL : v->peer.issuer_hash,
                                 .spiffe_id = spiffe_id_of(v->peer.uri),
-                                .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
+                                .compares_any_chip = true,
                                 .vouchers = &c->vouchers,
                                 .secret_names = c->names,
                                 .secret_count = v->secret_count,
@@ -221,7 +221,6 @@ int visit_evidence_verify(struct visit *v)
                              .collateral = v->collateral,
                              .on_verified = visit_quote_keep,
                              .arg = v};
-    p.collateral.is_before_level_3 = v->status->status.level < LEVEL_DEVICES;
     TRY(expected_report_data(v, bind));
 
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)

@@ -234,8 +234,8 @@ MUST_CHECK int visit_secret_check(struct visit *v);
 /* Keeps the lines about the verified evidence for visit_secret_details. It runs on a worker, after `subjects` is set.
  */
 MUST_CHECK int visit_secret_keep_evidence(struct visit *v, const struct appraise_evidence *all, size_t count);
-/* Describes one secret's release for its entry's row of salts, with views of v. Returns false below
- * LEVEL_OWNER_RECORDS, or if the envelope is not known yet. */
+/* Describes one secret's release for its entry's row of salts, with views of v. Returns false if the envelope is not
+ * known yet. */
 bool visit_secret_details(const struct visit *v, size_t position, struct msg_entry_details *ret);
 
 /* ---- visit_keys.c */

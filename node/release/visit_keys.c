@@ -4,13 +4,12 @@
 #include "common/documents/roster_keys.h"
 #include "node/base/signing_keys.h"
 #include "node/release/visit_inside.h"
-#include "proto/level.h"
 #include <string.h>
 
 /* NULL: the node uses the keys that the token had at its start. */
 static const struct roster_node *own_entry(const struct visit *v)
 {
-    return v->status->status.level >= LEVEL_ROTATION ? roster_find(v->roster, bytes_str(v->node->config->name)) : NULL;
+    return roster_find(v->roster, bytes_str(v->node->config->name));
 }
 
 static const uint8_t *own_kem(const struct visit *v)

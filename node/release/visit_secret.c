@@ -73,9 +73,6 @@ int visit_secret_check(struct visit *v)
 
 int visit_secret_keep_evidence(struct visit *v, const struct appraise_evidence *all, size_t count)
 {
-    if (v->status->status.level < LEVEL_CALLERS)
-        return 0;
-
     const size_t room = SUBJECT_AND_EVIDENCE_MAX - (size_t)max_u64(v->subjects.len, SPIFFE_ID_MAX);
     if (evidence_summary_write(all, count, min_size(room, EVIDENCE_SUMMARY_MAX), &v->summary) != 0)
         return err_nomem(&v->err);
@@ -84,22 +81,20 @@ int visit_secret_keep_evidence(struct visit *v, const struct appraise_evidence *
 
 bool visit_secret_details(const struct visit *v, size_t position, struct msg_entry_details *ret)
 {
-    if (v->secret_count == 0 || v->status == NULL || v->status->status.level < LEVEL_OWNER_RECORDS)
+    if (v->secret_count == 0 || v->status == NULL)
         return false;
 
     const char *spiffe_id = v->peer.is_guest ? NULL : spiffe_id_of(v->peer.uri);
     *ret = entry_details_of_envelope(v->envelopes[position]);
-    ret->stage = v->status->status.level >= LEVEL_CALLERS ? v->begin->begin.stage : 0;
+    ret->stage = v->begin->begin.stage;
     ret->device = bytes_str(v->device != NULL ? v->device->id : "");
     ret->device_key = BYTES(v->peer.key_hash, HASH_LEN);
     ret->subject = buf_view(&v->subjects);
     if (ret->subject.len == 0 && spiffe_id != NULL)
         ret->subject = bytes_str(spiffe_id);
 
-    if (v->status->status.level >= LEVEL_CALLERS) {
-        ret->address = bytes_str(v->peer.address_text);
-        ret->evidence.at = (struct msg_health_line *)v->summary.lines;
-        ret->evidence.count = v->summary.count;
-    }
+    ret->address = bytes_str(v->peer.address_text);
+    ret->evidence.at = (struct msg_health_line *)v->summary.lines;
+    ret->evidence.count = v->summary.count;
     return true;
 }

@@ -13,7 +13,6 @@
  * is named at once when a peer asks for it (former_logs.c). */
 #include "common/walk/context.h"
 #include "node/replication/inside.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -190,7 +189,7 @@ static void write_entry(struct mesh *m)
 
     /* This shows the verifier of a proof that the entry's date is from after the last reset of the clock. */
     const struct shelf *s = m->node->shelf;
-    if (shelf_level(s) >= LEVEL_ROOT_RESETS && shelf_root(s)->root.clock_resets > 0)
+    if (shelf_root(s) != NULL && shelf_root(s)->root.clock_resets > 0)
         f->append.entry.count = node_log_order(m->node->log).resets;
 
     if (f->count < MESH_FRONTIER_ITEMS)

@@ -265,7 +265,6 @@ struct mesh {
     struct document *roster;
     struct carrier *carrier;       /* NULL: not started, or stopping */
     uint8_t carrier_has[HASH_LEN]; /* SHA-256 of certificate and anchors */
-    bool accepts_1_2;              /* TLS 1.2, as last decided from the network's level */
     enum mesh_phase phase;
     bool stopping, carrier_gone;
     bool has_new_work; /* the last tick began something, and the next may go on with it */

@@ -138,7 +138,7 @@ bool logs_may_ask(const struct mesh *m, uint32_t peer)
 {
     const struct member *o = m->members[peer];
     return o->active && o->session_state == SESSION_OPEN && m->carrier != NULL && mesh_now(m) >= o->copy_at_ms &&
-           carrier_peer_level(m->carrier, peer) >= LEVEL_NAMES;
+           carrier_peer_level(m->carrier, peer) != 0;
 }
 
 /* It is tested each time, so that the choice needs no restart. Any doubt keeps the names here. */

@@ -12,7 +12,6 @@
 #include "common/base/log.h"
 #include "node/ledger/names_window.h"
 #include "node/replication/inside.h"
-#include "proto/level.h"
 #include <stdlib.h>
 
 /* Percentages of the store. The rows of a gap are fetched only below the first, so that deleted ones stay deleted. */
@@ -192,14 +191,6 @@ static void on_taken(struct mesh_job *j)
     ask_next(m, f->delivery.true_bytes >= FULL_ANSWER_BYTES && !bytes_is_zero(BYTES_OF(f->window.asked)));
 }
 
-static bool has_older_peer(const struct mesh *m)
-{
-    for (uint32_t peer = 0; m->carrier != NULL && peer < gossip_count(m->gossip); peer++)
-        if (peer != MESH_ME && m->members[peer]->active && carrier_peer_level(m->carrier, peer) == LEVEL_NAMES)
-            return true;
-    return false;
-}
-
 static void on_rows(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
@@ -216,7 +207,6 @@ static void on_rows(struct mesh_call *c, struct message *answer)
     f->delivery = (struct names_delivery){.network = m->node->config->network,
                                           .sender = m->members[c->peer]->name,
                                           .is_from_author = f->peer == f->seen.member,
-                                          .has_older_peer = has_older_peer(m),
                                           .now_ms = clock_now_ms(&m->node->clock),
                                           .rows = &answer->names};
     c->taken = true;
@@ -280,7 +270,7 @@ static void ask_next(struct mesh *m, bool has_more)
 
 /* ---- examining a window */
 
-/* Release 0.7 may have pruned or deleted the log, and left its rows behind. */
+/* A store that release 0.7 has written to can have the rows of a log that was pruned or deleted. */
 static int load(struct names_fetch *f, const struct held_log *log, struct err *err)
 {
     struct mesh_log *seen = &f->seen;

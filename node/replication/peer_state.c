@@ -1,11 +1,10 @@
 /* peer_state: knows which mirrors would cosign now, also while this node writes no entries.
  *
  * Two things count against a mirror. It may say so itself, when it is asked every few seconds. Or it may have owed a
- * cosignature for longer than a release waits, which also covers older releases and mirrors that are far behind. A
- * release never uses this knowledge, which may be out of date: it tries every connected mirror. */
+ * cosignature for longer than a release waits, which also covers mirrors that are far behind. A release never uses this
+ * knowledge, which may be out of date: it tries every connected mirror. */
 #include "node/base/refusals.h"
 #include "node/replication/inside.h"
-#include "proto/level.h"
 
 #define QUIET_PERIOD_MS 15000u
 #define URGENT_PERIOD_MS 1000u /* while a fault or a refusal may end at any moment */
@@ -32,8 +31,6 @@ void peer_state_ask_if_due(struct mesh *m, uint32_t peer)
         return;
 
     o->state_asked_ms = mesh_now(m);
-    if (carrier_peer_level(m->carrier, peer) < LEVEL_VERDICT)
-        return;
     struct mesh_call *c = mesh_call_new(m, peer, on_answer);
     if (c == NULL)
         return;

@@ -121,13 +121,12 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
     return 0;
 }
 
-/* Renews the carrier only if the certificate, the anchors or the versions of TLS have changed. */
+/* Renews the carrier only if the certificate or the anchors have changed. */
 static int use_identity(struct mesh *m, const struct carrier_identity *me, struct carrier_anchors anchors,
                         struct err *err)
 {
     uint8_t hash[2][HASH_LEN];
     sha256(me->der, hash[0]);
-    hash[0][0] ^= me->also_1_2;
     for (size_t i = 0; i < anchors.count; i++) {
         sha256(anchors.der[i], hash[1]);
         sha256(BYTES(hash, sizeof(hash)), hash[0]);
@@ -141,16 +140,10 @@ static int use_identity(struct mesh *m, const struct carrier_identity *me, struc
     return 0;
 }
 
-/* Only release 0.1 needs TLS 1.2, and it cannot be part of a network above level 1. */
-static bool needs_1_2(const struct mesh *m)
-{
-    return shelf_level(m->node->shelf) == LEVEL_FIRST || mutant("REPLICATION_TLS12");
-}
-
 static int set_identity(struct mesh *m, struct err *err)
 {
     const struct roster *r = &m->roster->roster;
-    const struct carrier_identity me = {leaf_der(m->leaf), leaf_key(m->leaf), m->accepts_1_2};
+    const struct carrier_identity me = {leaf_der(m->leaf), leaf_key(m->leaf)};
     if (me.key == NULL)
         return err_set(err, ERR_TLS, "there is no TLS certificate yet");
 
@@ -168,7 +161,6 @@ static int set_identity(struct mesh *m, struct err *err)
 int peers_connect(struct mesh *m, struct err *err)
 {
     m->connect_ms = 0;
-    m->accepts_1_2 = needs_1_2(m);
     if (m->stopping || (m->carrier == NULL && !has_mirrors(m)))
         return 0;
 
@@ -344,8 +336,7 @@ static bool wants_hello(const struct member *o)
 
 static bool is_connect_due(const struct mesh *m, uint64_t now)
 {
-    const bool has_level_changed = m->carrier != NULL && m->accepts_1_2 != needs_1_2(m);
-    return has_level_changed || (m->connect_ms != 0 && now >= m->connect_ms);
+    return m->connect_ms != 0 && now >= m->connect_ms;
 }
 
 bool peers_are_waiting(const struct mesh *m)

@@ -39,7 +39,7 @@ void prune_done(struct mesh *m)
 
 static bool has_default(const struct mesh *m, const struct document *roster)
 {
-    return retention_is_default(roster->roster.retention_days, m->is_store_new, shelf_level(m->node->shelf));
+    return retention_is_default(roster->roster.retention_days, m->is_store_new);
 }
 
 static void prune_run(struct worker_job *worker)

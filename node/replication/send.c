@@ -74,7 +74,7 @@ static void on_segment_answer(struct mesh_call *c, struct message *answer)
         confirm_held(m);
 }
 
-/* A mirror wants it for its retention only, and one of release 0.1 verifies every one before it cosigns. */
+/* A mirror wants it for its retention only, so it is sent rarely. */
 static struct bytes confirmed_for(const struct mesh *m, struct member *o)
 {
     if (m->confirmed.size <= o->told || mesh_now(m) - o->told_ms < MESH_CONFIRMED_MS)

@@ -1,7 +1,7 @@
 /* salts: stores the salts that open the commitments in this node's log entries.
  * Other nodes keep copies of these rows (node/ledger/names.h).
  *
- *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes, and at level 4 an EntryDetails after them.
+ *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes, and optionally an EntryDetails after them.
  *                                                  An entry without commitments has zeros in place of the salt.
  *   table STORE_APPROVED   the same            the notes that the entry's approvers signed, one after the other
  *   table STORE_INPUTS     the same            a KeyInput, if the envelope names a token key (node/release/grant.h)

@@ -41,12 +41,12 @@ enum store_table {
     STORE_HOLDERS,        /* since version 2 */
     STORE_BOARD,          /* likewise */
     STORE_APPROVED,       /* likewise */
-    STORE_INPUTS,         /* since release 0.3; older ones ignore it */
+    STORE_INPUTS,         /* a store of release 0.2 or earlier lacks it */
     STORE_FEED,           /* likewise */
     STORE_RESERVATIONS,   /* likewise */
     STORE_ITEMS,          /* likewise */
     STORE_REPAIRS,        /* likewise */
-    STORE_NAMES,          /* since release 0.8; likewise */
+    STORE_NAMES,          /* a store of release 0.7 or earlier lacks it */
     STORE_MIRROR_ENTRIES, /* keys: u8 length ‖ name ‖ …; in order among those of one name only */
     STORE_TABLE_COUNT
 };

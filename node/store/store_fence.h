@@ -6,8 +6,8 @@
  * new page and is large enough not to be merged back, so the author's newest row is always the last one in its page.
  * Only disk usage depends on this behavior of LMDB.
  *
- * A fence's key is one byte longer than an entry's key. Readers, including those of release 0.1, therefore treat it as
- * the start of the next author's rows. */
+ * A fence's key is one byte longer than an entry's key. Readers therefore treat it as the start of the next author's
+ * rows. */
 #ifndef ENFILADE_NODE_STORE_FENCE_H
 #define ENFILADE_NODE_STORE_FENCE_H
 

@@ -4,8 +4,7 @@
  * key "migrating"). The last batch stores the new version instead. So each row is converted exactly once, even if the
  * program is killed.
  *
- * Release 0.1 ignores the version and can read version 2. Later releases refuse a store that is newer than they are. A
- * migration beyond version 2 must therefore wait until the network's level rules out a downgrade. */
+ * A node refuses a store that is newer than it is, so a further migration rules out going back to the last release. */
 #ifndef ENFILADE_NODE_STORE_MIGRATE_H
 #define ENFILADE_NODE_STORE_MIGRATE_H
 

@@ -122,9 +122,7 @@ static void list_current(struct feed_server *f)
     add_with_baseline(f, DOCUMENT_ROSTER);
     add_with_baseline(f, DOCUMENT_INVENTORY);
 
-    size_t end = CURRENT_MAX - 2;
-    if (shelf_level(shelf) < LEVEL_MANY_POLICIES)
-        end -= SHELF_POLICIES_MAX - SHELF_POLICIES_EARLIER_MAX;
+    const size_t end = CURRENT_MAX - 2;
     if (status != NULL)
         for (size_t i = 0; i < status->status.document_count && f->document_count < end; i++)
             if (status->status.documents[i].type == DOCUMENT_POLICY)

@@ -12,7 +12,6 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/dial/fetch.h"
-#include "common/documents/revoked.h"
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
 #include "node/sync/reservation_copy.h"
@@ -23,7 +22,7 @@
 #define PAUSE_FIRST_MS 200u   /* after a failure; it doubles up to one of the next two */
 #define PAUSE_MAX_MS 2000u    /* for a node that cannot be reached */
 #define REFUSED_MAX_MS 30000u /* for one that refuses us or misbehaves, because each attempt adds a line to a log */
-#define BELOW_LEVEL_MS 1000u  /* between requests while this node has no status of level 3 */
+#define NO_STATUS_MS 1000u    /* between requests while this node has no status */
 #define RETRY_FIRST_MS 1000u
 #define RETRY_MAX_MS 600000u
 #define WRITE_MS 2000u    /* after waiting this long for the disk, it looks for newer current documents */
@@ -35,9 +34,9 @@ static uint64_t now_ms(const struct follower *f)
     return clock_monotonic_ms(&f->host->papers->node->clock);
 }
 
-static bool is_online(const struct follower *f)
+static bool has_status(const struct follower *f)
 {
-    return shelf_level(f->host->papers->node->shelf) >= LEVEL_ONLINE;
+    return shelf_last_status(f->host->papers->node->shelf) != NULL;
 }
 
 static uint64_t doubled(uint64_t ms, uint64_t first_ms, uint64_t max_ms)
@@ -81,7 +80,7 @@ void follower_stop(struct follower *f)
 /* Logs one line until a page succeeds completely, so that the other node cannot fill the log. */
 static void report(struct follower *f, enum log_level level, const char *what, const struct err *why)
 {
-    if (!f->was_reported && is_online(f))
+    if (!f->was_reported && has_status(f))
         log_line(level, "%s %s: %s", what, f->name, why->text);
     f->was_reported = true;
 }
@@ -131,7 +130,7 @@ static void ask_for_page(struct follower *f)
     }
 
     uint64_t wait_ms = WAIT_MS;
-    if (f->wants_current || !is_online(f))
+    if (f->wants_current || !has_status(f))
         wait_ms = 0;
     else if (f->page.has_more)
         wait_ms = 1; /* 0 would ask for the current documents again */
@@ -155,14 +154,6 @@ static void plan_retry(struct follower *f)
         f->retry.at_ms = at_ms;
 }
 
-/* A node of release 0.3 lists what the status withdraws until it has deleted it, but does not send it. */
-static bool is_withheld(const struct follower *f, const struct feed_item *item)
-{
-    const struct feed_row *row = &item->row;
-    return row->type == DOCUMENT_ENVELOPE && !item->was_delivered &&
-           revoked_is_withdrawn(shelf_last_status(f->host->papers->node->shelf), row->owner, row->id, row->version);
-}
-
 /* An old policy or roster that was delivered and refused is given up, because no root that this node has verifies
  * it. An envelope or record may only be waiting for its policy, and the list of a removal for its root. */
 static bool needs_retry(const struct follower *f, const struct feed_item *item)
@@ -170,8 +161,7 @@ static bool needs_retry(const struct follower *f, const struct feed_item *item)
     bool may_wait = document_type_info(item->row.type)->is_of_secret || item->row.type == DOCUMENT_REMOVAL;
     bool is_final =
         item->kind == FEED_KIND_STORED && !may_wait && item->was_delivered && !f->page.was_refused_for_space;
-    return item->was_asked && !is_final && !is_withheld(f, item) &&
-           feed_item_presence(item, f->host->papers) == FEED_MISSING;
+    return item->was_asked && !is_final && feed_item_presence(item, f->host->papers) == FEED_MISSING;
 }
 
 static void ask_for_reservations(struct follower *f)
@@ -227,8 +217,7 @@ static void finish_page(struct follower *f)
         f->is_unsaved = true;
     }
 
-    bool learns =
-        !f->page.has_more && f->reservations.is_due && tls_level(conn_tls(dial_conn(f->dial))) >= LEVEL_OWNER_RECORDS;
+    bool learns = !f->page.has_more && f->reservations.is_due;
     if (!f->page.has_more && !learns) {
         f->has_caught_up = true;
         f->retry.is_running = false;
@@ -306,9 +295,9 @@ static void step(struct follower *f)
     if (f->page.next < f->page.items.current_count && ask_for_batch(f, f->page.items.current_count))
         return;
 
-    f->has_nothing = !is_online(f);
+    f->has_nothing = !has_status(f);
     if (f->has_nothing) {
-        pause_for(f, BELOW_LEVEL_MS);
+        pause_for(f, NO_STATUS_MS);
         return;
     }
 
@@ -473,13 +462,10 @@ static void on_message(void *arg, struct message *m)
 static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 {
     struct follower *f = arg;
-    (void)peer;
+    (void)c, (void)peer;
     f->was_connected = true;
     f->wants_current = true;
-    if (tls_level(conn_tls(c)) < LEVEL_ONLINE)
-        fail_with(f, ERR_VERSION, "it runs a release that does not support level 3; upgrade it");
-    else
-        ask_for_page(f);
+    ask_for_page(f);
 }
 
 static void on_close(void *arg, const struct err *why)

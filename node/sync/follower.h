@@ -20,7 +20,7 @@ struct follower {
     name_text name;
     bool has_caught_up; /* it has reached the end of the feed at least once */
     bool has_failed;    /* its last attempt failed */
-    bool has_nothing;   /* the other node has answered, and neither of the two has a status of level 3 */
+    bool has_nothing;   /* the other node has answered, and neither of the two has a status */
     /* Everything before this cursor is on disk. The owner saves it, and then clears is_unsaved. */
     struct sync_cursor done;
     bool is_unsaved;

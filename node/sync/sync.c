@@ -52,8 +52,7 @@ struct sync {
 
     enum sync_origin origin;
     bool has_caught_up, has_started;
-    bool is_restoring;    /* `enfilade network restore` has not finished importing the backups */
-    bool was_below_level; /* it has run with a status below level 3, so it serves workloads already */
+    bool is_restoring; /* `enfilade network restore` has not finished importing the backups */
     uint64_t accepted_count, progress_ms;
 
     bool is_saving;
@@ -164,15 +163,9 @@ static bool update_peers(struct sync *s)
 
 /* ---- catching up */
 
-static bool is_online(const struct sync *s)
+static bool has_status(const struct sync *s)
 {
-    return shelf_level(s->node->shelf) >= LEVEL_ONLINE;
-}
-
-/* A node without a status does not know the network's level. */
-static bool is_below_level(const struct sync *s)
-{
-    return shelf_last_status(s->node->shelf) != NULL && !is_online(s);
+    return shelf_last_status(s->node->shelf) != NULL;
 }
 
 /* Whatever was published is on a majority of the nodes. An intact store still has everything that this node has
@@ -223,7 +216,7 @@ static void begin_listening(struct sync *s)
 static bool has_enough(const struct sync *s)
 {
     const bool may_vote = s->is_member || (s->roster_count > 0 && s->origin == SYNC_STORE_INTACT);
-    if (!may_vote || s->is_restoring || !is_online(s))
+    if (!may_vote || s->is_restoring || !has_status(s))
         return false;
     return caught_up_count(s) >= needed_count(s) && (s->origin != SYNC_STORE_INTACT || s->has_started);
 }
@@ -236,9 +229,8 @@ static void update_state(struct sync *s, bool knows_peers)
     s->accepted_count = s->host.accepted_count;
 
     s->is_restoring = s->is_restoring && state_file_number(s->node->config, DATA_EXPORT_RESTORE_FILE) != 0;
-    s->was_below_level = s->was_below_level || is_below_level(s);
     const bool has_stalled = now_ms >= s->progress_ms + STALLED_MS;
-    if (s->was_below_level || has_stalled || (knows_peers && has_tried_all(s)))
+    if (has_stalled || (knows_peers && has_tried_all(s)))
         s->has_started = true;
 
     if (!s->has_caught_up && knows_peers && has_enough(s)) {
@@ -250,7 +242,7 @@ static void update_state(struct sync *s, bool knows_peers)
                      s->peer_count, (unsigned long long)s->accepted_count);
     }
 
-    s->node->is_catching_up = !s->has_caught_up && !is_below_level(s);
+    s->node->is_catching_up = !s->has_caught_up;
 }
 
 bool sync_is_starting(const struct sync *s)
@@ -262,14 +254,14 @@ bool sync_holds_back_workloads(const struct sync *s)
 {
     if (s != NULL && s->is_restoring)
         return true;
-    if (s == NULL || s->has_caught_up || s->was_below_level || !s->is_member)
+    if (s == NULL || s->has_caught_up || !s->is_member)
         return false;
 
     const bool is_restored = s->origin == SYNC_STORE_RESTORED && !mutant("BOOT_QUORUM");
     bool needs_majority = is_restored || (s->origin == SYNC_STORE_NEW && !s->node->config->hsm);
     bool waits_alone = !s->node->config->hsm && caught_up_count(s) == 0 &&
                        clock_monotonic_ms(&s->node->clock) < s->node->started_ms + ALONE_MS;
-    return !s->has_started || ((needs_majority || waits_alone) && is_online(s));
+    return !s->has_started || ((needs_majority || waits_alone) && has_status(s));
 }
 
 void sync_describe(const struct sync *s, char ret[ERR_TEXT_MAX])
@@ -382,17 +374,16 @@ int sync_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void
 static void tick_followers(struct sync *s)
 {
     uint64_t now_ms = clock_monotonic_ms(&s->node->clock);
-    bool is_active = s->is_member && !is_below_level(s);
     size_t visits = 0;
     for (size_t i = 0; i < s->peer_count; i++) {
         struct peer *p = s->peers[i];
-        bool is_visited = !s->has_caught_up && !p->is_followed && !p->follower.has_caught_up && is_online(s);
+        bool is_visited = !s->has_caught_up && !p->is_followed && !p->follower.has_caught_up && has_status(s);
         if (is_visited && !p->follower.has_failed) {
             is_visited = visits < VISITS_MAX;
             visits++;
         }
 
-        const bool is_wanted = is_active ? p->is_followed || is_visited : now_ms < p->follow_back_until_ms;
+        const bool is_wanted = s->is_member ? p->is_followed || is_visited : now_ms < p->follow_back_until_ms;
         if (is_wanted)
             follower_tick(&p->follower);
         else
@@ -453,9 +444,8 @@ void sync_free(struct sync *s)
 
 /* ---- requests */
 
-/* A member's first request on a connection does not wait, and shows that the member is up. Only a member at level 3
- * sends requests that wait. A node below that level then follows it back, because it has missed the raise. So does a
- * revoked node, because the member may have a status that lifts the revocation. */
+/* A member's first request on a connection does not wait, and shows that the member is up. A revoked node follows
+ * back a member whose request waits, because that member may have a status that lifts the revocation. */
 static void notice_member(struct sync *s, const char *name, const struct msg_feed_get *request)
 {
     for (size_t i = 0; i < s->peer_count; i++) {

@@ -1,4 +1,4 @@
-/* sync: keeps this node's documents and envelopes as complete as those of the other nodes, from level 3 on.
+/* sync: keeps this node's documents and envelopes as complete as those of the other nodes.
  *
  * It follows other nodes' feeds, serves its own, and sets node->is_catching_up. Call all functions on the loop. */
 #ifndef ENFILADE_NODE_SYNC_H

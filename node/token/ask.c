@@ -593,7 +593,7 @@ struct token *ask_token(struct ask *a)
     return &a->token;
 }
 
-/* The question has no deadline, because an older tokend cannot read it and answers without its id. */
+/* The question has no deadline, because no request waits for its answer. */
 unsigned ask_workers(struct ask *a)
 {
     struct link *l = a->link;

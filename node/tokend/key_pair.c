@@ -179,7 +179,7 @@ static void public_template(struct template *t, const struct key_pair *k)
     template_flag(t, CKA_WRAP, false);
     template_flag(t, CKA_ENCRYPT, false);
 
-    /* The other flags protect nothing, and some tokens refuse them. Release 0.1 expects them in SoftHSM. */
+    /* The other flags protect nothing, and some tokens refuse them. Existing keys in SoftHSM have them. */
     if (!k->token->is_softhsm)
         return;
     template_flag(t, CKA_PRIVATE, false);

@@ -116,8 +116,7 @@ bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k);
 
 /* A rule names the weakest template of an owner's key. It is stored as a key pair that is never used: the label names
  * the owner's key, and CKA_ID is the rule. So no attribute has to change, and the rule is backed up and replicated like
- * the key. It also stops a tokend of release 0.2, which would not enforce it. Errors: ERR_KEYS (too many rules),
- * ERR_TOKEN. */
+ * the key. Errors: ERR_KEYS (too many rules), ERR_TOKEN. */
 MUST_CHECK int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err);
 MUST_CHECK int keys_rule_create(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN],
                                 struct err *err);

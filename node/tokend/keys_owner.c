@@ -20,7 +20,7 @@ static struct key_pair owner_pair(const struct pkcs11 *p, const struct owner_key
     const char *suffix = key->is_imported ? IMPORTED_SUFFIX : "";
     if (key->type == KEY_TYPE_P256)
         (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "%s-%s%s", context_use_name(key->use), hex, suffix);
-    else /* release 0.2 does not know this label, and refuses to start */
+    else
         (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "sign-%s-%s%s", key_type_name(key->type), hex,
                        suffix);
 

@@ -251,22 +251,13 @@ static int list_ids(struct server *s, bool wants_all, struct err *err)
     return buf_ok(&s->scratch) ? 0 : err_nomem(err);
 }
 
-/* An older node can report no other fault of tokend, and would otherwise seem healthy while its requests are refused.
- */
-static const char *fault_for(uint64_t question)
-{
-    return question < TPM_CHECK_ASKED && tpm_files_enforce() ? "the node does not know the TPM check" : counts_fault();
-}
-
 static int on_public(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
     reply->type = MESSAGE_TOKEN_PUBLIC;
     if (m->token_public_get.only_workers != 0) {
         reply->token_public = (struct msg_token_public){.workers = s->config->workers};
-        if (m->token_public_get.only_workers >= COUNTS_ASKED)
-            reply->token_public.counts_fault = bytes_str(fault_for(m->token_public_get.only_workers));
-        if (m->token_public_get.only_workers >= TPM_CHECK_ASKED)
-            tpm_files_report(&reply->token_public);
+        reply->token_public.counts_fault = bytes_str(counts_fault());
+        tpm_files_report(&reply->token_public);
         return 0;
     }
 

@@ -1,7 +1,7 @@
 /* tpm_check: decides what follows if a request for a release fails the TPM check.
  *
  *   attempt (proto/tpm_check.h)   while tokend counts       while it enforces
- *   NONE, from an older node      served                    counted and refused
+ *   NONE, without a quote         served                    counted and refused
  *   FIRST                         refused                   refused
  *   LAST                          counted and served        counted and refused
  *   UNLISTED                      served                    refused
@@ -13,8 +13,8 @@
 
 #include "node/tokend/request.h"
 
-/* Refuses with ERR_EVIDENCE, which no other request returns. An older node gets ERR_UNAVAILABLE, which it passes on, so
- * that the workload tries another member. */
+/* Refuses with ERR_EVIDENCE, which no other request returns. With NONE it is ERR_UNAVAILABLE, which the node passes on,
+ * so that the workload tries another member. */
 MUST_CHECK int tpm_check_release(const struct msg_token_release *m, const struct request_self *self, struct err *err);
 
 #endif

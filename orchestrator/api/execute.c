@@ -213,7 +213,7 @@ static void ask_about_batch(const struct execution *t, const struct open_order *
 
 static size_t batch_max(const struct execution *t)
 {
-    if (t->r->is_warm || shelf_level(depot_shelf(t->e->depot)) < LEVEL_BATCH)
+    if (t->r->is_warm || shelf_last_status(depot_shelf(t->e->depot)) == NULL)
         return 1;
     return depot_is_guest(t->e->depot) ? GUEST_BATCH_MAX : CHAIN_ENVELOPES_MAX;
 }

@@ -30,7 +30,7 @@ static void find_device(struct enf *e, struct self *s)
     const struct shelf *shelf = depot_shelf(e->depot);
     const struct document *root = shelf_root(shelf);
     const struct document *inventory = shelf_inventory(shelf);
-    s->facts.compares_any_chip = shelf_level(shelf) >= LEVEL_DEVICES;
+    s->facts.compares_any_chip = true;
     if (depot_is_guest(e->depot))
         return;
 

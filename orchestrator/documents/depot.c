@@ -143,7 +143,7 @@ static int accept_note(struct depot *d, struct bytes note, const char *source, u
         forget_large_values(d);
     if (doc->type == DOCUMENT_REMOVAL && outcome == SHELF_ACCEPTED)
         depot_teams_save_list(d, doc);
-    if (doc->type == DOCUMENT_RECORD) /* not saved, because an older release may read the state directory */
+    if (doc->type == DOCUMENT_RECORD) /* not saved, because it is fetched with each envelope */
         return 0;
 
     if (outcome == SHELF_ACCEPTED && doc->type == DOCUMENT_STATUS && doc->status.clock_resets > 0)

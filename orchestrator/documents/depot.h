@@ -106,8 +106,8 @@ typedef void (*depot_done)(void *arg, const struct err *err);
  * verified against that roster. Errors: ERR_BUSY while another fetch runs. */
 MUST_CHECK int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count,
                            const struct client_server *at, depot_done done, void *arg, struct err *err);
-void depot_cancel(struct depot *d);                  /* cancels the running fetch, if any; `done` is not called */
-unsigned depot_fetched_level(const struct depot *d); /* of the connection that answered the last depot_fetch */
+void depot_cancel(struct depot *d);              /* cancels the running fetch, if any; `done` is not called */
+bool depot_was_connected(const struct depot *d); /* did the last depot_fetch complete its handshake? */
 
 /* A second fetch, which may run at the same time as that of depot_fetch. */
 MUST_CHECK int depot_fetch_beside(struct depot *d, const struct fetch_want *wants, size_t count,
@@ -141,7 +141,7 @@ void depot_expect(struct depot *d, const struct client_operation *secret);
 /* Returns the version of that envelope, even if the shelf has refused it. It is zero if none was fetched. */
 struct secret_version depot_fetched_version(const struct depot *d);
 
-/* Further secrets, whose envelopes and records come with every fetch of an envelope, from servers of level 4. */
+/* Further secrets, whose envelopes and records come with every fetch of an envelope. */
 struct depot_other {
     const struct client_operation *secret;
     bool is_wanted;                /* for at most CHAIN_ENVELOPES_MAX - 1 at a time */

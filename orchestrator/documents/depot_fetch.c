@@ -520,7 +520,7 @@ static void on_roster(void *arg, const struct msg_documents *docs, const struct 
         err_set(&failed, ERR_DOCUMENTS, "no valid roster yet: %.400s",
                 d->why.code != 0 ? d->why.text : "the configuration server sent none");
 
-    r->level = fetch_level(r->fetch);
+    r->was_connected = fetch_was_connected(r->fetch);
     end_fetch(r);
     if (failed.code == 0 && ask_with_hints(r, &failed) == 0)
         return;
@@ -629,7 +629,7 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
     } else {
         err_set(&failed, err->code, "documents from %s: %s", r->asked.node, err->text);
     }
-    r->level = fetch_level(r->fetch);
+    r->was_connected = fetch_was_connected(r->fetch);
     end_fetch(r);
 
     r->asks_for_parts = count > 0 && ask(r, wants, count, &failed) == 0;
@@ -686,9 +686,9 @@ void depot_cancel(struct depot *d)
     cancel(&d->request);
 }
 
-unsigned depot_fetched_level(const struct depot *d)
+bool depot_was_connected(const struct depot *d)
 {
-    return d->request.level;
+    return d->request.was_connected;
 }
 
 int depot_fetch_beside(struct depot *d, const struct fetch_want *wants, size_t count, const struct client_server *at,

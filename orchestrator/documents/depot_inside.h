@@ -17,7 +17,7 @@ struct depot_request {
     bool asks_for_parts;       /* the response has arrived, and names parts that are needed */
     bool has_news;             /* the shelf has accepted one of the documents */
     uint8_t list[HASH_LEN];    /* of the removal that was asked for last, or zero */
-    unsigned level;            /* of the connection that brought the response */
+    bool was_connected;        /* its last fetch completed a handshake */
     depot_done done;
     void *arg;
 };

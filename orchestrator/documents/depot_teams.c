@@ -1,4 +1,4 @@
-/* depot_teams: saves the lists under names that older releases, which may share the state directory, ignore. */
+/* depot_teams: saves the removals' lists in the state directory, apart from the other documents. */
 #include "orchestrator/documents/depot_teams.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"

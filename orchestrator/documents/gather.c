@@ -13,7 +13,6 @@
 #include "orchestrator/base/retry.h"
 #include "orchestrator/documents/chain_selection.h"
 #include "orchestrator/documents/secret_version.h"
-#include "proto/level.h"
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -132,13 +131,13 @@ uint64_t gather_server_until_ms(const struct gather_request *s)
     return now + (s->until_ms > now ? s->until_ms - now : 0) / ASK_PART;
 }
 
-/* From level 3 on, a server sends an envelope together with its policies. */
+/* A server sends an envelope together with its policies. */
 static bool has_received(const struct gather_request *s, const struct fetch_want *policies, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         if (policies[i].by_hash && shelf_find_hash(depot_shelf(s->depot), DOCUMENT_POLICY, policies[i].hash) == NULL)
             return false;
-    return depot_fetched_level(s->depot) >= LEVEL_ONLINE;
+    return true;
 }
 
 /* Sends one request that includes the policies of the local envelope. A second follows only if the response names
@@ -247,8 +246,7 @@ static void ask(const struct gather_request *s, const struct client_operation *o
     int rc = fetch_all(s, op, envelope_hex, at, &why);
 
     /* A node without room for a guest closes after the handshake. */
-    const bool was_connected = depot_fetched_level(s->depot) > 0;
-    if (rc == ERR_CLOSED && was_connected && depot_is_guest(s->depot))
+    if (rc == ERR_CLOSED && depot_was_connected(s->depot) && depot_is_guest(s->depot))
         rc = ERR_BUSY;
     count_answer(a, at->node, rc, &why);
 }
@@ -487,7 +485,7 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
         answers = fetch(s, op, hex);
     ret->was_busy |= answers.was_busy;
 
-    if (answers.is_confirmed && !op->is_derived && shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
+    if (answers.is_confirmed && !op->is_derived && shelf_last_status(depot_shelf(s->depot)) != NULL)
         (void)depot_remember_chain(s->depot, op->name);
 
     struct document *envelope = NULL;
@@ -546,7 +544,7 @@ int gather_version(const struct gather_request *s, struct document **ret, struct
     begin_secret(s, op, hex);
 
     struct answers answers = ask_round(s, op, hex);
-    if (shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE)
+    if (shelf_last_status(depot_shelf(s->depot)) != NULL)
         ask_some_nodes(s, hex, &answers);
     if (answers.failed > 0 && answers.failed == answers.asked)
         return err_set(err, ERR_UNAVAILABLE, "%s", answers.fetch_error.text);
@@ -557,11 +555,10 @@ int gather_version(const struct gather_request *s, struct document **ret, struct
 
 /* ---- without waiting for a server */
 
-/* Below level 3, members may not know the newest documents. Approvers must not be asked, and a large payload not be
- * downloaded, for a version that may be outdated. */
+/* Approvers must not be asked, and a large payload not be downloaded, for a version that may be outdated. */
 static bool may_start_at_once(const struct gather_request *s)
 {
-    return s->config->server_count > 0 && shelf_level(depot_shelf(s->depot)) >= LEVEL_ONLINE &&
+    return s->config->server_count > 0 && shelf_last_status(depot_shelf(s->depot)) != NULL &&
            has_enough(s, s->wanted) && !needs_approvals(s, s->wanted) &&
            !payload_is_on_nodes(&secret_version_find(s->depot, s->wanted)->envelope);
 }

@@ -186,44 +186,14 @@ int seal_check(const struct seal_order *o, struct err *err)
 
 bool seal_binds(const struct document *status)
 {
-    return status != NULL && status->status.level >= LEVEL_BOUND;
-}
-
-/* Older workloads do not read a roster's next keys, so they cannot use a member whose share is sealed to one. */
-static bool excludes_older_workloads(const struct seal_order *o)
-{
-    if (o->policy->policy.level >= LEVEL_ROTATION)
-        return false;
-
-    for (size_t i = 0; i < o->stage_count; i++) {
-        size_t usable = 0;
-        for (size_t k = 0; k < o->stages[i].count; k++) {
-            const struct roster_node *node = roster_find(o->roster, bytes_str(o->stages[i].nodes[k]));
-            usable += node == NULL || !roster_keys_has_next(node);
-        }
-        if (usable < o->stages[i].need)
-            return true;
-    }
-    return false;
+    (void)status;
+    return true;
 }
 
 const char *seal_warning(const struct seal_order *o)
 {
-    if (excludes_older_workloads(o))
-        return "workloads of releases 0.1 and 0.2 cannot open this envelope until its members have retired their old "
-               "keys";
-
-    struct envelope_sharing weakest = {.stage_count = 0};
-    const struct envelope e = {
-        .sharings = &weakest, .sharing_count = 1, .key = o->key, .is_bound = seal_binds(o->status)};
-    memcpy(weakest.template, o->stages[0].template, sizeof(weakest.template));
-    if (!envelope_is_exposed(&e, &o->policy->policy))
-        return NULL;
-
-    return o->status == NULL ? "this envelope is exposed: the owner key alone can move it to a weaker template. Give "
-                               "the status of a network of level 3 among the documents, and seal again"
-                             : "this envelope is exposed: the owner key alone can move it to a weaker template. Raise "
-                               "the network to level 3, then run `enfilade reseal`";
+    (void)o;
+    return NULL;
 }
 
 static int seal_share(const struct share_fields *f, const struct roster_node *node, bool with_mlkem,
@@ -460,7 +430,7 @@ static int fill_header(struct sealing *s, struct err *err)
     e->generation = o->generation;
     e->origin = o->origin;
     e->key = o->key;
-    e->is_bound = seal_binds(o->status);
+    e->is_bound = true;
     e->has_shared_salts = true;
     e->is_hybrid = is_hybrid(o);
     e->was_classical = e->is_hybrid && o->earlier != NULL && (!o->earlier->is_hybrid || o->earlier->was_classical);

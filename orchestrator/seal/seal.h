@@ -35,7 +35,7 @@ struct seal_order {
     const char *secret_name; /* from which the id is derived; NULL or "": none */
     const char *bridge_key;  /* the id of the bridge's key in the value; NULL or "": none */
     uint64_t generation;
-    uint64_t origin;                /* for a reseal at level 4: the origin of the opened version; otherwise 0 */
+    uint64_t origin;                /* for a reseal: the origin of the opened version; otherwise 0 */
     uint64_t issued_ms, expires_ms; /* whole seconds */
 
     const struct seal_stage *stages; /* those of a template together; templates in the policy's order */
@@ -69,8 +69,7 @@ MUST_CHECK int seal(const struct seal_order *o, struct buf *ret_note, struct err
  * errors. */
 MUST_CHECK int seal_check(const struct seal_order *o, struct err *err);
 
-/* Returns whether shares are bound to their template under this status, which may be NULL. Nodes of release 0.2 cannot
- * open bound shares. */
+/* Returns true, because every share is bound to its template. */
 bool seal_binds(const struct document *status);
 
 /* Returns a warning for the owner about an order that `seal` has carried out, or NULL if there is none. */

@@ -2,7 +2,7 @@
  *
  *   DIALING --ready, with a nonce--> PREPARING --evidence--> SENT --Release, Pending--> over
  *      |                                                      | Challenge
- *      +--ready, older node--> BEGUN --Challenge--> QUOTING <-+
+ *      +--ready, no nonce----> BEGUN --Challenge--> QUOTING <-+
  *                                                      +--evidence--> ATTESTED --Release, Pending--> over
  *
  * In SENT, the Attest was sent together with the Begin. Other members may share its quote (shared_quotes.h). Deny and

@@ -144,18 +144,12 @@ static bool may_join(const struct call *c, const struct group *g, size_t index)
     return first_envelope == NULL || envelope == NULL || walk_group_are_alike(first_envelope, envelope);
 }
 
-static bool has_lower_level(const struct call *c)
-{
-    const struct document *status = shelf_status(depot_shelf(c->e->depot));
-    return status != NULL && status->status.level < LEVEL_BATCH;
-}
-
 /* Returns true if there was no room for all. */
 static bool list_candidates(struct call *c, struct group *g)
 {
     const size_t most = c->next_group_max > 0 ? c->next_group_max : CHAIN_ENVELOPES_MAX;
     c->next_group_max = 0;
-    if (!may_share(c, g->index[0]) || has_lower_level(c))
+    if (!may_share(c, g->index[0]))
         return false;
 
     for (size_t i = g->index[0] + 1; i < c->count; i++) {
@@ -188,7 +182,7 @@ static uint64_t download_len(const struct document *envelope)
 static void select_members(struct call *c, struct group *g)
 {
     const struct gather_request search = open_search(c->e, &c->orders[g->index[0]]);
-    const bool is_shared = walk_group_takes_chain(&g->papers, shelf_level(depot_shelf(c->e->depot)));
+    const bool is_shared = walk_group_takes_chain(&g->papers);
     const size_t candidate_count = g->secrets.count;
     uint64_t downloads_len = 0;
 
@@ -394,7 +388,7 @@ static int fetch_group(struct call *c, struct group *g, const struct open_order 
         depot_expect_others(c->e->depot, NULL, 0);
         int rc = open_find_papers(c->e, &quiet, &g->papers, err);
         depot_expect_others(c->e->depot, c->others, c->count);
-        if (rc != 0 || has_lower_level(c))
+        if (rc != 0)
             return rc;
         dial_members(c->e, &g->papers.chain->chain);
         gather_result_done(&g->papers);
@@ -423,7 +417,7 @@ static void open_group(struct call *c, struct group *g, bool has_more)
     else if (rc != 0)
         finish(c, first, rc, &err, NULL);
 
-    if (rc != 0 || has_lower_level(c))
+    if (rc != 0)
         return;
 
     select_members(c, g);

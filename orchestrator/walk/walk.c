@@ -371,11 +371,6 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     struct err copy = *why; /* it may live in the client that is about to go */
     a->retry_after_ms = denied ? client_retry_after_ms(a->client) : 0;
 
-    if (denied && copy.code == ERR_REISSUE && a->lacked_quorum) { /* older nodes count each retry as a reissue */
-        err_set(&copy, ERR_QUORUM, "refused: %s, and its retries are used up", err_advice_text(ERR_QUORUM));
-        denied = false;
-    }
-
     const bool is_unlogged = denied && denial_id.len == 0;
     if (is_unlogged && copy.code == ERR_TLS && depot_is_guest(w->in.depot))
         err_set(&copy, ERR_TLS,

@@ -109,6 +109,5 @@ void walk_begin_fill(struct attempt *a)
 
     /* The last few may not fit. If a member refuses one of those secrets for its records, it walks alone. */
     for (size_t i = 0; i < w->in.secrets.count && a->begin.begin.versions.count < VERSIONS_MAX; i++)
-        if (shelf_level(shelf) >= LEVEL_ONLINE)
-            add_repairs(a, i);
+        add_repairs(a, i);
 }

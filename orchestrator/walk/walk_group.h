@@ -9,7 +9,7 @@
 /* Could the envelope share a walk with any other? */
 bool walk_group_takes_envelope(const struct document *envelope);
 /* Could several envelopes share a walk of this chain? */
-bool walk_group_takes_chain(const struct gather_result *p, unsigned level);
+bool walk_group_takes_chain(const struct gather_result *p);
 /* Do the envelopes belong to different secrets with the same owner, policy, operation, sealing and members? */
 bool walk_group_are_alike(struct document *a, const struct document *b);
 /* Does the chain's template have a quota that counts different secrets together? */

@@ -96,7 +96,7 @@ static void open_node(void)
 {
     secure_heap_open();
     visit_world_open(&world, NULL);
-    visit_world_status(&world, "revocations:", "# network-level: 5\n");
+    visit_world_status(&world, "revocations:", "# network-level: 6\n");
     add_team();
     world.config.state = world.log.folder;
     world.config.store_gib = 1;
@@ -107,7 +107,7 @@ static void open_node(void)
                                  .expiry_monitor = &expiry_monitor,
                                  .loop = &world.log.loop,
                                  .papers_changed = on_changed};
-    if (shelf_level(world.node.shelf) < LEVEL_TEAMS || coordination_open(&world.node, NULL) != 0 ||
+    if (shelf_last_status(world.node.shelf) == NULL || coordination_open(&world.node, NULL) != 0 ||
         payloads_start(&world.node, host.loop) != 0 ||
         sync_new(&world.papers, host.loop, on_changed, NULL, &world.node.sync) != 0 || atexit(remove_files) != 0)
         abort();

@@ -3,8 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/secret.h"
 #include "common/net/identity.h"
-#include <nng/supplemental/tls/tls.h>
-#include <openssl/pem.h>
+#include "common/net/tls.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -36,25 +35,13 @@ static uint64_t now_ms(void)
 static void make_leaf(struct party *p, uint64_t from, uint64_t to, struct party_leaf *ret)
 {
     struct err err = {.code = 0};
-    struct buf spki, der, pem;
+    struct buf spki, der;
     void *key = NULL;
     assert_int_equal(identity_key_new(&key), 0);
     assert_int_equal(identity_spki(key, &spki), 0);
     if (identity_leaf(p->key, buf_view(&p->der), buf_view(&spki), p->name, AT[1], false, from, to, &der, &err) != 0)
         fail_msg("%s", err.text);
-    assert_int_equal(identity_cert_to_pem(buf_view(&der), &pem), 0);
-    buf_init(&ret->chain_pem, 65536);
-    buf_put(&ret->chain_pem, buf_view(&pem));
-    buf_put(&ret->chain_pem, buf_view(&p->pem));
-    BIO *bio = BIO_new(BIO_s_mem());
-    char *text = NULL;
-    assert_int_equal(PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), 1);
-    long len = BIO_get_mem_data(bio, &text);
-    buf_init(&ret->key_pem, 65536);
-    buf_put(&ret->key_pem, BYTES(text, (size_t)len));
-    BIO_free(bio);
     buf_done(&spki);
-    buf_done(&pem);
     ret->der = der;
     ret->key = key;
 }
@@ -62,8 +49,6 @@ static void make_leaf(struct party *p, uint64_t from, uint64_t to, struct party_
 static void drop_leaf(struct party_leaf *l)
 {
     buf_done(&l->der);
-    buf_done(&l->chain_pem);
-    buf_done(&l->key_pem);
     identity_key_free(l->key);
 }
 
@@ -77,12 +62,10 @@ static void make_party(struct party *p, const char *name)
     assert_int_equal(identity_key_new(&p->key), 0);
     if (identity_self_signed(p->key, name, now - 48 * HOUR_MS, now + 48 * HOUR_MS, &p->der, &err) != 0)
         fail_msg("%s", err.text);
-    assert_int_equal(identity_cert_to_pem(buf_view(&p->der), &p->pem), 0);
     make_leaf(p, now - HOUR_MS, now + HOUR_MS, &p->valid);
     make_leaf(p, now - 24 * HOUR_MS, now - HOUR_MS, &p->expired);
 }
 
-static struct buf all_pem;
 static struct bytes identities[NODES];
 struct carrier_anchors members = {identities, OUTSIDER}, only_f = {&identities[F], 1};
 
@@ -94,12 +77,9 @@ int make_parties(void **state)
     choose_addresses();
     if (secret_setup(&err) != 0)
         fail_msg("%s", err.text);
-    buf_init(&all_pem, 65536);
     for (int i = 0; i < NODES; i++) {
         make_party(&parties[i], names[i]);
         identities[i] = buf_view(&parties[i].der);
-        if (i != OUTSIDER)
-            buf_put(&all_pem, buf_view(&parties[i].pem));
     }
     return 0;
 }
@@ -111,22 +91,20 @@ int drop_parties(void **state)
         struct party *p = &parties[i];
         identity_key_free(p->key);
         buf_done(&p->der);
-        buf_done(&p->pem);
         drop_leaf(&p->valid);
         drop_leaf(&p->expired);
     }
-    buf_done(&all_pem);
     return 0;
 }
 
 struct carrier_identity fresh(int who)
 {
-    return (struct carrier_identity){buf_view(&parties[who].valid.der), parties[who].valid.key, true};
+    return (struct carrier_identity){buf_view(&parties[who].valid.der), parties[who].valid.key};
 }
 
 struct carrier_identity expired(int who)
 {
-    return (struct carrier_identity){buf_view(&parties[who].expired.der), parties[who].expired.key, true};
+    return (struct carrier_identity){buf_view(&parties[who].expired.der), parties[who].expired.key};
 }
 
 /* ---- nodes on one loop */
@@ -334,21 +312,47 @@ static int raw_wait(struct raw *r)
     return nng_aio_result(r->aio);
 }
 
-static nng_tls_config *raw_config(int who, nng_tls_mode mode, struct bytes anchors)
+static void raw_flush(struct raw *r)
 {
-    nng_tls_config *t = NULL;
-    struct buf copies[3];
-    struct bytes from[] = {buf_view(&parties[who].valid.chain_pem), buf_view(&parties[who].valid.key_pem), anchors};
-    for (size_t i = 0; i < 3; i++) {
-        buf_init(&copies[i], 65536);
-        buf_put(&copies[i], from[i]);
+    for (struct bytes out = tls_outgoing(r->tls); out.len > 0; out = tls_outgoing(r->tls)) {
+        nng_iov iov = {.iov_buf = (void *)(uintptr_t)out.p, .iov_len = out.len};
+        assert_int_equal(nng_aio_set_iov(r->aio, 1, &iov), 0);
+        nng_stream_send(r->stream, r->aio);
+        assert_int_equal(raw_wait(r), 0);
+        tls_sent(r->tls, nng_aio_count(r->aio));
     }
-    assert_int_equal(nng_tls_config_alloc(&t, mode), 0);
-    assert_int_equal(nng_tls_config_ca_chain(t, buf_cstr(&copies[2]), NULL), 0);
-    assert_int_equal(nng_tls_config_own_cert(t, buf_cstr(&copies[0]), buf_cstr(&copies[1]), NULL), 0);
-    for (size_t i = 0; i < 3; i++)
-        buf_done(&copies[i]);
-    return t;
+}
+
+static void raw_feed(struct raw *r)
+{
+    uint8_t in[4096];
+    nng_iov iov = {.iov_buf = in, .iov_len = sizeof(in)};
+    assert_int_equal(nng_aio_set_iov(r->aio, 1, &iov), 0);
+    nng_stream_recv(r->stream, r->aio);
+    assert_int_equal(raw_wait(r), 0);
+    assert_int_equal(tls_feed(r->tls, BYTES(in, nng_aio_count(r->aio)), NULL), 0);
+}
+
+/* Waits for the connection that is being dialled or accepted, and completes the handshake. */
+static void raw_connect(struct raw *r, int who)
+{
+    assert_int_equal(raw_wait(r), 0);
+    r->stream = nng_aio_get_output(r->aio, 0);
+
+    const struct carrier_identity me = fresh(who);
+    const struct tls_settings settings = {.server = r->listener != NULL,
+                                          .leaf_der = me.der,
+                                          .leaf_key = me.key,
+                                          .anchors = members.der,
+                                          .anchor_count = members.count};
+    struct tls_context *context = NULL;
+    assert_int_equal(tls_context_new(&settings, &context, NULL), 0);
+    assert_int_equal(tls_new(context, &r->tls), 0);
+    tls_context_unref(context);
+
+    assert_int_equal(tls_feed(r->tls, BYTES_NONE, NULL), 0);
+    for (raw_flush(r); !tls_ready(r->tls); raw_flush(r))
+        raw_feed(r);
 }
 
 static void raw_init(struct raw *r)
@@ -361,47 +365,34 @@ static void raw_init(struct raw *r)
 void raw_open(struct raw *r)
 {
     char url[64];
-    nng_tls_config *t = raw_config(B, NNG_TLS_MODE_CLIENT, buf_view(&parties[A].pem));
-    assert_int_equal(nng_tls_config_server_name(t, parties[A].name), 0);
     raw_init(r);
-    (void)snprintf(url, sizeof(url), "tls+tcp://%s", AT[1]);
+    (void)snprintf(url, sizeof(url), "tcp://%s", AT[1]);
     assert_int_equal(nng_stream_dialer_alloc(&r->dialer, url), 0);
-    assert_int_equal(nng_stream_dialer_set_ptr(r->dialer, NNG_OPT_TLS_CONFIG, t), 0);
     nng_stream_dialer_dial(r->dialer, r->aio);
-    assert_int_equal(raw_wait(r), 0);
-    r->stream = nng_aio_get_output(r->aio, 0);
-    nng_tls_config_free(t);
+    raw_connect(r, B);
 }
 
 void raw_listen(struct raw *r)
 {
     char url[64];
-    nng_tls_config *t = raw_config(A, NNG_TLS_MODE_SERVER, buf_view(&all_pem));
     raw_init(r);
-    (void)snprintf(url, sizeof(url), "tls+tcp://%s", AT[1]);
+    (void)snprintf(url, sizeof(url), "tcp://%s", AT[1]);
     assert_int_equal(nng_stream_listener_alloc(&r->listener, url), 0);
-    assert_int_equal(nng_stream_listener_set_ptr(r->listener, NNG_OPT_TLS_CONFIG, t), 0);
     assert_int_equal(nng_stream_listener_listen(r->listener), 0);
-    nng_tls_config_free(t);
 }
 
 void raw_accept(struct raw *r, struct node *b)
 {
     nng_stream_listener_accept(r->listener, r->aio);
-    assert_int_equal(raw_wait(r), 0);
-    r->stream = nng_aio_get_output(r->aio, 0);
+    raw_connect(r, A);
     raw_send(r, bytes_str(PREFACE));
     WAIT(b->up[0]);
 }
 
 void raw_send(struct raw *r, struct bytes what)
 {
-    for (size_t sent = 0; sent < what.len; sent += nng_aio_count(r->aio)) {
-        nng_iov iov = {.iov_buf = (void *)(uintptr_t)(what.p + sent), .iov_len = what.len - sent};
-        assert_int_equal(nng_aio_set_iov(r->aio, 1, &iov), 0);
-        nng_stream_send(r->stream, r->aio);
-        assert_int_equal(raw_wait(r), 0);
-    }
+    assert_int_equal(tls_write(r->tls, what, NULL), 0);
+    raw_flush(r);
 }
 
 void raw_record(struct raw *r, uint64_t number, size_t len, const char *text)
@@ -418,11 +409,10 @@ void raw_record(struct raw *r, uint64_t number, size_t len, const char *text)
 void raw_take(struct raw *r, size_t len)
 {
     uint8_t in[64];
-    for (size_t got = 0; got < len; got += nng_aio_count(r->aio)) {
-        nng_iov iov = {.iov_buf = in, .iov_len = len - got};
-        assert_int_equal(nng_aio_set_iov(r->aio, 1, &iov), 0);
-        nng_stream_recv(r->stream, r->aio);
-        assert_int_equal(raw_wait(r), 0);
+    for (size_t got = 0, count = 0; got < len; got += count) {
+        assert_int_equal(tls_read(r->tls, in, len - got, &count, NULL), 0);
+        if (count == 0)
+            raw_feed(r);
     }
 }
 
@@ -431,6 +421,8 @@ void raw_close(struct raw *r)
     nng_stream_close(r->stream);
     nng_stream_free(r->stream);
     r->stream = NULL;
+    tls_free(r->tls);
+    r->tls = NULL;
 }
 
 void raw_done(struct raw *r)

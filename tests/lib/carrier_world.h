@@ -24,11 +24,10 @@ extern char AT[4][32];
 struct party {
     char name[8];
     void *key;
-    struct buf der, pem; /* the identity */
+    struct buf der; /* the identity */
     struct party_leaf {
         struct buf der;
         void *key;
-        struct buf chain_pem, key_pem; /* for nng's own TLS */
     } valid, expired;
 };
 extern struct party parties[NODES];
@@ -123,6 +122,7 @@ struct raw {
     nng_stream_dialer *dialer;
     nng_stream_listener *listener;
     nng_stream *stream;
+    struct tls *tls;
     nng_aio *aio;
     atomic_bool ready;
 };

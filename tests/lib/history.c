@@ -262,8 +262,11 @@ static void publish_status(struct history *h, uint64_t further_keys, uint64_t ag
     d.version = ++h->status_version;
     d.issued_ms -= age_ms;
     d.expires_ms -= age_ms;
-    d.status = (struct status){LEVEL_NEWEST, h->clock_resets, .documents = lists.entries,
-                               .revocations = lists.revocations, .halts = lists.halts};
+    d.status = (struct status){.written_level = STATUS_LEVEL,
+                               .clock_resets = h->clock_resets,
+                               .documents = lists.entries,
+                               .revocations = lists.revocations,
+                               .halts = lists.halts};
     fill_status(h, &d.status);
 
     struct buf rows;

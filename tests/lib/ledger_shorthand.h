@@ -35,7 +35,7 @@ static inline int salt_of_entry(struct store_txn *t, uint64_t index, uint8_t ret
 {
     struct bytes value;
     TRY(row_of_entry(t, STORE_SALTS, index, &value));
-    if (value.len != SALT_LEN)
+    if (value.len < SALT_LEN)
         return ERR_INTEGRITY;
     memcpy(ret, value.p, SALT_LEN);
     return 0;

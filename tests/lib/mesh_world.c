@@ -94,7 +94,7 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
 unsigned carrier_peer_level(const struct carrier *c, uint32_t peer)
 {
     (void)c, (void)peer;
-    return here->peer_level != 0 ? here->peer_level : LEVEL_NEWEST_CONNECTION;
+    return LEVEL_NEWEST_CONNECTION;
 }
 
 unsigned carrier_request_level(const struct carrier *c, uint64_t request)
@@ -386,7 +386,7 @@ static void offer_status(struct mesh_world *w, const struct document *roster, co
         WORDS_COPY(revocation.id, revoked);
 
     d.version = roster->version;
-    d.status = (struct status){.level = d.status.level,
+    d.status = (struct status){.written_level = d.status.written_level,
                                .documents = entries,
                                .document_count = COUNT_OF(entries),
                                .revocations = &revocation,

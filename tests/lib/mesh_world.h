@@ -32,7 +32,6 @@ struct mesh_world {
     struct node node;
     struct token token; /* cosigns nothing */
     struct mesh *mesh;
-    unsigned peer_level; /* of every connection; 0 for the newest */
     bool is_ready, stopped;
     struct err ready_err; /* code 0: ready */
     uint8_t random;

@@ -316,7 +316,15 @@ static void make_status(struct network *n)
     memset(revocations[2].hash, 0x77, HASH_LEN);
     struct halt halts[2] = {{.node = "n8"}, {.policy = "old-policy"}};
     struct withdrawal withdrawals[1] = {{.least_generation = 2}};
-    d.status = (struct status){1, 0, entries, 4, revocations, 3, halts, 2, withdrawals, 1};
+    d.status = (struct status){.written_level = 1,
+                               .documents = entries,
+                               .document_count = 4,
+                               .revocations = revocations,
+                               .revocation_count = 3,
+                               .halts = halts,
+                               .halt_count = 2,
+                               .withdrawals = withdrawals,
+                               .withdrawal_count = 1};
     n->status_text = network_write(&d);
     n->status = open_text(n, n->status_text, KEY_BIT(KEY_STATUS));
 }

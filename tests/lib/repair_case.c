@@ -67,7 +67,7 @@ static void write_status(struct repair_case *c, struct revocation *revocations, 
         memcpy(entries[i].name, current[i]->name, sizeof(entries[i].name));
         memcpy(entries[i].hash, current[i]->hash, HASH_LEN);
     }
-    d.status = (struct status){.level = LEVEL_NEWEST, .documents = entries, .document_count = 4};
+    d.status = (struct status){.written_level = STATUS_LEVEL, .documents = entries, .document_count = 4};
     d.status.revocations = revocations;
     d.status.revocation_count = count;
     replace(c, &c->status, network_write(&d), KEY_BIT(KEY_STATUS) | KEYS_ROOT);

@@ -46,7 +46,7 @@ static void offer_documents(struct repair_world *w)
     char *envelope =
         replace(network_replace(v->envelope_text, "node: n3", "node: gone"), "\ngeneration: 1\n", "\ngeneration: 2\n");
     sha256(bytes_str(policy), hash);
-    visit_world_status(v, "revocations:", "# network-level: 3\n");
+    visit_world_status(v, "revocations:", "# network-level: 6\n");
     visit_world_offer(v, policy, KEY_BIT(KEY_POLICY) | KEY_BIT(KEY_OWNER));
     visit_world_offer(v, envelope, KEY_BIT(KEY_OWNER));
     sha256(bytes_str(envelope), w->envelope_hash);

@@ -526,7 +526,7 @@ bool tls_is_hybrid(const struct tls *t)
 unsigned tls_level(const struct tls *t)
 {
     (void)t;
-    return LEVEL_NEWEST;
+    return LEVEL_NEWEST_CONNECTION;
 }
 
 int tls_peer(struct tls *t, struct tls_peer *ret, struct err *err)

@@ -288,8 +288,7 @@ static void check_quota(struct oracle *o, struct sim_node *n)
     uint64_t plenty = b->grants - b->scarce.before - b->scarce.all;
     disk_each(n->disk, STORE_QUOTAS, add_units, &u);
     bool swept = b->last_ms >= u.scarce_end_ms; /* counters whose window is over go, some time */
-    const uint64_t records = 3;                 /* of each unit, in a network below LEVEL_STAGE_QUOTAS: see quota.h */
-    if (u.plenty != records * plenty || (!swept && u.scarce != records * 2 * b->scarce.all))
+    if (u.plenty != plenty || (!swept && u.scarce != 2 * b->scarce.all))
         sim_violate(o->sim, "quota", "%s: %llu units were taken for %llu grants, and %llu scarce ones for %llu",
                     n->name, (unsigned long long)u.plenty, (unsigned long long)plenty, (unsigned long long)u.scarce,
                     (unsigned long long)b->scarce.all);

@@ -5,10 +5,11 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <string.h>
 
 #include "common/crypto/hash.h"
-#include "common/crypto/signature.h"
 #include "common/net/alpn.h"
+#include "proto/level.h"
 #include "proto/message.h"
 #include "proto/shape.h"
 
@@ -25,134 +26,102 @@ static void the_highest_common_level_is_chosen(void **state)
     alpn_offer(&ours);
     assert_int_equal(agreed(buf_cstr(&ours)), LEVEL_NEWEST_CONNECTION);
     assert_int_equal(agreed("\012enfilade/1\013enfilade/99\012enfilade/2"), 2);
-    assert_int_equal(agreed("\002h2\013enfilade/02"), LEVEL_FIRST);
-    assert_int_equal(agreed("\077enfilade/2"), LEVEL_FIRST); /* cut off */
-    assert_int_equal(agreed(""), LEVEL_FIRST);
+    assert_int_equal(agreed("\002h2\013enfilade/02"), 1);
+    assert_int_equal(agreed("\077enfilade/2"), 1); /* cut off */
+    assert_int_equal(agreed(""), 1);
     buf_done(&ours);
+}
+
+static void an_older_release_is_named(void **state)
+{
+    (void)state;
+    struct err err = {.code = 0};
+    assert_int_equal(alpn_explain_older("n1", 9, &err), ERR_VERSION);
+    assert_string_equal(err.text, "n1 runs release 0.9, which is too old: upgrade it to release 0.10 or later");
+}
+
+/* Takes the place of shape_find, and marks GossipSession.release with the newest level. */
+const struct shape *__real_shape_find(enum message_type type);
+const struct shape *__wrap_shape_find(enum message_type type);
+static bool is_marked;
+
+const struct shape *__wrap_shape_find(enum message_type type)
+{
+    static struct shape marked;
+    static struct shape_field fields[2];
+    if (!is_marked || type != MESSAGE_GOSSIP_SESSION)
+        return __real_shape_find(type);
+
+    marked = *__real_shape_find(type);
+    memcpy(fields, marked.fields, sizeof(fields));
+    fields[1].level = LEVEL_NEWEST_CONNECTION;
+    marked.fields = fields;
+    return &marked;
+}
+
+static void assert_packed(unsigned level, const char *expected)
+{
+    const struct message m = {
+        .type = MESSAGE_GOSSIP_SESSION, .gossip_session = {bytes_str("s"), bytes_str("r")}, .level = level};
+    struct buf wire;
+    buf_init(&wire, 64);
+    assert_int_equal(message_pack(&m, &wire, NULL), 0);
+    assert_string_equal(buf_cstr(&wire), expected);
+    buf_done(&wire);
 }
 
 static void a_reader_gets_no_field_of_a_higher_level(void **state)
 {
-    static const char *const wanted[] = {"\012\001s\022\001r", "\012\001s", "\012\001s\022\001r"};
-    struct message m = {.type = MESSAGE_GOSSIP_SESSION, .gossip_session = {bytes_str("s"), bytes_str("r")}};
     (void)state;
-    for (m.level = 0; m.level <= 2; m.level++) {
-        struct buf wire;
-        struct err err = {.code = 0};
-        buf_init(&wire, 64);
-        assert_int_equal(message_pack(&m, &wire, &err), 0);
-        assert_string_equal(buf_cstr(&wire), wanted[m.level]);
-        buf_done(&wire);
-    }
+    is_marked = true;
+    assert_packed(LEVEL_NEWEST_CONNECTION - 1, "\012\001s");
+    assert_packed(LEVEL_NEWEST_CONNECTION, "\012\001s\022\001r");
+    assert_packed(0, "\012\001s\022\001r");
+    is_marked = false;
 }
 
-/* Level 5 has raised the limits of two lists of documents, and level 9 those of an approver's signatures. Below those
- * levels, nodes send no more than before. */
-static size_t limit_at(const struct shape_field *f, unsigned level)
-{
-    if (f->max == SIGNATURE_MAX_LEN && level < LEVEL_SSHSIG)
-        return ED25519_SIGNATURE_LEN;
-
-    const bool is_raised = f == &shape_find(MESSAGE_VIEW)->fields[0] || f == &shape_find(MESSAGE_FEED)->fields[0];
-    return is_raised && level < 5 && f->max > 512 ? 512 : f->max;
-}
-
-static void describe(const struct shape *s, unsigned level, struct buf *out)
+static void describe(const struct shape *s, struct buf *out)
 {
     for (unsigned i = 0; i < s->field_count; i++) {
         const struct shape_field *f = &s->fields[i];
-        if (f->level > level)
+        if (f->level > LEVEL_OLDEST_PEER)
             continue;
-        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, limit_at(f, level));
+        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, f->max);
         if (f->sub != NULL)
-            describe(f->sub, level, out);
+            describe(f->sub, out);
         buf_str(out, ")");
     }
 }
 
-static void assert_hash(struct buf *description, const char *expected)
+/* Hashes the number, type and limit of each field that the oldest peer reads. If this fails, a new field lacks its
+ * SINCE in shape.c, or a new message must be left out here. The hash changes only with LEVEL_OLDEST_PEER. */
+static void the_level_of_the_oldest_peer_is_frozen(void **state)
 {
-    uint8_t hash[HASH_LEN];
-    char hex[2 * HASH_LEN + 1];
-    assert_true(buf_ok(description));
-    sha256(buf_view(description), hash);
-    hex_encode(BYTES(hash, 8), hex);
-    buf_done(description);
-    assert_string_equal(hex, expected);
-}
-
-/* Number, type and limit of each field of each message that release 0.1 has. If this fails, a new
- * field lacks its SINCE in shape.c: the hash stays. */
-static void the_first_level_is_frozen(void **state)
-{
-    static const enum message_type ranges[][2] = {{MESSAGE_BEGIN, MESSAGE_GET_DOCUMENTS},
-                                                  {MESSAGE_STATUS_GET, MESSAGE_FORKS},
-                                                  {MESSAGE_TOKEN_RELEASE, MESSAGE_TOKEN_COSIGN},
-                                                  {MESSAGE_GOSSIP_HELLO, MESSAGE_GOSSIP_OK},
-                                                  {MESSAGE_ANSWER, MESSAGE_FORK}};
-    struct buf all;
     (void)state;
-    buf_init(&all, 65536);
-    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++)
-        for (enum message_type type = ranges[i][0]; type <= ranges[i][1]; type++)
-            describe(shape_find(type), LEVEL_FIRST, &all);
-    assert_hash(&all, "e0c9473bdeb2f19f");
-}
-
-static void describe_level(unsigned level, struct buf *out)
-{
+    struct buf all;
+    buf_init(&all, (size_t)1024 * 1024);
     for (unsigned type = 0; type <= UINT8_MAX; type++) {
         const struct shape *shape = shape_find((enum message_type)type);
-        const bool is_of_level_5 = type == MESSAGE_PEER_STATE_GET || type == MESSAGE_PEER_STATE ||
-                                   type == MESSAGE_SUBTREES_GET || type == MESSAGE_SUBTREES;
-        if (shape == NULL || (is_of_level_5 && level < 5) || (type == MESSAGE_NAMES && level < LEVEL_NAMES) ||
-            (type == MESSAGE_REQUEST_ENDING && level < LEVEL_ENDINGS))
+        if (shape == NULL)
             continue;
-        buf_printf(out, "\n%u %u ", level, type);
-        describe(shape, level, out);
+        buf_printf(&all, "\n%u ", type);
+        describe(shape, &all);
     }
-}
+    assert_true(buf_ok(&all));
 
-/* The same for all messages, as each of the levels 2 to 6 sees them. Leave out those of later levels above. */
-static void the_later_levels_are_frozen(void **state)
-{
-    struct buf all;
-    (void)state;
-    buf_init(&all, (size_t)1024 * 1024);
-    for (unsigned level = 2; level <= 4; level++)
-        describe_level(level, &all);
-    assert_hash(&all, "a4aa7fa6263bac58");
-
-    buf_init(&all, (size_t)1024 * 1024);
-    describe_level(5, &all);
-    assert_hash(&all, "54ac127b01869eec");
-
-    buf_init(&all, (size_t)1024 * 1024);
-    describe_level(6, &all);
-    assert_hash(&all, "6d26fc58c57a74e0");
-}
-
-static void a_feature_is_refused_only_below_its_level(void **state)
-{
-    (void)state;
-    struct err err = {.code = 0};
-    assert_int_equal(level_require(3, 3, &err, ERR_POLICY, "a key"), 0);
-    assert_int_equal(level_require(LEVEL_NEWEST + 1, 3, &err, ERR_POLICY, "a key"), 0);
-    assert_int_equal(err.code, 0);
-
-    assert_int_equal(level_require(2, 3, NULL, ERR_CHAIN, "a key"), ERR_CHAIN);
-    assert_int_equal(level_require(2, 3, &err, ERR_POLICY, "a key of type %s", "rsa"), ERR_POLICY);
-    assert_int_equal(err.code, ERR_POLICY);
-    assert_string_equal(err.text, "a key of type rsa needs level 3, but the network is at level 2: upgrade every node "
-                                  "and signer service, then run `enfilade document status --level 3`");
+    uint8_t hash[HASH_LEN];
+    char hex[2 * HASH_LEN + 1];
+    sha256(buf_view(&all), hash);
+    hex_encode(BYTES(hash, 8), hex);
+    buf_done(&all);
+    assert_string_equal(hex, "80dbc0c3de147de1");
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_feature_is_refused_only_below_its_level),
-                                       cmocka_unit_test(the_highest_common_level_is_chosen),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_highest_common_level_is_chosen),
+                                       cmocka_unit_test(an_older_release_is_named),
                                        cmocka_unit_test(a_reader_gets_no_field_of_a_higher_level),
-                                       cmocka_unit_test(the_first_level_is_frozen),
-                                       cmocka_unit_test(the_later_levels_are_frozen)};
+                                       cmocka_unit_test(the_level_of_the_oldest_peer_is_frozen)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

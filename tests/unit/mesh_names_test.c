@@ -336,22 +336,6 @@ static void a_copy_from_a_late_author_does_not_count(void **state)
     assert_int_equal(names_case_stored(N2).true_count, ROWS);
 }
 
-/* Release 0.8 names no holder in a copy that the author has sent late. */
-static bool an_older_peer_confirms_the_author(void)
-{
-    w.peer_level = LEVEL_NAMES;
-    holders[N2] = holders[N3] = (struct holder){.has_rows = true, .alter = omit_input};
-    holders[N4].has_rows = true;
-    copy_log_of_n2(ROWS, OLD_MS, SMALL_CHAIN);
-    return names_case_stored(N2).true_count < ROWS;
-}
-
-static void beside_an_older_peer_all_are_asked(void **state)
-{
-    (void)state;
-    assert_defended_by("NAMES_OLDER_PEER", an_older_peer_confirms_the_author);
-}
-
 static void omit_name_or_approval(struct made_row *r)
 {
     *(r->row.index % 2 == 0 ? &r->details.name : &r->row.approvals) = BYTES_NONE;
@@ -850,7 +834,6 @@ int main(void)
         NAMES_CASE(a_copy_from_the_first_holder_does_not_count),
         NAMES_CASE(a_copy_of_unknown_origin_does_not_count),
         NAMES_CASE(a_copy_from_a_late_author_does_not_count),
-        NAMES_CASE(beside_an_older_peer_all_are_asked),
         NAMES_CASE(an_unsettled_copy_names_its_author),
         NAMES_CASE(an_incomplete_row_is_asked_for_again),
         NAMES_CASE(one_holder_does_not_count_twice),

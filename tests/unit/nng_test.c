@@ -223,9 +223,9 @@ static void on_caller(uv_stream_t *s, int status)
     assert_int_equal(uv_read_start((uv_stream_t *)&x->caller, on_room, on_heard), 0);
 }
 
-static void tls_1_3_and_1_2_are_offered(void **state)
+static void only_tls_1_3_is_offered(void **state)
 {
-    static const uint8_t versions[] = {0, 43, 0, 5, 4, 3, 4, 3, 3}; /* RFC 8446 §4.2.1 */
+    static const uint8_t versions[] = {0, 43, 0, 3, 2, 3, 4}; /* RFC 8446 §4.2.1 */
     struct hearer x = {.len = 0};
     struct sockaddr_storage at;
     struct node b;
@@ -315,7 +315,7 @@ static void what_cannot_be_renewed_changes_nothing(void **state)
 {
     struct node a, b;
     struct err err = {.code = 0};
-    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key, true};
+    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key};
     size_t secrets = CRYPTO_secure_used();
     (void)state;
     setup_loop();
@@ -466,7 +466,7 @@ static void wrong_settings_are_refused(void **state)
     struct carrier *c = NULL;
     struct node a, b;
     struct carrier_handlers h = {.request = on_request, .connected = on_connected};
-    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key, true}, none = {good.der, NULL, true};
+    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key}, none = {good.der, NULL};
     struct {
         const char *listen;
         const struct carrier_identity *id;
@@ -518,7 +518,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_dead_connection_is_made_anew),
         cmocka_unit_test(a_peer_goes_and_comes),
         cmocka_unit_test(only_its_own_identity_is_called),
-        cmocka_unit_test(tls_1_3_and_1_2_are_offered),
+        cmocka_unit_test(only_tls_1_3_is_offered),
         cmocka_unit_test(an_outsider_is_refused),
         cmocka_unit_test(an_expired_leaf_is_refused_until_it_is_renewed),
         cmocka_unit_test(new_anchors_let_a_new_node_in),

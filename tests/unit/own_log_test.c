@@ -122,15 +122,15 @@ static void old_entries_leave_when_room_is_needed(void **state)
     close_aged();
 }
 
-static void an_upgrade_prunes_nothing_before_the_level_is_raised(void **state)
+static void a_store_of_release_0_1_is_not_pruned_by_default(void **state)
 {
     (void)state;
     open_aged(false);
     assert_int_equal(minimum_at(85), 0);
     char *next = network_replace(w.status_text, "\nversion: 1\n", "\nversion: 2\n"), *text = NULL;
-    assert_true(asprintf(&text, "%s# network-level: 2\n", next) > 0);
+    assert_true(asprintf(&text, "%s# network-level: 6\n", next) > 0);
     visit_world_offer(&w, text, KEY_BIT(KEY_STATUS));
-    assert_int_equal(minimum_at(86), 512);
+    assert_int_equal(minimum_at(86), 0);
     free(next);
     free(text);
     close_aged();
@@ -194,7 +194,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(old_entries_leave_when_room_is_needed),
-        cmocka_unit_test(an_upgrade_prunes_nothing_before_the_level_is_raised),
+        cmocka_unit_test(a_store_of_release_0_1_is_not_pruned_by_default),
         cmocka_unit_test(the_roster_has_the_last_word),
         cmocka_unit_test(no_peer_passes_young_entries_off_as_pruned),
         cmocka_unit_test(an_altered_old_entry_gets_no_receipt),

@@ -38,7 +38,7 @@ static int setup(void **state)
     static struct policy_template only = {.stages = stages};
     policy.policy = (struct policy){.stages = stages, .templates = &only, .template_count = 1};
     policy.policy.stage_count = 2;
-    facts = (struct quota_facts){&policy, &envelope, "", 1, &device, key, LEVEL_STAGE_QUOTAS, 0};
+    facts = (struct quota_facts){&policy, &envelope, "", 1, &device, key, 0};
     return mkdtemp(folder) == NULL || store_open(folder, 64u << 20, false, &store, &err) != 0;
 }
 
@@ -198,9 +198,9 @@ static void lost_grants_are_counted_so_far(void **state)
 }
 
 /* The key under which release 0.2 counts `facts` at that position. */
-static void old_key(uint64_t position, uint8_t ret[HASH_LEN])
+static void old_key(const char *label, uint64_t position, uint8_t ret[HASH_LEN])
 {
-    struct th *th = th_begin("quota");
+    struct th *th = th_begin(label);
     th_add_str(th, policy.name);
     th_add_u64(th, position);
     th_add_u64(th, QUOTA_PER_DEVICE);
@@ -214,7 +214,7 @@ static uint64_t old_count(struct store_txn *t)
     uint8_t k[HASH_LEN];
     uint64_t end_ms = 0, count = 0;
     struct cursor c = {BYTES_NONE};
-    old_key(1, k);
+    old_key("quota", 1, k);
     if (store_get(t, STORE_QUOTAS, BYTES_OF(k), &c.left) == 0)
         assert_true(cursor_u64be(&c, &end_ms) == 0 && cursor_u64be(&c, &count) == 0);
     return count;
@@ -223,30 +223,32 @@ static uint64_t old_count(struct store_txn *t)
 static void old_grant(struct store_txn *t)
 {
     uint8_t k[HASH_LEN], record[16];
-    old_key(1, k);
+    old_key("quota", 1, k);
     u64be_put(MINUTE, record);
     u64be_put(old_count(t) + 1, record + 8);
     assert_int_equal(store_put(t, STORE_QUOTAS, BYTES_OF(k), BYTES_OF(record), false, NULL), 0);
 }
 
-/* Upgrade, go back, upgrade again: each grant counts once in both releases. */
-static void counts_are_shared_with_release_0_2(void **state)
+/* The store has three grants in the counter of release 0.2, of which one is also counted by the stage's name. */
+static void stored_counts_of_release_0_2_stay_in_force(void **state)
 {
     (void)state;
     struct store_txn *t = begin();
-    struct quota_facts f = facts;
-    f.level = LEVEL_SECOND;
-    terms[0].count = 5;
-    old_grant(t);
-    assert_int_equal(take(t, &f, 1), 0);
-    assert_int_equal(old_count(t), 2);
-    old_grant(t);
-    assert_int_equal(take(t, &f, 1), 0);
-    f.level = LEVEL_STAGE_QUOTAS;
-    assert_int_equal(take(t, &f, 1), 0);
-    assert_int_equal(old_count(t), 4);
-    assert_int_equal(take(t, &f, 1), ERR_QUOTA);
-    assert_int_equal(take(t, &f, MINUTE), 0);
+    terms[0].count = 4;
+    assert_int_equal(take(t, &facts, 1), 0);
+    for (size_t i = 0; i < 3; i++)
+        old_grant(t);
+
+    uint8_t k[HASH_LEN], record[16];
+    old_key("quota-copied", 1, k);
+    u64be_put(MINUTE, record);
+    u64be_put(1, record + 8);
+    assert_int_equal(store_put(t, STORE_QUOTAS, BYTES_OF(k), BYTES_OF(record), false, NULL), 0);
+
+    assert_int_equal(take(t, &facts, 1), 0);
+    assert_int_equal(old_count(t), 3);
+    assert_int_equal(take(t, &facts, 1), ERR_QUOTA);
+    assert_int_equal(take(t, &facts, MINUTE), 0);
 }
 
 static void a_template_inherits_only_what_release_0_2_granted(void **state)
@@ -259,7 +261,6 @@ static void a_template_inherits_only_what_release_0_2_granted(void **state)
     tiers.policy.templates = both;
     tiers.policy.template_count = 2;
     f.policy = &tiers;
-    f.level = LEVEL_SECOND;
     old_grant(t);
     for (size_t i = 0; i < 2; i++) {
         f.template = both[i].name;
@@ -320,7 +321,7 @@ int main(void)
         cmocka_unit_test_teardown(a_window_ends, end),
         cmocka_unit_test_teardown(what_counts_as_the_same, end),
         cmocka_unit_test_teardown(lost_grants_count, end),
-        cmocka_unit_test_teardown(counts_are_shared_with_release_0_2, end),
+        cmocka_unit_test_teardown(stored_counts_of_release_0_2_stay_in_force, end),
         cmocka_unit_test_teardown(a_template_inherits_only_what_release_0_2_granted, end),
         cmocka_unit_test_teardown(rubbish_refuses, end),
         cmocka_unit_test_teardown(bounded_and_swept, end),

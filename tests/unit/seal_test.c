@@ -209,7 +209,9 @@ static struct secret *unseal_frame(size_t i, unsigned stage, const struct envelo
                              .policy_name = bytes_str("db-policy"),
                              .generation = envelope->envelope.generation,
                              .stage = stage,
-                             .slot = m->slot};
+                             .slot = m->slot,
+                             .is_bound = true,
+                             .operation = bytes_str("unlock-db")};
     uint8_t ctx[HASH_LEN];
     struct ec_key *key = node_key((uint8_t)(0x20 + i));
     struct secret *kek = NULL, *frame = NULL;

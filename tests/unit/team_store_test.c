@@ -174,7 +174,7 @@ static int begin(void **state)
     offer_root(FRANK);
 
     struct document status = *net->status;
-    status.status.level = LEVEL_TEAMS;
+    status.status.written_level = STATUS_LEVEL;
     assert_int_equal(offer(network_sign(net, net->roster_text, KEY_BIT(KEY_ROSTER))), 0);
     assert_int_equal(offer(network_sign(net, net->policy_text, KEY_BIT(KEY_POLICY))), 0);
     return offer_document(&status, KEY_BIT(KEY_STATUS));

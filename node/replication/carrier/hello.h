@@ -1,7 +1,6 @@
 /* hello: proves which member of the roster is calling, and gives it a session.
  *
- * The TLS handshake has already authenticated the caller. Release 0.1 could not read the caller's certificate and
- * requires this exchange, so it is part of the wire format.
+ * The TLS handshake has already authenticated the caller. Release 0.10 requires this exchange all the same.
  *
  *   GossipHello{network, node, to}            ->
  *                                             <-  GossipNonce{32 random bytes}

@@ -101,7 +101,6 @@ struct carrier {
     uint64_t planned_ms; /* when it fires */
     struct carrier_handlers h;
     struct rng rng;
-    bool also_1_2;           /* as in `tls` */
     struct tls_context *tls; /* a server's: leaf and anchors of connections from now on */
     nng_stream_listener *listener;
     nng_aio *accept;

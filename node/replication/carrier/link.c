@@ -432,11 +432,6 @@ unsigned link_level(const struct link *l)
     return tls_level(l->tls);
 }
 
-bool link_may_be_of_0_1(const struct link *l)
-{
-    return !tls_ready(l->tls) || tls_level(l->tls) == LEVEL_FIRST;
-}
-
 void link_resume(struct link *l)
 {
     if (l->over || !l->paused)

@@ -71,7 +71,6 @@ MUST_CHECK int link_frame(struct link_out *out, uint64_t number, struct bytes re
 bool link_send(struct link *l, struct link_out *out);               /* false: it is ending, and out is not queued */
 bool link_leaves(const struct link *l, const struct link_out *out); /* queued, and all of it was given to nng */
 unsigned link_level(const struct link *l);                          /* once it is opened */
-bool link_may_be_of_0_1(const struct link *l); /* its handshake is unfinished, or has agreed on level 1 */
 void link_resume(struct link *l);
 void link_end(struct link *l, int code, const char *why); /* why: a literal, or nng's */
 uint64_t link_until_ms(const struct link *l);             /* when link_watch is due (uv_now); UINT64_MAX: not */

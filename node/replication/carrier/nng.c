@@ -75,17 +75,6 @@ static int listener_start(struct carrier *c, const char *address, struct err *er
     return 0;
 }
 
-static void end_links_with_1_2(struct carrier *c)
-{
-    static const char why[] = "TLS 1.2 is no longer accepted";
-    for (struct guest *g = c->guests; g != NULL; g = g->next)
-        if (link_may_be_of_0_1(g->link))
-            guest_end(g, ERR_CLOSED, why);
-    for (size_t i = 0; i < c->peer_top; i++)
-        if (c->peers[i] != NULL && c->peers[i]->link != NULL && link_may_be_of_0_1(c->peers[i]->link))
-            link_end(c->peers[i]->link, ERR_CLOSED, why);
-}
-
 int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct carrier_anchors anchors, struct err *err)
 {
     if (c->stopping)
@@ -94,7 +83,6 @@ int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct c
         return err_set(err, ERR_TLS, "there is no identity to trust");
     const struct tls_settings s = {
         .server = true,
-        .also_1_2 = me->also_1_2,
         .leaf_der = me->der,
         .leaf_key = me->key,
         .anchors = anchors.der,
@@ -105,9 +93,6 @@ int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct c
     TRY(tls_context_new(&s, &next, err));
     tls_context_unref(c->tls);
     c->tls = next;
-    if (c->also_1_2 && !me->also_1_2)
-        end_links_with_1_2(c);
-    c->also_1_2 = me->also_1_2;
     return 0;
 }
 

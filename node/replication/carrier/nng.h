@@ -39,8 +39,7 @@ struct carrier_handlers {
 };
 struct carrier_identity { /* this node's leaf */
     struct bytes der;
-    void *key;     /* EVP_PKEY *; a reference is taken */
-    bool also_1_2; /* TLS 1.2 is accepted too, for nodes of release 0.1 */
+    void *key; /* EVP_PKEY *; a reference is taken */
 };
 struct carrier_anchors { /* all identities of the roster */
     const struct bytes *der;
@@ -62,8 +61,8 @@ struct carrier_limits {
 #define CARRIER_LIMITS                                                                                                 \
     ((struct carrier_limits){10000, 10000, 10000, 10000, 256, 64u << 20, 64u << 20}) /* if not told */
 void carrier_limit(struct carrier *c, const struct carrier_limits *l);               /* for what begins from now on */
-/* New leaf or new anchors, for connections from now on; those that stand stay, but those of release 0.1 end with
- * TLS 1.2. ERR_CLOSED (stopping), ERR_TLS, ERR_NOMEM; what was before stays then. */
+/* New leaf or new anchors, for connections from now on; those that stand stay.
+ * ERR_CLOSED (stopping), ERR_TLS, ERR_NOMEM; what was before stays then. */
 MUST_CHECK int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct carrier_anchors anchors,
                              struct err *err);
 /* peer: a number of the caller's, below CARRIER_PEERS_MAX. address: as in the roster; a name is resolved for every new
