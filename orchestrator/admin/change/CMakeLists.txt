@@ -23,7 +23,6 @@ target_sources(enf_admin PRIVATE
   change_pending.c
   change_progress.c
   change_record.c
-  change_releases.c
   change_repair.c
   change_rows.c
   change_signatures.c

@@ -20,14 +20,15 @@
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/change/change_team.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define BASE_MAX (SHELF_ROOTS_UNPAGED + SHELF_POLICIES_MAX + 4u)
+#define BASE_ROOTS_MAX 64u
+#define BASE_MAX (BASE_ROOTS_MAX + SHELF_POLICIES_MAX + 4u)
 #define PHASE_PARTS_MAX (PARTS_MAX + 1u) /* with the index */
 #define ATTESTATIONS_MAX 1000u           /* the nodes of a roster */
+#define WRITTEN_RESTORE 4u /* the least that the status of a stored restore says, which release 0.4 wrote */
 
 static const char *const edit_keys[CHANGE_EDIT_KINDS] = {
     [CHANGE_REVOKE_NODE] = "revoke-node",         [CHANGE_REVOKE_DEVICE] = "revoke-device",
@@ -272,7 +273,7 @@ static int add_document(struct change *c, struct change_phase *phase, struct byt
 static bool next_document(const struct change *c, struct cursor *in, struct bytes *ret_text)
 {
     name_text name;
-    if (shelf_level(c->base) < LEVEL_MANY_POLICIES || !change_lines_text(in, "same-policy", name, sizeof(name)))
+    if (!change_lines_text(in, "same-policy", name, sizeof(name)))
         return change_lines_block(in, "document", ret_text);
 
     const struct document *policy = shelf_find(c->base, DOCUMENT_POLICY, bytes_str(name));
@@ -351,8 +352,6 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
         edit.key = edit.kind == CHANGE_REVOKE_KEY ? find_leaver(c, phase, edit.name) : NULL;
         if (edit.kind == CHANGE_REVOKE_KEY && edit.key == NULL)
             return err_set(err, ERR_FORMAT, "it revokes a key whose last role it does not take");
-        if (edit.removes)
-            TRY(level_require(shelf_level(c->base), LEVEL_MANY_POLICIES, err, ERR_FORMAT, CHANGE_REMOVE_POLICY_KEY));
         phase->edits[phase->edit_count++] = edit;
     }
     return 0;
@@ -382,7 +381,7 @@ static int find_dropped(struct change *c, struct change_phase *phase, struct err
 static bool is_resetting_root(const struct change *c, const struct document *root)
 {
     struct document before = *c->base_root;
-    if (lifetime_is_old_default(root)) /* an earlier release has planned it */
+    if (lifetime_is_old_default(root)) /* a stored change may have the default date of its release */
         before.expires_ms = before.issued_ms + LIFETIME_OLD_NETWORK_MS;
 
     CLEANUP(buf_done) struct buf expected = {0};
@@ -444,7 +443,7 @@ static int check_restore(const struct change *c, struct err *err)
     const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
     const bool has_right_times =
         status->expires_ms <= c->created_ms && c->restore_since_ms <= c->base_status->issued_ms;
-    if (!has_right_times || status->status.level < LEVEL_RESTORE || !change_restore_covers(c, c->base))
+    if (!has_right_times || status->status.written_level < WRITTEN_RESTORE || !change_restore_covers(c, c->base))
         return err_set(err, ERR_FORMAT, "the status of the restore does not follow from the one that it starts from");
     return 0;
 }
@@ -473,7 +472,7 @@ static int check_teams(struct change *c, const struct change_phase *phase, struc
 {
     for (const struct change_document *d = phase->documents; d < phase->documents + phase->document_count; d++) {
         if (d->next->type == DOCUMENT_ROOT)
-            TRY(change_team_check_root(&d->before->root, &d->next->root, c->base_status->status.level, err));
+            TRY(change_team_check_root(&d->before->root, &d->next->root, err));
         if (d->next->type == DOCUMENT_POLICY)
             change_team_set_signatures(&c->memory, phase->root, d->before, d->next);
         TRY(check_lists(phase, d, err));
@@ -535,8 +534,7 @@ static int read_all(struct change *c, struct cursor *in, const struct shelf *liv
 
     read_attestations(c, in);
     c->steps.len -= in->left.len;
-    if (c->base_status->status.level >= LEVEL_CLOSES)
-        (void)change_lines_block(in, "may-close", &c->may_close);
+    (void)change_lines_block(in, "may-close", &c->may_close);
 
     char end[8];
     if (c->phase_count == 0 || !change_lines_text(in, "end", end, sizeof(end)) || !str_equal(end, "change"))

@@ -10,15 +10,15 @@
  *   base-part: LENGTH        an index or part of that inventory or status which the change needs
  *   step: 1
  *   document: LENGTH         the unsigned text of a next root, removal, roster, inventory or policy, in this order
- *   same-policy: NAME        from level 5 on, in place of a document that repeats a policy of the base
- *   inventory-parts: COUNT   from level 5 on, with rows instead of the inventory's parts (change_rows.h)
+ *   same-policy: NAME        in place of a document that repeats a policy of the base
+ *   inventory-parts: COUNT   with rows instead of the inventory's parts (change_rows.h)
  *   part: LENGTH             an index or part that this phase's inventory or status adds
  *   revoke-node: NAME        also revoke-device, halt-policy, lift-halt, lift-revocation, lift-withdrawal, lift-device,
  *                            revoke-key, remove-policy, reset-clock, drop-devices
  *   step: 2
  *   …
  *   key-attestation: LENGTH  one for each node that gets a new one
- *   may-close: LENGTH        from level 4 on: the versions of secrets that it may close (change_guard.h)
+ *   may-close: LENGTH        the versions of secrets that it may close (change_guard.h)
  *   end: change
  *
  * The code calls each numbered group a phase. The text, the messages and the manual call it a step.
@@ -54,16 +54,16 @@ static inline const struct document *change_root_for(const struct change *c, siz
     return current != NULL && current->version > own->version ? current : own;
 }
 bool change_has_edit(const struct change *c, enum change_edit_kind kind, const char *name); /* NULL: any name */
-/* Appends the root that a reset of the clock publishes at level 6. It differs only in its count, version and dates. */
+/* Appends the root that a reset of the clock publishes. It differs only in its count, version and dates. */
 MUST_CHECK int change_resetting_root(const struct document *root, const struct document *status, uint64_t now_ms,
                                      struct buf *ret_text, struct err *err);
 bool change_lifts_halts(const struct change *c); /* or anything else; its last document is then the status */
 /* Returns the list that a team's removal names, if it is among these documents. */
 const struct document *change_find_list(const struct change_document *documents, size_t count,
                                         const struct team_line *removal);
-/* A root drops the baseline if its signers lose their roles, but a program that was offline still needs it. So from
- * level 5 on, the phase with that root ends with the baseline's unchanged text, for the new holders to sign. Returns
- * that document, or NULL. */
+/* A root drops the baseline if its signers lose their roles, but a program that was offline still needs it. So the
+ * phase with that root ends with the baseline's unchanged text, for the new holders to sign. Returns that document, or
+ * NULL. */
 const struct change_document *change_kept_baseline(const struct change *c);
 /* Returns true if the status of a restore keeps every revocation, halt and withdrawal of this shelf's last status. */
 bool change_restore_covers(const struct change *c, const struct shelf *s);
@@ -85,7 +85,7 @@ bool change_lifts_row(const struct document *status, const struct change_edit *l
 MUST_CHECK int change_lifting_parts(const struct document *status, const struct change_edit *lifts, size_t count,
                                     struct parts **ret, struct err *err);
 /* Initialises ret_text with the status that lifts these halts and revocations of `status`. ERR_NOT_FOUND: `status` does
- * not have one of them. ERR_USAGE: the network's level is too low. */
+ * not have one of them. */
 MUST_CHECK int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                                      struct buf *ret_text, struct err *err);
 

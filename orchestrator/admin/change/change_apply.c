@@ -337,7 +337,6 @@ int change_apply(struct remote *r, const struct user_key *key, const struct chan
                        a.phase + 1, (unsigned long long)root->version, root->root.role[ROLE_STATUS].keys[0].name);
     TRY(status_publish_check_key(r, key, err));
 
-    TRY(change_hardware_check_releases(r, s->change, true, err));
     if (a.phase > 0)
         TRY(check_previous_phase(r, s->change, a.phase, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)

@@ -6,14 +6,18 @@
 #include "common/documents/parts.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_lines.h"
-#include "proto/level.h"
 
 #define KEY "more-base"
 #define FEW_POLICIES 8u
 
+bool change_base_is_early(const struct status *status)
+{
+    return status->written_level < CHANGE_BASE_WRITTEN_LEVEL;
+}
+
 bool change_base_may_be_short(const struct status *status)
 {
-    return status->level >= LEVEL_SHORT_BASE && status->document_count > FEW_POLICIES + 3;
+    return !change_base_is_early(status) && status->document_count > FEW_POLICIES + 3;
 }
 
 static bool carries(const struct change *c, const char *policy)

@@ -1,6 +1,6 @@
 /* change_base: supplies the documents that the base of a change leaves out.
  *
- * From level 5 on, a change needs only the newest root and the policies that it replaces, repeats or halts.
+ * A change needs only the newest root and the policies that it replaces, repeats or halts.
  * Its status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
  * without a network, a file has the roots and those policies between the change and its signatures:
  *
@@ -10,8 +10,13 @@
 
 #include "orchestrator/admin/change/change.h"
 
-/* Returns whether a change that starts from this status leaves documents out. With few policies it does not, so that
- * the commands and the signer service of release 0.4 can still read it. */
+#define CHANGE_BASE_WRITTEN_LEVEL 5u /* a status of release 0.4 or earlier says less */
+
+/* Returns whether the status was written before a change could have a short base, rows, teams or a reset of the clock.
+ * Release 0.10 reads none of those in a change that starts from such a status. */
+bool change_base_is_early(const struct status *status);
+/* Returns whether a change that starts from this status leaves documents out. With few policies it does not, so that it
+ * can still be described in full after they were replaced. */
 bool change_base_may_be_short(const struct status *status);
 
 /* Returns false if the change only adds, replaces or halts policies that it carries. It then affects no other. */

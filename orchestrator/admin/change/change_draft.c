@@ -13,10 +13,10 @@
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/next_version.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
+#define MANY_POLICIES 256u
 #define RENEWED_POLICIES_MAX 64u
 #define POLICY_AHEAD_MS (365 * DAY_MS + CHANGE_RENEW_AHEAD_MS) /* so that a yearly renewal is enough */
 
@@ -67,7 +67,6 @@ void change_draft_document(struct change_draft *d, struct bytes text)
     write_block("document", text, &d->phases);
     d->raises_level |= document_text_forms(text) > document_forms(shelf_root(d->base));
 
-    d->has_root |= bytes_start_with(text, "enfilade: root/");
     name_text name = "";
     const struct yaml_claim claim = {"name", name, sizeof(name)};
     if (bytes_start_with(text, "enfilade: policy/") && yaml_claims(text, &claim, 1, NULL) == 0)
@@ -76,7 +75,7 @@ void change_draft_document(struct change_draft *d, struct bytes text)
 
 static bool has_many_policies(const struct change_draft *d)
 {
-    return shelf_last_status(d->base)->status.document_count > SHELF_POLICIES_EARLIER_MAX + 3;
+    return shelf_last_status(d->base)->status.document_count > MANY_POLICIES + 3;
 }
 
 void change_draft_same_policy(struct change_draft *d, const struct document *policy, bool saves_room)
@@ -98,7 +97,7 @@ bool change_draft_may_renew_policy(const struct change_draft *d)
 void change_draft_keep_baseline(struct change_draft *d, const struct document *root)
 {
     const struct document *baseline = shelf_baseline(d->base, DOCUMENT_STATUS);
-    if (baseline == NULL || shelf_level(d->base) < LEVEL_KEPT_BASELINE)
+    if (baseline == NULL)
         return;
 
     /* New status keys would inherit a version that a thief has raised. A lift that was never finished is not kept. */
@@ -164,14 +163,14 @@ static int write_own_parts(const char *key, struct parts *p, const struct parts 
     return 0;
 }
 
-int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err)
+static int add_parts(struct change_draft *d, struct parts *next, bool as_rows, struct err *err)
 {
     const struct document *inventory = shelf_inventory(d->base);
     struct parts *base = inventory != NULL ? inventory->parts : NULL;
     if (base != NULL)
         TRY(parts_load_index(base, err));
 
-    if (next != NULL && shelf_level(d->base) >= LEVEL_CHANGE_ROWS)
+    if (next != NULL && as_rows)
         return change_rows_write(base, next, &d->phases, err);
 
     TRY(write_own_parts("base-part", base, next, &d->base_parts, err));
@@ -179,9 +178,13 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
     if (buf_ok(&d->base_parts) && buf_ok(&d->phases) && d->base_parts.len + d->phases.len <= CHANGE_MAX)
         return 0;
 
-    TRY(level_require(shelf_level(d->base), LEVEL_CHANGE_ROWS, err, ERR_FULL, "a change with so many workloads"));
     return err_set(err, ERR_FULL,
                    "the change is too long with the parts of the inventory; change fewer workloads at once");
+}
+
+int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err)
+{
+    return add_parts(d, next, !change_base_is_early(&shelf_last_status(d->base)->status), err);
 }
 
 int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count, struct err *err)
@@ -195,7 +198,7 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     TRY(rc);
 
     if (lifts->kind == CHANGE_DROP_DEVICES)
-        TRY(change_draft_parts(d, lifts->drop->inventory->parts, err));
+        TRY(add_parts(d, lifts->drop->inventory->parts, true, err));
 
     /* Every reader builds the next parts from those of the base, to see that nothing else is lifted. */
     if (change_lifts_row(status, lifts, count)) {
@@ -280,7 +283,7 @@ static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_
         buf_printf(out, "restore-since: %s\n", time);
     }
     if (d->raises_level)
-        buf_printf(out, CHANGE_RAISE_KEY ": %u\n", LEVEL_SSHSIG);
+        buf_printf(out, CHANGE_RAISE_KEY ": %u\n", STATUS_LEVEL_SSHSIG);
 
     if (roots == ROOTS_RECENT)
         buf_put(out, buf_view(&d->older_roots));
@@ -298,7 +301,7 @@ static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_
     return buf_ok(out) && (roots != ROOTS_RECENT || buf_ok(&d->older_roots));
 }
 
-/* Writes the change with a base that the earliest possible release can read, and returns whether it fits. */
+/* Writes the change with as much of the base as its readers need, and returns whether it fits. */
 static bool write_best_text(const struct change_draft *d, uint64_t now_ms, struct buf *out)
 {
     /* Only an earlier root verifies the status of a key that was replaced, and no node can be asked in a restore. */
@@ -310,16 +313,7 @@ static bool write_best_text(const struct change_draft *d, uint64_t now_ms, struc
         return true;
 
     /* Any policy may name the root certificate of a key attestation. */
-    if (d->has_attestation || status->status.level < LEVEL_SHORT_BASE)
-        return write_text(d, now_ms, ROOTS_NEWEST, true, out);
-
-    /* Release 0.8 takes a new root only with all policies. Its own changes have the recent roots too, so it can make
-     * none in a network where those do not fit. */
-    const bool is_for_release_8 =
-        d->has_root && (!d->has_new_signers || write_text(d, now_ms, ROOTS_RECENT, true, out));
-    if (is_for_release_8 && write_text(d, now_ms, ROOTS_NEWEST, true, out))
-        return true;
-    return write_text(d, now_ms, ROOTS_NEWEST, false, out);
+    return write_text(d, now_ms, ROOTS_NEWEST, d->has_attestation || change_base_is_early(&status->status), out);
 }
 
 int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct change **ret, struct err *err)

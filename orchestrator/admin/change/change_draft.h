@@ -9,8 +9,7 @@ struct change_draft {         /* failures are sticky, and change_draft_finish re
     const struct shelf *base; /* borrowed; it should also hold expired documents */
     struct buf older_roots, base_parts, phases;
     struct buf names; /* that its policies and edits have, each between two line ends */
-    bool has_root, has_attestation;
-    bool has_new_signers; /* the caller sets it if it knows that no signer service runs release 0.8 or earlier */
+    bool has_attestation;
     size_t phase_count, renewed_policy_count, edit_count; /* edit_count: of the open phase */
     bool has_open_phase, keeps_baseline, raises_level;
     uint64_t restore_since_ms; /* the caller sets it for a restore */

@@ -4,7 +4,6 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_rows.h"
-#include "proto/level.h"
 #include <stdio.h>
 
 struct checking {
@@ -45,7 +44,6 @@ int change_drop_init(struct change_drop *drop, const struct change_document *inv
     *drop = (struct change_drop){
         .inventory = inventory->next, .ids.column = DEVICE_ID, .edit = {.kind = CHANGE_DROP_DEVICES, .drop = drop}};
     buf_init(&drop->rows, CHANGE_MAX);
-    TRY(level_require(status->status.level, LEVEL_DROPPED_KEYS, err, ERR_USAGE, "dropping a workload"));
 
     struct checking k = {
         .next = change_rows_compared(inventory).next, .status = status, .rows = &drop->rows, .err = err};

@@ -7,7 +7,6 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #define LISTED_MAX 10000u /* versions; a third of the longest change */
 #define EARLIER "earlier\n"
 #define LAST_LINE "end: change\n"
+#define WRITTEN_LISTS 4u /* a stored change whose base status says less has no list, whatever it closes */
 
 _Static_assert(CHANGE_PHASES_MAX <= GUARD_PHASES_MAX, "the guard takes the phases of a change");
 
@@ -148,7 +148,9 @@ size_t change_guard_list_count(const struct change *c)
 
 bool change_guard_allows_earlier(const struct change *c)
 {
-    return c->base_status->status.level < LEVEL_CLOSES || bytes_is(c->may_close, EARLIER);
+    if (c->may_close.len == 0)
+        return c->base_status->status.written_level < WRITTEN_LISTS;
+    return bytes_is(c->may_close, EARLIER);
 }
 
 bool change_guard_lists(const struct change *c, const struct document *envelope)
@@ -283,7 +285,6 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
                    d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name, v->why.text);
 }
 
-/* `plan` before release 0.5 drops the rule from the root without knowing it. */
 static bool locks_out_all(const struct change *c, size_t phase)
 {
     const struct root *before = &change_find(c, phase, DOCUMENT_ROOT, "")->root, *next = &c->phases[phase].root->root;
@@ -304,7 +305,7 @@ int change_guard_check_phase(struct remote *r, const struct change_signatures *s
     if (locks_out_all(c, phase))
         return err_set(err, ERR_BUSY,
                        "waiting, because no workload could connect without `admit_enrolled_keys` or a device CA. Plan "
-                       "again with the newest release, or run `enfilade change apply --" GUARD_OPTION "`");
+                       "again with one of them, or run `enfilade change apply --" GUARD_OPTION "`");
     if (!change_guard_must_check(c, phase))
         return 0;
 

@@ -1,11 +1,12 @@
 /* change_guard: asks the guard about a change, and holds back a phase that would close more than the holders accepted.
  *
- * From level 4 on, a change lists the versions that it may close, one a line in the order of their text:
+ * A change lists the versions that it may close, one a line in the order of their text:
  *
  *   OWNER ID GENERATION      the key and the id in hex, and the generation in 20 digits
  *
  * If they are too many, the list is the one line `earlier`. It stands for every version that was stored before the
- * change was planned. That is also the rule for a change of a lower level, which cannot have a list. */
+ * change was planned. That is also the rule for a change without a list that starts from a status of release 0.3,
+ * because that release stored no lists. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_GUARD_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_GUARD_H
 

@@ -3,7 +3,6 @@
 #include "common/base/mutant.h"
 #include "common/crypto/note_keys.h"
 #include "orchestrator/admin/change/change_team.h"
-#include "proto/level.h"
 #include <string.h>
 
 static const struct root *last_root(const struct change *c)
@@ -21,10 +20,10 @@ int change_hardware_check_roots(const struct change *c, uint64_t raised_level, s
     for (size_t i = 0; i < c->document_count; i++) {
         const struct change_document *d = &c->documents[i];
         if (d->next->type == DOCUMENT_ROOT && d->next->root.forms < d->before->root.forms)
-            return err_set(err, ERR_FORMAT, "its root would lower the network's level; plan it with release 0.9");
+            return err_set(err, ERR_FORMAT, "its root would stop accepting the signatures of hardware keys");
     }
 
-    if (raised_level != (change_hardware_raises(c) ? LEVEL_SSHSIG : 0))
+    if (raised_level != (change_hardware_raises(c) ? STATUS_LEVEL_SSHSIG : 0))
         return err_set(err, ERR_FORMAT, CHANGE_RAISE_KEY " does not fit its root");
     return 0;
 }

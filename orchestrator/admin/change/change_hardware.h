@@ -1,19 +1,17 @@
-/* change_hardware: the rules for a change that marks people's hardware keys, or raises the network to level 9 for them.
+/* change_hardware: the rules for a change that marks people's hardware keys, or lets them sign.
  *
  * The root has the marks, and a line by which nodes accept the SSHSIG form. The change whose root first has that line
- * also says `raise-level: 9`, which earlier releases cannot read, so that none of them signs or applies it. */
+ * also says `raise-level: 9`, which release 0.10 requires. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_HARDWARE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_HARDWARE_H
 
 #include "orchestrator/admin/change/change_types.h"
 
-struct remote;
-
 #define CHANGE_RAISE_KEY "raise-level"
 
-/* ERR_FORMAT unless `raised_level`, which is 0 without such a line, fits the roots, and no root lowers the level. */
+/* ERR_FORMAT unless `raised_level`, which is 0 without such a line, fits the roots, and no root drops its line. */
 MUST_CHECK int change_hardware_check_roots(const struct change *c, uint64_t raised_level, struct err *err);
-bool change_hardware_raises(const struct change *c);
+bool change_hardware_raises(const struct change *c); /* its root is the first with that line */
 
 /* Returns the key with its name if the root has or had a place for it, or NULL. */
 const struct note_key *change_hardware_find_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
@@ -39,13 +37,5 @@ const char *change_hardware_words(enum hardware_kind kind); /* such as "a FIDO2 
 bool change_hardware_is_status_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* ERR_CONFIG, with a text that ends in `advice`, if the other keys of that role are too few to sign a status. */
 MUST_CHECK int change_hardware_check_signers(const struct root *root, const char *advice, struct err *err);
-
-/* ---- change_releases.c */
-
-/* If the change raises the level, this returns ERR_VERSION with the nodes, signer services and enrolled workloads that
- * are known to run an earlier release, or ERR_UNAVAILABLE with the nodes that do not answer. With needs_workloads, it
- * also fails if the nodes do not list their workloads. `r` may be NULL. */
-MUST_CHECK int change_hardware_check_releases(struct remote *r, const struct change *c, bool needs_workloads,
-                                              struct err *err);
 
 #endif

@@ -12,7 +12,6 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/cli/description.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -416,12 +415,7 @@ int change_impact_list_closing(const struct loader *live, struct change **c, str
     change_guard_list_init(&list);
 
     int rc = change_impact(*c, 0, live, &words, &list, err);
-    if (rc == 0 && list.len > 0 && shelf_level(live->shelf) < LEVEL_CLOSES)
-        (void)fprintf(stderr,
-                      "enfilade: warning: this change may close any version that is stored now. Raise the network to "
-                      "level %u, and changes list those versions\n",
-                      LEVEL_CLOSES);
-    else if (rc == 0 && list.len > 0)
+    if (rc == 0 && list.len > 0)
         rc = change_guard_list_attach(*c, &list, &listing, err);
     buf_done(&list);
     change_words_done(&words);

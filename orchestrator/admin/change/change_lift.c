@@ -9,8 +9,8 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change.h"
+#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -149,8 +149,6 @@ int change_resetting_root(const struct document *root, const struct document *st
 
 static int check_clock_reset(const struct document *status, const struct change_edit *edit, struct err *err)
 {
-    TRY(level_require(status->status.level, LEVEL_CLOCK_RESET, err, ERR_USAGE, "resetting the clock"));
-
     const struct change_edit next = change_next_clock_reset(status);
     if (!str_equal(edit->name, next.name))
         return err_set(err, ERR_NOT_FOUND, "the next reset of the clock has the number %s", next.name);
@@ -159,8 +157,7 @@ static int check_clock_reset(const struct document *status, const struct change_
 
 static bool revokes_member(const struct document *status, const char *id)
 {
-    return status->status.level >= LEVEL_REVOKED_MEMBERS && revoked_is_member_id(id) &&
-           revoked_check_device(status, bytes_str(id), NULL) == ERR_REVOKED;
+    return revoked_is_member_id(id) && revoked_check_device(status, bytes_str(id), NULL) == ERR_REVOKED;
 }
 
 static int check_liftable(const struct document *status, const struct change_edit *lift, struct err *err)
@@ -186,9 +183,6 @@ static int check_liftable(const struct document *status, const struct change_edi
 
     if (!is_there)
         return err_set(err, ERR_NOT_FOUND, "status %" PRIu64 " has no %s '%s'", status->version, what, lift->name);
-    if (lift->kind == CHANGE_LIFT_DEVICE)
-        TRY(level_require(status->status.level, LEVEL_LIFT_DEVICE, err, ERR_USAGE,
-                          "lifting the revocation of workload %s", lift->name));
     return 0;
 }
 
@@ -227,6 +221,8 @@ int change_lifting_status(const struct document *status, const struct change_edi
     if (is_lifted(lifts, count, CHANGE_RESET_CLOCK, reset.name)) {
         next.status.clock_resets++;
         next.expires_ms = LONG_AGO_MS;
+        if (change_base_is_early(&status->status)) /* readers ignore the count in a status of that age */
+            next.status.written_level = CHANGE_BASE_WRITTEN_LEVEL;
     }
     next.issued_ms = next.expires_ms - 1000;
 

@@ -151,7 +151,7 @@ static struct description describe(struct lost_change lost)
     return text;
 }
 
-/* The note is not signed, and a signer of release 0.9 also writes one for changes that were applied. So the change
+/* The note is not signed, and one that release 0.9 has stored may be about an applied change. So the change
  * itself decides, for as long as the nodes have it. */
 static bool is_note_true(struct remote *r, const struct shelf *live, const char *id)
 {
@@ -168,7 +168,7 @@ void change_lost_each(struct remote *r, const struct change_pending *list, const
         if (!is_repeated(list, &list->lost[i], NULL) && is_note_true(r, live, list->lost[i].id))
             visit(arg, describe(list->lost[i]).text);
 
-    /* No status key has marked these yet, and below level 5 none ever does. */
+    /* No status key has marked these yet. */
     for (size_t i = 0; i < list->count; i++) {
         const struct pending_change *p = &list->at[i];
         const bool is_recent = p->change->created_ms + KEPT_MS > clock_system_now_ms();

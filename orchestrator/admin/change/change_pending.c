@@ -72,7 +72,7 @@ bool change_pending_is_from_role(const struct document *root, const struct remot
     return false;
 }
 
-/* A key that gets its role from this change may apply it too. Nodes of release 0.3 take a report from any owner. */
+/* A key that gets its role from this change may apply it too. */
 static bool author_may_report(const struct change *c, const struct document *root, const struct remote_item *item)
 {
     bool is_from_role = change_pending_is_from_role(c->base_root, item);
@@ -644,7 +644,7 @@ int change_pending_record(struct remote *r, const struct change *c, enum change_
 bool change_pending_is_finished(const struct remote *r, const struct pending_change *p)
 {
     const struct shelf *live = r->shelf;
-    if (shelf_status(live) == NULL || r->status_count > 1 || shelf_level(live) < LEVEL_SKIP_OLD)
+    if (shelf_status(live) == NULL || r->status_count > 1)
         return false;
 
     const enum change_state state = change_progress_of(&p->signatures, live).state;

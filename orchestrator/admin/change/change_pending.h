@@ -112,7 +112,7 @@ MUST_CHECK int change_pending_report(struct remote *r, const struct change_signa
 /* r->key must be a status key. */
 MUST_CHECK int change_pending_record(struct remote *r, const struct change *c, enum change_ending ending,
                                      struct err *err);
-/* Returns true if the change can never be applied again, and the network's level allows marking it. */
+/* Returns true if the change can never be applied again. */
 bool change_pending_is_finished(const struct remote *r, const struct pending_change *p);
 /* Records the ending first, if that is known. */
 MUST_CHECK int change_pending_mark_finished(struct remote *r, const struct pending_change *p, struct err *err);

@@ -4,7 +4,6 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_roots.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,8 +27,7 @@ static const struct document *find_live(const struct shelf *live, const struct d
 
 static bool leaves_out(const struct shelf *base, enum document_type type, const char *name)
 {
-    return type == DOCUMENT_POLICY && shelf_level(base) >= LEVEL_SHORT_BASE &&
-           shelf_find(base, type, bytes_str(name)) == NULL;
+    return type == DOCUMENT_POLICY && shelf_find(base, type, bytes_str(name)) == NULL;
 }
 
 static bool names_policy(const struct document *status, const char *name, const uint8_t hash[HASH_LEN])

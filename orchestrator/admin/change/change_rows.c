@@ -5,7 +5,6 @@
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_lines.h"
-#include "proto/level.h"
 #include <stdlib.h>
 
 struct side {
@@ -83,7 +82,7 @@ static int read_side(const char *key, const struct document *inventory, struct c
 int change_rows_read(const struct change *c, struct change_document *d, struct cursor *in, struct err *err)
 {
     uint64_t count = 0;
-    if (c->base_status->status.level < LEVEL_CHANGE_ROWS || !change_lines_number(in, "inventory-parts", &count))
+    if (!change_lines_number(in, "inventory-parts", &count))
         return 0;
 
     const bool follows_base = d->before == shelf_inventory(c->base) && c->restore_since_ms == 0;

@@ -2,7 +2,6 @@
 #include "orchestrator/admin/change/change_team.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "proto/level.h"
 #include <string.h>
 
 bool change_team_removes(const struct root *before, const struct root *next, const uint8_t *key)
@@ -54,13 +53,11 @@ static bool keeps_lines(const struct root *before, const struct root *next)
     return keeps;
 }
 
-int change_team_check_root(const struct root *before, const struct root *next, unsigned level, struct err *err)
+int change_team_check_root(const struct root *before, const struct root *next, struct err *err)
 {
     if (!keeps_lines(before, next))
         return err_set(err, ERR_FORMAT,
                        "its root alters an earlier line about a team, or follows one with new members");
-    if (next->team_line_count > before->team_line_count)
-        TRY(level_require(level, LEVEL_TEAMS, err, ERR_FORMAT, "a team"));
 
     for (size_t i = before->team_line_count; i < next->team_line_count; i++)
         if (next->team_lines[i].has_grant)

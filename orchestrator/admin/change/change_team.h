@@ -16,8 +16,7 @@ bool change_team_has_lines(const struct root *root, const uint8_t team[ED25519_P
 bool change_team_exists(const struct root *root, const struct team_line *line);
 
 /* Checks that `next` only appends lines, whose grants are still to be signed. ERR_FORMAT. */
-MUST_CHECK int change_team_check_root(const struct root *before, const struct root *next, unsigned level,
-                                      struct err *err);
+MUST_CHECK int change_team_check_root(const struct root *before, const struct root *next, struct err *err);
 /* Sets the owners' signatures of the policy `next` to what they will be. The owners sign every new text, and an
  * unchanged policy keeps those of `before`, which may be NULL. */
 void change_team_set_signatures(struct arena *memory, const struct document *root, const struct document *before,

@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/remote/remote_voters.h"
@@ -159,24 +160,11 @@ static struct description advise(struct remote *r, const char *old, const char *
     return text;
 }
 
-static bool skips_roster_versions(const struct change *c)
+/* A signer service ignores a change that it cannot parse, so only a report shows that it can read this one. */
+static bool may_be_unreadable(const struct pending_change *p)
 {
-    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
-        if (d->before == shelf_roster(c->base) && d->next->version > d->before->version + 1)
-            return c->restore_since_ms == 0;
-    return false;
-}
-
-/* A signer of release 0.8 has the same level as a later one. Only a report shows that it can read the change. */
-static void advise_to_upgrade(const struct pending_change *p, struct description *text)
-{
-    const bool is_complete = p->progress.state == CHANGE_READY || p->progress.state == CHANGE_APPLYING;
-    if (is_complete && p->result[0] == '\0' && skips_roster_versions(p->change))
-        description_add(
-            text, ". ",
-            "If the signer service has release 0.8 or earlier, it ignores this change. Upgrade the signers' hosts, "
-            "and run `enfilade change apply %s` on a signer's host",
-            p->change->id);
+    return p->progress.state == CHANGE_READY && p->result[0] == '\0' && p->change->restore_since_ms == 0 &&
+           change_base_is_early(&p->change->base_status->status);
 }
 
 /* The change has replaced all status keys, and its root was published first. */
@@ -209,7 +197,10 @@ struct description change_waiting_advice(struct remote *r, const struct pending_
             text = advise(r, first->nodes[i].name, successor);
     }
 
-    advise_to_upgrade(p, &text);
+    if (r != NULL && may_be_unreadable(p))
+        description_add(&text, "",
+                        "A signer service of release 0.10 may be unable to read this change. Upgrade the signers' "
+                        "hosts, and run `systemctl restart enfilade-signer` there");
     return text;
 }
 

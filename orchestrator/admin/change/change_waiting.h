@@ -21,7 +21,7 @@ bool change_waiting_is_ended_by(const struct pending_change *p, const struct cha
 
 /* Returns sentences, without the last full stop, that say how to finish or end p. They depend on the nodes that have
  * answered the last remote_sync. The text is empty unless p is a replacement that waits for its repair, or a
- * complete change that an earlier release cannot read. */
+ * complete change that a signer of release 0.10 may be unable to read (change_base_is_early). */
 struct description change_waiting_advice(struct remote *r, const struct pending_change *p);
 /* Sets ERR_BUSY with that advice, for a command that must wait for p. */
 MUST_CHECK int change_waiting_refuse(struct remote *r, const struct pending_change *p, struct err *err);

@@ -350,7 +350,6 @@ static int describe_document(const struct change *c, const struct shelf *live, s
             return 0;
         return describe_inventory(r, d, w, err);
     case DOCUMENT_POLICY:
-        describe_old_workloads(c, d, r, w);
         return describe_policy(c, d, w, err);
     case DOCUMENT_STATUS:
     case DOCUMENT_ENVELOPE:
@@ -470,14 +469,11 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
 
 static void describe_restore(const struct change *c, struct change_words *w)
 {
-    const struct document *status = c->documents[CHANGE_RESTORE_STATUS].next;
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(c->restore_since_ms, since);
 
     change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start at %" PRIu64 ".",
                      c->documents[CHANGE_RESTORE_ROOT].next->version);
-    if (status->status.level != c->base_status->status.level)
-        change_words_add(w, WORDS_CHANGES, "Raise the network's level to %u.", status->status.level);
 
     change_words_add(
         w, WORDS_WEAKER,

@@ -1,20 +1,10 @@
-/* describe_hardware: says which keys a change marks as hardware keys, and what level 9 means. */
+/* describe_hardware: says which keys a change marks as hardware keys. */
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/cli/shell_word.h"
-
-static void describe_raise(struct change_words *w)
-{
-    change_words_add(w, WORDS_WARNINGS,
-                     "The network rises to level 9, which cannot be undone. Release 0.8 can then no longer run here.");
-    change_words_add(w, WORDS_WARNINGS,
-                     "The network knows the release only of its running nodes and signers, and of enrolled workloads "
-                     "that have opened a secret. Upgrade everything else first: pods' images, CI jobs, initrds, "
-                     "programs that embed the library, hosts that are about to join, and people's machines.");
-}
 
 /* Returns true if none of the prefix's owners stays with the same key. */
 static bool needs_old_key(const struct root *before, const struct root *next, const struct root_owner *o)
@@ -65,7 +55,9 @@ void describe_hardware(const struct change *c, struct change_words *w)
 {
     const struct root *before = &c->base_root->root, *next = &c->phases[c->phase_count - 1].root->root;
     if (change_hardware_raises(c))
-        describe_raise(w);
+        change_words_add(
+            w, WORDS_WARNINGS,
+            "The network will accept signatures in OpenSSH's form, which hardware keys need. That cannot be undone.");
 
     bool has_successor = false;
     for (size_t i = 0; i < next->hardware_key_count; i++) {

@@ -26,8 +26,6 @@ void describe_hardware_marks(const struct document *before, const struct documen
 void describe_hardware(const struct change *c, struct change_words *w);
 struct leaver_documents;
 void describe_leaver(const struct leaver_documents *found, const char *who, struct change_words *w);
-void describe_old_workloads(const struct change *c, const struct change_document *policy, struct remote *r,
-                            struct change_words *w);
 MUST_CHECK int describe_access(const struct change *c, const struct shelf *live, struct remote *r,
                                struct change_words *w, struct err *err);
 struct access_network;

@@ -112,8 +112,6 @@ static int compare_lists(struct comparison k, struct err *err)
 static int describe_status(const struct document *before, const struct document *next, struct bytes removed,
                            struct remote *r, struct change_words *w, struct err *err)
 {
-    if (next->status.level != before->status.level)
-        change_words_add(w, WORDS_CHANGES, "The network's level is now %u.", next->status.level);
     if (next->status.clock_resets != before->status.clock_resets)
         change_words_add(w, WORDS_CHANGES, "The clock was reset.");
 

@@ -6,14 +6,12 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
-#include "common/factors/leaves.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_leaver.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/change/describe_inside.h"
 #include "orchestrator/admin/remote/remote_actions.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
 
@@ -323,56 +321,4 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                              line->role == TEAM_HOLDER ? "put and remove secrets and sign their policies"
                                                        : "put new values");
     }
-}
-
-/* ---- workloads before release 0.5 */
-
-/* Returns an owner of the policy for whom somebody else may sign, or NULL. */
-static const struct root_owner *find_team(const struct root *root, const struct document *policy)
-{
-    for (size_t i = 0; i < root->owner_count; i++) {
-        const struct root_owner *o = &root->owners[i];
-        const struct note_key *holders[TEAM_MEMBERS_MAX];
-        const size_t count =
-            policy_owners_find(policy, o->key.public) != NULL ? team_members(root, o, TEAM_HOLDER, holders) : 0;
-        if (count > 0 && holders[count - 1] != &o->key)
-            return o;
-    }
-    return NULL;
-}
-
-static bool needs_newest_level(const struct document *policy)
-{
-    for (size_t i = 0; i < policy->policy.stage_count; i++)
-        if (factors_level(&policy->policy.stages[i].factors) >= LEVEL_TCB)
-            return true;
-    return false;
-}
-
-void describe_old_workloads(const struct change *c, const struct change_document *policy, struct remote *r,
-                            struct change_words *w)
-{
-    const struct document *root = c->phases[c->phase_count - 1].root;
-    const struct root_owner *team = find_team(&root->root, policy->next);
-    const bool is_unreadable = needs_newest_level(policy->next);
-    if ((team == NULL && !is_unreadable) || policy->before == NULL || r == NULL || needs_newest_level(policy->before))
-        return;
-
-    struct description names = {""};
-    struct err why = {.code = 0};
-    if (remote_old_workloads(r, policy->next->name, &names, &why) != 0)
-        change_words_add(w, WORDS_SECRETS, "The releases of the workloads are unknown: %s.", why.text);
-    if (names.text[0] == '\0')
-        return;
-
-    struct description remedy = {""};
-    description_add(&remedy, "", "Upgrade them first");
-    if (!is_unreadable && team_find_removal(root, team->key.public, team->prefix, team->key.public) == NULL)
-        description_add(&remedy, ", ", "or plan with --allow-outage and have %s sign before the other holders",
-                        change_key_name(c->network, &team->key));
-    change_words_add(w, WORDS_SECRETS,
-                     "The secrets of policy %s close for %s, because workloads before release 0.5 %s. %s.",
-                     policy->next->name, names.text,
-                     is_unreadable ? "cannot read its new keys" : "trust only the team's first key", remedy.text);
-    w->outage_count++;
 }

@@ -4,7 +4,6 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/cli/warnings.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -82,9 +81,6 @@ int own_removal_check(const struct remote *r, const struct change_pending *pendi
 
 int own_removal_check_name(struct remote *r, const uint8_t *team, const char *name, bool allows_outage, struct err *err)
 {
-    if (shelf_level(r->shelf) < LEVEL_TEAMS)
-        return 0;
-
     CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
     TRY(own_removal_read(r, &pending, err));
     return own_removal_check(r, &pending, team, name, allows_outage, err);
@@ -93,7 +89,7 @@ int own_removal_check_name(struct remote *r, const uint8_t *team, const char *na
 int own_removal_check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage,
                             struct err *err)
 {
-    if (r->key == NULL || shelf_level(r->shelf) < LEVEL_TEAMS)
+    if (r->key == NULL)
         return 0;
 
     CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};

@@ -28,6 +28,9 @@
 
 #define FIRST_HOUR_MS UINT64_C(1767225600000) /* 2026-01-01 */
 
+#define WRITTEN_DROPS                                                                                                  \
+    5u /* no workload was dropped before a backup whose status says less, as those of release 0.4 do */
+
 struct planning {
     const struct restore_plan_options *options;
     struct restore_merged merged;
@@ -220,7 +223,6 @@ static int add_status(struct planning *p, struct err *err)
 {
     const uint64_t span_ms = 1000, issued_ms = p->now_ms - CLOCK_SKEW_MS - 2 * span_ms;
     p->status.version = status_version(p);
-    p->status.level = LEVEL_RESTORE;
     p->status.is_renewal = true;
     p->status.merged = p->merged.state.statuses;
     p->status.merged_count = p->merged.state.status_count;
@@ -277,7 +279,7 @@ static int check_inventory(const struct planning *p, struct err *err)
     const struct remote_candidates *all = &p->merged.candidates;
     const struct document *status = p->merged.state.statuses[0];
     const struct status_entry *missing = shelf_missing_inventory(p->merged.state.shelf);
-    if (missing == NULL || status->status.level < LEVEL_DROPPED_KEYS)
+    if (missing == NULL || status->status.written_level < WRITTEN_DROPS)
         return 0;
 
     for (const struct remote_candidate *c = all->at; c < all->at + all->count; c++)

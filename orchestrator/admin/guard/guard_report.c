@@ -78,7 +78,7 @@ static const char *remedy(const struct guard_report *r)
         return "Correct that and try again";
     if (r->closed_count > 0)
         return "First have the owners sign, or run `enfilade reseal` and withdraw the older versions";
-    return "First start or remove (`enfilade node remove`) the nodes that are down; only adding a third HSM node "
+    return "First start or remove (`enfilade remove`) the nodes that are down; only adding a third HSM node "
            "always causes a short outage";
 }
 

@@ -5,7 +5,6 @@
 #include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -101,50 +100,19 @@ static int each_listed(const struct guard_versions *v, const struct remote_envel
     return rc;
 }
 
-/* A node of release 0.3 lists the older versions of a secret only when it is asked for that secret. */
-static int each_by_secret(const struct guard_versions *v, struct remote_envelopes *list, struct err *err)
-{
-    size_t kept = 0;
-    struct remote_envelope previous = {.generation = 0};
-    for (size_t i = 0; i < list->count; i++) {
-        const struct remote_envelope e = list->at[i];
-        struct remote_envelopes all;
-        if (previous.generation > 1 && remote_batches_is_same_secret(&previous, &e))
-            continue;
-        previous = e;
-        if (e.generation <= 1) {
-            list->at[kept++] = e;
-            continue;
-        }
-
-        int rc = remote_envelopes_list_all(v->documents->remote, e.owner, e.id, &all, NULL, err);
-        if (rc == 0)
-            rc = each_listed(v, &all, err);
-        remote_envelopes_done(&all);
-        TRY(rc);
-    }
-
-    list->count = kept;
-    return each_listed(v, list, err);
-}
-
 int guard_versions_each(const struct guard_versions *v, struct err *err)
 {
     struct remote *r = v->documents->remote;
     struct remote_envelopes list;
-    bool has_older_node = false, may_read = false;
+    bool may_read = false;
     if (r == NULL)
         return each_file(*v, err);
 
     int rc = remote_envelopes_list_all(r, v->owner, NULL, &list, NULL, err);
-    for (size_t i = 0; i < r->count; i++) {
-        has_older_node = has_older_node || (r->nodes[i]->level > 0 && r->nodes[i]->level < LEVEL_OWNER_RECORDS);
+    for (size_t i = 0; i < r->count; i++)
         may_read = may_read || (r->nodes[i]->rights & LOGIN_READ) != 0;
-    }
 
-    if (rc == 0 && has_older_node)
-        rc = each_by_secret(v, &list, err);
-    else if (rc == 0)
+    if (rc == 0)
         rc = each_listed(v, &list, err);
     remote_envelopes_done(&list);
 

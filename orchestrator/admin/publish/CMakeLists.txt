@@ -7,7 +7,6 @@ target_sources(enf_admin PRIVATE
   issued_archive.c
   issuing.c
   keyring.c
-  level_check.c
   lifetimes.c
   lift_report.c
   members.c

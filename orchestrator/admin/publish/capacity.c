@@ -3,12 +3,13 @@
 #include "common/base/macros.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
-#include "proto/level.h"
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define LIFT_NODES "run `enfilade plan --lift-revocation NAME --lose-log` for nodes that left long ago"
+#define POLICIES_REMEDY "remove unused policies with `enfilade plan`, which frees their places for the next change"
+#define REVOCATIONS_REMEDY                                                                                             \
+    "have the root role sign `enfilade document status --compact`, and run `enfilade plan --lift-revocation NAME "     \
+    "--lose-log` for nodes that left long ago"
 
 /* Upper bounds, in bytes. */
 #define GRANT_LEN 136u        /* the signature of a grant */
@@ -23,21 +24,9 @@ bool capacity_is_low(uint64_t count, uint64_t limit)
     return count >= limit / 4 * 3;
 }
 
-size_t capacity_policies_max(unsigned level)
-{
-    return level < LEVEL_MANY_POLICIES ? SHELF_POLICIES_EARLIER_MAX : SHELF_POLICIES_MAX;
-}
-
 size_t capacity_count_policies(const struct status *s)
 {
     return s->document_count - 3; /* the root, the roster and the inventory */
-}
-
-static const char *remedy_for_policies(const struct status *s)
-{
-    if (s->level < LEVEL_MANY_POLICIES)
-        return "upgrade every node and signer service, and run `enfilade document status --level 5`";
-    return "remove unused policies with `enfilade plan`, which frees their places for the next change";
 }
 
 /* Rows are spread evenly, so one part gives an estimate without loading them all. */
@@ -48,13 +37,6 @@ static size_t estimate_rows(const struct document *d)
     if (parts_load_index(d->parts, NULL) != 0 || d->parts->count == 0 || parts_load(d->parts, 0, NULL) != 0)
         return 0;
     return d->parts->row_count * d->parts->count / d->parts->held;
-}
-
-static const char *remedy_for_revocations(const struct document *status)
-{
-    if (status->status.level < LEVEL_REVOKED_ROWS)
-        return "upgrade every node, and run `enfilade document status --level 4`";
-    return "have the root role sign `enfilade document status --compact`, and " LIFT_NODES;
 }
 
 static void warn_of_members(const struct document *root, capacity_warn warn, void *arg)
@@ -109,13 +91,12 @@ size_t capacity_policies_len(const struct shelf *s)
 }
 
 /* The change has each document before and after. It also has the baseline twice, which is about as long as the status.
- * From level 5 on, it repeats a policy by its name. */
+ * It repeats a policy by its name. */
 size_t capacity_change_len(const struct shelf *s, const struct document *root, const struct document *roster)
 {
-    const size_t policy_copies = shelf_level(s) < LEVEL_MANY_POLICIES ? 2 : 1;
     const size_t inventory_len = shelf_inventory(s) != NULL ? shelf_inventory(s)->note.len : 0;
     return 2 * (capacity_root_len(root) + roster->text.len + inventory_len) + 3 * shelf_last_status(s)->note.len +
-           root->root.owner_count * EMPTY_LIST_LEN + policy_copies * capacity_policies_len(s);
+           root->root.owner_count * EMPTY_LIST_LEN + capacity_policies_len(s);
 }
 
 static bool is_longer(const struct document *a, const struct document *b)
@@ -179,15 +160,14 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
         const char *remedy;
     } counts[] = {
         {"revocations in the text of the status", status->status.revocation_count, STATUS_LISTED_MAX,
-         remedy_for_revocations(status)},
+         REVOCATIONS_REMEDY},
         {"revocations and withdrawals in the parts of the status", estimate_rows(status), PARTS_ROWS_MAX,
          "run `enfilade plan --drop-revoked '*'`, and `enfilade document status --compact`"},
         {"devices", estimate_rows(shelf_inventory(s)), PARTS_ROWS_MAX,
          "run `enfilade device compact --issued DIR`, which removes the revoked ones"},
         {"halts", status->status.halt_count, HALTS_MAX,
          "run `enfilade plan --lift-halt node/NAME` for nodes that have left the roster"},
-        {"policies", capacity_count_policies(&status->status), capacity_policies_max(status->status.level),
-         remedy_for_policies(&status->status)},
+        {"policies", capacity_count_policies(&status->status), SHELF_POLICIES_MAX, POLICIES_REMEDY},
     };
 
     for (size_t i = 0; i < COUNT_OF(counts); i++) {
@@ -206,29 +186,17 @@ void capacity_warn_of_root(const struct document *before, const struct document 
 {
     if (!capacity_is_low(team_count_needed_lines(&before->root), ROOT_TEAM_LINES_MAX))
         warn_of_members(next, warn, arg);
-
-    char text[ERR_TEXT_MAX];
-    if (!capacity_is_low(next->version, SHELF_ROOTS_UNPAGED) || next->version > SHELF_ROOTS_UNPAGED + 1)
-        return;
-
-    (void)snprintf(text, sizeof(text),
-                   "this change makes root %" PRIu64 ". Programs of release 0.3 and older hold at most %u roots, so "
-                   "root %u can lock them out. Upgrade every node and workload before that. A workload that cannot be "
-                   "upgraded goes on for %u more roots each time it pins the newest one: run `enfilade enroll` there "
-                   "again, or set root and root_hash in its client.yaml",
-                   next->version, SHELF_ROOTS_UNPAGED, SHELF_ROOTS_UNPAGED + 1, SHELF_ROOTS_UNPAGED - 1);
-    warn(arg, text);
 }
 
 int capacity_check_policies(const struct shelf *s, size_t new_count, struct err *err)
 {
     const struct status *status = &shelf_last_status(s)->status;
-    const size_t count = capacity_count_policies(status), max = capacity_policies_max(status->level);
+    const size_t count = capacity_count_policies(status), max = SHELF_POLICIES_MAX;
     if (new_count == 0 || count + new_count <= max)
         return 0;
     return err_set(err, ERR_FULL,
                    "the status names %zu of at most %zu policies, and has no room for %zu more: add fewer now, and %s",
-                   count, max, new_count, remedy_for_policies(status));
+                   count, max, new_count, POLICIES_REMEDY);
 }
 
 int capacity_check_roster(const struct shelf *s, const struct document *next, struct err *err)
@@ -240,6 +208,5 @@ int capacity_check_roster(const struct shelf *s, const struct document *next, st
 
     if (added == 0 || status->status.revocation_count + roster->roster.count + added <= STATUS_LISTED_MAX)
         return 0;
-    return err_set(err, ERR_FULL, "the status would have no room to revoke a new node: first %s",
-                   remedy_for_revocations(status));
+    return err_set(err, ERR_FULL, "the status would have no room to revoke a new node: first %s", REVOCATIONS_REMEDY);
 }

@@ -14,9 +14,7 @@ bool capacity_is_low(uint64_t count, uint64_t limit);
 typedef void (*capacity_warn)(void *arg, const char *text);
 /* Calls `warn` for each such count, with a text that says what to do. */
 void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg);
-/* Releases before 0.4 can follow only a limited number of roots. This calls `warn` if the next root is one of the last
- * that they can follow, or the first that they cannot. It also warns if that root makes the list of members three
- * quarters full. */
+/* Calls `warn` if the next root makes the list of members three quarters full. */
 void capacity_warn_of_root(const struct document *before, const struct document *next, capacity_warn warn, void *arg);
 
 /* The next four need a shelf with a status. The lengths are in bytes. */
@@ -27,7 +25,6 @@ size_t capacity_root_len(const struct document *root); /* once all its members a
 size_t capacity_change_len(const struct shelf *s, const struct document *root, const struct document *roster);
 struct description capacity_change_advice(const struct shelf *s); /* says what to shorten; no full stop at the end */
 
-size_t capacity_policies_max(unsigned level); /* that a status may name */
 size_t capacity_count_policies(const struct status *s);
 /* Returns ERR_FULL if the status has no room for new_count more policies. */
 MUST_CHECK int capacity_check_policies(const struct shelf *s, size_t new_count, struct err *err);

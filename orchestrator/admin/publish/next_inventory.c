@@ -6,7 +6,6 @@
 #include "common/documents/revoked.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -125,25 +124,12 @@ static int check_tpm_is_not_added(const struct merging *m, const struct device *
 
 /* ---- text or parts */
 
-static int put(struct merging *m, const struct device *d, bool is_listed)
+static void put(struct merging *m, const struct device *d, bool is_listed)
 {
-    if (!is_listed) {
+    if (is_listed)
+        m->listed.devices[m->listed.count++] = *d;
+    else
         device_pack(d, &m->rows);
-        return 0;
-    }
-
-    if (m->listed.count == INVENTORY_LISTED_MAX) /* only an inventory that may not be split gets so long */
-        return level_require(
-            LEVEL_FIRST, LEVEL_PARTS, m->err, ERR_FULL,
-            "the inventory is full, judging by the status next to it: enrolling more than %d workloads",
-            INVENTORY_LISTED_MAX);
-    m->listed.devices[m->listed.count++] = *d;
-    return 0;
-}
-
-static bool may_split(const struct merging *m)
-{
-    return m->changes->level >= LEVEL_PARTS || m->old->parts != NULL;
 }
 
 static int keep(struct merging *m, const struct device *was, bool is_listed)
@@ -160,7 +146,8 @@ static int keep(struct merging *m, const struct device *was, bool is_listed)
         TRY(merge(m, &d, &added));
     }
     TRY(check_tpm_is_not_added(m, &d));
-    return put(m, &d, is_listed);
+    put(m, &d, is_listed);
+    return 0;
 }
 
 static int keep_row(void *arg, const struct part_row *row)
@@ -179,18 +166,18 @@ static int merge_all(struct merging *m)
         TRY(check_added(m, row));
 
     /* Keep the workloads that are enrolled already. */
-    bool moves = m->changes->leaves != NULL && may_split(m) && old->count > NEXT_LISTED_MAX;
+    bool moves = m->changes->leaves != NULL && old->count > NEXT_LISTED_MAX;
     for (size_t i = 0; i < old->count; i++)
         TRY(keep(m, &old->devices[i], !moves));
     TRY(parts_each(m->old->parts, NULL, keep_row, m, m->err));
 
     /* Add the new ones. */
-    bool lists_new = !may_split(m) || (m->rows.len == 0 && m->listed.count + m->new_count <= NEXT_LISTED_MAX);
+    bool lists_new = m->rows.len == 0 && m->listed.count + m->new_count <= NEXT_LISTED_MAX;
     for (struct bytes left = m->changes->enrolled; (row = part_row_next(PART_DEVICES, &left)) != NULL;) {
         struct device d;
         device_unpack(row, &d);
         if (!is_enrolled(m, d.id))
-            TRY(put(m, &d, lists_new));
+            put(m, &d, lists_new);
     }
     if (!buf_ok(&m->rows))
         return err_nomem(m->err);

@@ -5,14 +5,13 @@
 #include "common/documents/devices.h"
 
 /* The number of rows that an inventory or a status lists in its text, where people can read them. With more, the text
- * would exceed INVENTORY_SHORT_MAX. Later rows go into parts if the network's level allows it. A row stays in the text
- * unless the root threshold signs, because workloads of release 0.1 would consider a moved row removed. */
+ * would exceed INVENTORY_SHORT_MAX. Later rows go into parts. A row stays in the text unless the root threshold signs.
+ */
 #define NEXT_LISTED_MAX 24u
 
 struct device_changes {
     struct bytes enrolled; /* rows (device_pack) */
     bool has_new_keys;     /* a device that is bound to hardware may change its key */
-    unsigned level;        /* the network's */
     /* If set, it selects the devices to remove, and a long text is moved into parts. The root threshold must sign
      * such an inventory. */
     bool (*leaves)(void *arg, const struct device *d);

@@ -4,7 +4,6 @@
 #include "common/base/minmax.h"
 #include "common/documents/parts_build.h"
 #include "orchestrator/admin/publish/next_inventory.h"
-#include "proto/level.h"
 #include <string.h>
 
 static const struct revoked_drops no_drops;
@@ -19,8 +18,6 @@ static size_t count_listed(const struct status *s)
 
 static int too_many(const struct next_revocations *r, const char *what)
 {
-    TRY(level_require(r->next->level, LEVEL_PARTS, r->err, ERR_FULL, "the status is full: listing more than %d %s",
-                      STATUS_LISTED_MAX, what));
     return err_set(r->err, ERR_FULL,
                    "the text of the status has %d %s: `enfilade document status --compact` removes obsolete entries",
                    STATUS_LISTED_MAX, what);
@@ -120,7 +117,7 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
         return 0;
 
     const struct status *s = &last->status;
-    bool moves = r->drops->moves && next->level >= LEVEL_PARTS && count_listed(s) > NEXT_LISTED_MAX;
+    bool moves = r->drops->moves && count_listed(s) > NEXT_LISTED_MAX;
     for (size_t i = 0; i < s->revocation_count; i++) {
         const char *id = s->revocations[i].id;
         if (s->revocations[i].kind != REVOKED_DEVICE)
@@ -145,9 +142,6 @@ int next_revocations_init(struct next_revocations *r, const struct document *las
 
 static bool fits_in_text(const struct next_revocations *r)
 {
-    if (r->next->level < LEVEL_PARTS)
-        return true;
-
     bool has_rows = r->added.len > 0 || r->kept.len > 0;
     return !has_rows && count_listed(r->next) < NEXT_LISTED_MAX && r->next->revocation_count < STATUS_ROUTINE_MAX;
 }

@@ -24,7 +24,7 @@ struct next_revocations {
     struct err *err;                /* receives the errors of all calls */
 };
 
-/* Copies the devices and withdrawals in last's text to `next`, which must have its level set and space for
+/* Copies the devices and withdrawals in last's text to `next`, which must have space for
  * STATUS_LISTED_MAX revocations and as many withdrawals. last and drops may be NULL. Call next_revocations_done also
  * after a failure.
  *

@@ -1,14 +1,10 @@
 /* publication: offers the notes to the loader's shelf as a node would, checks for an outage, and publishes. */
 #include "orchestrator/admin/publish/publication.h"
-#include "common/admission/enrolled_keys.h"
 #include "common/documents/devices.h"
-#include "common/documents/policy_owners.h"
 #include "common/documents/shelf_parts.h"
-#include "common/documents/team_lines.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/guard/guard_root.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
@@ -56,8 +52,6 @@ int publication_offer(struct shelf *s, const struct publication_note *n, const s
     TRY(shelf_offer(s, n->note, n->source, now_ms(), &outcome, ret_held, err));
 
     const struct document *d = *ret_held;
-    TRY(enrolled_keys_check_level(d, shelf_last_status(s), err));
-
     int rc;
     if (d->type == DOCUMENT_INVENTORY)
         rc = devices_check_distinct(d, NULL, err);
@@ -66,22 +60,6 @@ int publication_offer(struct shelf *s, const struct publication_note *n, const s
     if (rc != 0)
         return err_wrap(err, rc, "%s", n->source);
     return 0;
-}
-
-/* Workloads before 0.5 accept no envelope of a member, and no policy that only members have signed for a team. */
-static int check_old_workloads(const struct sending *p, struct bytes note, const struct document_claim *claim,
-                               const struct document *held, struct err *err)
-{
-    const bool is_envelope = claim->type == DOCUMENT_ENVELOPE;
-    struct signed_by by;
-    bool is_of_member = is_envelope && team_lines_find_signed_by(note, &by) == 0 && by.role != TEAM_FIRST_KEY;
-    for (size_t i = 0; claim->type == DOCUMENT_POLICY && i < held->policy.holder_count; i++)
-        is_of_member |= !policy_owners_first_key_has_signed(held, held->policy.holders[i].team);
-
-    if (!is_of_member || p->options->is_checked)
-        return 0;
-    return remote_old_workloads_check(p->documents->remote, is_envelope ? claim->policy : claim->name,
-                                      p->options->allows_outage, err);
 }
 
 static int offer_all(const struct sending *p, struct err *err)
@@ -108,7 +86,6 @@ static int offer_all(const struct sending *p, struct err *err)
                 TRY(verify_envelope(p->documents->shelf, n, &claim, err));
             else
                 TRY(publication_offer(p->documents->shelf, n, &held, err));
-            TRY(check_old_workloads(p, n->note, &claim, held, err));
         }
     return 0;
 }
@@ -166,9 +143,7 @@ static void report_policy(const struct shelf *s, const struct document_claim *cl
         return;
 
     for (size_t i = 0; i < d->policy.owner_count; i++)
-        if (!policy_owners_has_signed(d, d->policy.owners[i].public, NULL))
-            (void)fprintf(stderr, "enfilade: owner %s has not signed policy %s yet\n", d->policy.owners[i].name,
-                          d->name);
+        (void)fprintf(stderr, "enfilade: owner %s has not signed policy %s yet\n", d->policy.owners[i].name, d->name);
     if (d != shelf_policy_in_force(s, bytes_str(claim->name)))
         (void)fprintf(stderr, "enfilade: policy %s becomes active when a status names this version\n", d->name);
 }

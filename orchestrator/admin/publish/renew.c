@@ -7,27 +7,24 @@
 #include "common/documents/shelf_parts.h"
 #include "common/documents/status_order.h"
 #include "common/documents/write.h"
-#include "common/factors/leaves.h"
-#include "common/walk/derive.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
-#include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/publish/hold_back.h"
 #include "orchestrator/admin/publish/issued_archive.h"
 #include "orchestrator/admin/publish/lift_report.h"
 #include "orchestrator/admin/publish/next_revocations.h"
 #include "orchestrator/admin/remote/remote_policies.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define ENTRIES_MAX (SHELF_POLICIES_MAX + 3u) /* with the root, the roster and the inventory */
 
 struct filling {
     const struct loader *documents;
     const struct shelf *shelf;
     const struct renew_changes *changes;
     struct status *status;
-    size_t entries_max;
     bool full;
 };
 
@@ -75,7 +72,7 @@ static void add_entry(struct filling *f, const struct status_entry *e)
     if (is_removed(f, e->name))
         return;
 
-    if (f->status->document_count == f->entries_max)
+    if (f->status->document_count == ENTRIES_MAX)
         f->full = true;
     else
         f->status->documents[f->status->document_count++] = *e;
@@ -362,7 +359,7 @@ static int make_room(struct status *s, const struct status *old, const struct re
     for (size_t i = 0; i < c->merged_count; i++)
         more_halts += c->merged[i]->status.halt_count;
 
-    s->documents = calloc(SHELF_POLICIES_MAX + 3, sizeof(*s->documents));
+    s->documents = calloc(ENTRIES_MAX, sizeof(*s->documents));
     s->revocations = calloc(STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
     s->halts = calloc(halts + more_halts, sizeof(*s->halts));
     s->withdrawals = calloc(STATUS_LISTED_MAX, sizeof(*s->withdrawals));
@@ -515,7 +512,7 @@ static bool was_listed(const struct renew_changes *c, const struct document *las
 static void take_out_hashes(struct revoking *r, const struct document *last, struct status *s)
 {
     size_t kept = 0;
-    if (s->level < LEVEL_REVOKED_ROWS || s->revocation_count <= STATUS_ROUTINE_MAX)
+    if (s->revocation_count <= STATUS_ROUTINE_MAX)
         return;
 
     for (size_t i = 0; i < s->revocation_count; i++) {
@@ -609,45 +606,7 @@ static int add_revoked(const struct filling *f, const struct renew_changes *chan
     return rc;
 }
 
-/* ---- levels */
-
-static unsigned higher(unsigned a, unsigned b)
-{
-    return a > b ? a : b;
-}
-
-/* Returns the lowest level at which nodes can read the document. */
-static unsigned level_of(const struct document *d)
-{
-    unsigned level = document_type_info(d->type)->level;
-    if (d->parts != NULL)
-        level = higher(level, LEVEL_PARTS);
-
-    if (d->type == DOCUMENT_POLICY) {
-        level = higher(level, d->policy.level);
-        for (size_t i = 0; i < d->policy.stage_count; i++) {
-            level = higher(level, factors_level(&d->policy.stages[i].factors));
-            if (d->policy.stages[i].shares != SHARES_ANYWHERE)
-                level = higher(level, LEVEL_SHARES);
-        }
-    }
-
-    if (d->type == DOCUMENT_ROSTER)
-        for (size_t i = 0; i < d->roster.count; i++)
-            if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
-                level = higher(level, LEVEL_SHARES);
-    return level;
-}
-
-static int check_level(const struct status_entry *e, unsigned present, unsigned needed, struct err *err)
-{
-    const char *what = e->name;
-    if (e->type == DOCUMENT_ROSTER)
-        what = "with profile 4";
-    else if (e->type == DOCUMENT_INVENTORY)
-        what = "with parts";
-    return level_require(present, needed, err, ERR_VERSION, "%s %s", document_type_name(e->type), what);
-}
+/* ---- the whole status */
 
 bool renew_stops_something(const struct renew_changes *c)
 {
@@ -659,38 +618,6 @@ bool renew_stops_something(const struct renew_changes *c)
 static bool cannot_wait(const struct renew_changes *c)
 {
     return c->is_renewal || renew_stops_something(c);
-}
-
-/* Policies that need a higher level keep their previous version, or are left out if they are new. */
-static void hold_back_by_level(const struct shelf *s, const struct status *last, struct status *next)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < next->document_count; i++) {
-        const struct status_entry *e = &next->documents[i];
-        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
-        struct err why = {.code = 0};
-        if (d != NULL && check_level(e, next->level, level_of(d), &why) != 0) {
-            (void)fprintf(stderr, "enfilade: held back: %s\n", why.text);
-            e = find_entry(last, e);
-        }
-        if (e != NULL)
-            next->documents[count++] = *e;
-    }
-    next->document_count = count;
-}
-
-/* A status must not name a document that some node cannot read. A new network has no older nodes. */
-static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
-{
-    for (size_t i = 0; i < status->document_count; i++) {
-        const struct status_entry *e = &status->documents[i];
-        const struct document *d = shelf_find_hash(s, e->type, e->hash);
-        unsigned level = d != NULL ? level_of(d) : LEVEL_FIRST;
-        if (!is_first)
-            TRY(check_level(e, status->level, level, err));
-        status->level = higher(level, status->level);
-    }
-    return 0;
 }
 
 /* A policy too many must not keep a revocation from being signed. Those that the last status names come first. */
@@ -706,7 +633,7 @@ static void add_documents(struct filling *f, const struct document *last, const 
         bool is_new = find_entry(&last->status, &e) == NULL;
         if (is_new)
             count++;
-        if (!is_new || count <= f->entries_max)
+        if (!is_new || count <= ENTRIES_MAX)
             f->status->documents[kept++] = e;
         else
             (void)fprintf(stderr, "enfilade: held back: policy %s, because the network has too many\n", e.name);
@@ -730,10 +657,10 @@ static int check_room(const struct status *s, const struct status *last, bool ha
                        "the status has no room for more halts: revoke the node, or halt the network (`enfilade halt "
                        "network`, or --halt-network)");
     if (s->revocation_count > STATUS_LISTED_MAX)
-        return err_set(err, ERR_FULL, "the text of the status has no room for more than %d revocations: %s",
-                       STATUS_LISTED_MAX,
-                       s->level < LEVEL_REVOKED_ROWS ? "upgrade every node, and add --level 4"
-                                                     : "add --compact, or halt the node");
+        return err_set(
+            err, ERR_FULL,
+            "the text of the status has no room for more than %d revocations: add --compact, or halt the node",
+            STATUS_LISTED_MAX);
     return 0;
 }
 
@@ -746,6 +673,21 @@ static uint64_t clock_resets_after(const struct shelf *s, const struct document 
     return (baseline != NULL && baseline->version > last->version ? baseline : last)->status.clock_resets;
 }
 
+/* Release 0.10 refuses a status that states less than the one before it. */
+static unsigned next_level(const struct shelf *s, const struct renew_changes *c)
+{
+    uint64_t level = max_u64(status_level_under(&shelf_root(s)->root), shelf_written_level(s));
+    for (size_t i = 0; i < c->merged_count; i++)
+        if (is_of_current_key(s, c->merged[i]))
+            level = max_u64(level, c->merged[i]->status.written_level);
+    return (unsigned)level;
+}
+
+bool renew_is_behind(const struct shelf *s, const struct document *status)
+{
+    return status->status.written_level < status_level_under(&shelf_root(s)->root);
+}
+
 /* Fills the lists of the next status `d`. `last` may be NULL. */
 static int fill_status(const struct loader *l, const struct renew_changes *c, const struct document *last,
                        struct document *d, struct err *err)
@@ -756,8 +698,7 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
     if (make_room(&d->status, last != NULL ? before : NULL, c) != 0)
         return err_nomem(err);
 
-    d->status.level = higher(c->level, shelf_level(l->shelf));
-    f.entries_max = capacity_policies_max(d->status.level) + 3;
+    d->status.written_level = next_level(l->shelf, c);
     add_documents(&f, last, c);
     TRY(check_names(&f, before, c, err));
     apply(&d->status, c);
@@ -770,24 +711,14 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
         TRY(keep_named(&f, last, d, has_new_key, err));
 
     /* Take over what diverged statuses revoke or halt, and only then lift, so that merging cannot undo a lift. */
-    for (size_t i = 0; i < c->merged_count; i++) {
+    for (size_t i = 0; i < c->merged_count; i++)
         TRY(merge_status(&d->status, &c->merged[i]->status, c, err));
-        if (is_of_current_key(l->shelf, c->merged[i]))
-            d->status.level = higher(d->status.level, c->merged[i]->status.level);
-    }
     for (size_t i = 0; i < c->lifted_count; i++)
         lift(&d->status, &c->lifted[i]);
     for (size_t i = 0; i < c->lifted_node_count; i++)
         lift_node(&d->status, c->lifted_nodes[i]);
-    const bool is_unknown_level = d->status.level > LEVEL_NEWEST; /* a stolen key may have named it */
-    if (c->lift_revocations && is_unknown_level && c->level >= LEVEL_FLOOR)
-        d->status.level = c->level;
-    if (shelf_root(l->shelf) != NULL && shelf_root(l->shelf)->root.forms == SIGNATURE_ANY_FORM)
-        d->status.level = higher(d->status.level, LEVEL_SSHSIG);
 
     if (last != NULL) {
-        if (cannot_wait(c))
-            hold_back_by_level(l->shelf, before, &d->status);
         const struct hold_back_options options = {c->allows_outage, c->is_roster_checked, c->is_approved, c->approval,
                                                   c->is_emergency};
         hold_back(l, &options, last, d);
@@ -799,7 +730,6 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
             TRY(keep_named(&f, c->merged[i], d, true, err));
 
     drop_halts_of_removed(&f);
-    TRY(check_levels(l->shelf, c->first, &d->status, err));
     TRY(add_revoked(&f, c, last, d, err));
     return check_room(&d->status, before, f.full, err);
 }

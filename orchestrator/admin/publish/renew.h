@@ -49,13 +49,12 @@ struct renew_changes {
     bool compacts;
     const struct issued_archive *expired;
 
-    unsigned level;     /* the network's new level; 0 keeps the current one */
     bool allows_outage; /* names the newest documents, even if that closes secrets (hold_back.h) */
     /* If not NULL, allows_outage covers only the policies that this accepts. */
     bool (*is_approved)(const void *arg, const struct status_entry *policy);
     const void *approval;
     bool is_roster_checked;   /* the caller has run guard_check on the newest roster */
-    bool is_renewal;          /* a policy that needs a higher level is held back, as for a revocation */
+    bool is_renewal;          /* a policy for which the status has no room is held back, as for a revocation */
     bool is_emergency;        /* names no new roster or policy, so that it need not wait for the guard */
     bool are_names_checked;   /* nodes and policies need not be in the documents, e.g. a node that is removed */
     bool are_devices_checked; /* the caller has found revoke_devices in the inventory */
@@ -70,16 +69,21 @@ struct renew_changes {
 /* Returns whether the changes revoke, halt or withdraw something. */
 bool renew_stops_something(const struct renew_changes *c);
 
+/* Returns whether this status states less than the next one would. It is then due for renewal at once. */
+bool renew_is_behind(const struct shelf *s, const struct document *status);
+
 /* Initialises ret_text with the next status. It names the root, the roster, the inventory and the newest version of
  * every policy on the shelf. For a document that the shelf lacks, it keeps the entry of the last status, except for a
  * halted policy. It also keeps the revocations, halts and withdrawals of the last status, if there is one.
+ *
+ * It states status_level_under the root, or what the last status states if that is more.
  *
  * A version that would close a secret or break a quorum is held back (hold_back.h). Copies of the named documents are
  * saved in l's directory (active_versions.h), and the status's parts are lent to the shelf (shelf_preload_parts).
  *
  * ERR_NOT_FOUND: a name that is to be revoked or halted is in no document; the message lists the known names.
- * ERR_USAGE: the last status named a different text under a version that this one names. ERR_VERSION: a document needs
- * a higher level. ERR_FULL: the message says what to do. */
+ * ERR_USAGE: the last status named a different text under a version that this one names. ERR_FULL: the message says
+ * what to do. */
 MUST_CHECK int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms,
                             uint64_t span_ms, struct buf *ret_text, struct err *err);
 

@@ -9,7 +9,6 @@
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/renew_envelopes.h"
 #include "orchestrator/admin/publish/status_publish.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +52,7 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
                                                                   : "`enfilade document renew` with that key");
     buf_done(&missing);
 
-    if (l->network == NULL && shelf_level(l->shelf) >= LEVEL_ONLINE) /* nodes may have filled the directory */
+    if (l->network == NULL) /* nodes may have filled the directory */
         TRY(next_version_check_consent(l->shelf, old, buf_view(text), err));
     if (why.code != 0 && !l->is_test_network) { /* there the shelf decides whether the signatures suffice */
         report_failure(r, old, why.code, why.text);
@@ -165,9 +164,9 @@ static void check_held_back(struct renewal *r)
 
 /* The timer fires every 11 to 13 hours, and the status is due each time. More than two of its three days are always
  * left. */
-static bool status_is_due(const struct document *last, uint64_t now)
+static bool status_is_due(const struct shelf *s, const struct document *last, uint64_t now)
 {
-    return now >= last->issued_ms + (last->expires_ms - last->issued_ms) / 8;
+    return renew_is_behind(s, last) || now >= last->issued_ms + (last->expires_ms - last->issued_ms) / 8;
 }
 
 static int publish_status(struct renewal *r, uint64_t span_ms, struct err *err)
@@ -207,7 +206,8 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
     const struct remote *remote = r->documents->remote;
     bool nodes_disagree = remote != NULL && (remote->status_count > 1 || remote->is_ahead);
     int rc = 0;
-    if (status_is_due(last, now_ms()) || names_other_documents(last, buf_view(&text)) || nodes_disagree)
+    if (status_is_due(r->documents->shelf, last, now_ms()) || names_other_documents(last, buf_view(&text)) ||
+        nodes_disagree)
         rc = renew_status_now(r, last, &text, span_ms, err);
     buf_done(&text);
     document_unref(last);

@@ -11,7 +11,6 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/signing.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -98,7 +97,7 @@ static bool is_due(void *arg, const struct envelope_header *c)
     return !r->keeps_dates && next_version_is_due(&dates, r->now_ms);
 }
 
-/* The envelope's own signer is preferred, because workloads before 0.5 accept only the first key. */
+/* The envelope's own signer is preferred, because the text then changes only in its dates. */
 static int choose_holder(const struct renewing *r, const struct document *d, struct buf *text,
                          struct required_signers *who, struct err *err)
 {
@@ -115,8 +114,6 @@ static int choose_holder(const struct renewing *r, const struct document *d, str
 
     if (holder == NULL)
         return 0;
-    if (r->remote != NULL && d->signed_by.role == TEAM_FIRST_KEY)
-        TRY(remote_old_workloads_check(r->remote, d->envelope.policy_name, false, err));
     return next_version_for_holder(r->shelf, d, holder, text, who, err);
 }
 

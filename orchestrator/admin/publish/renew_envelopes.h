@@ -21,8 +21,8 @@ bool renew_envelopes_exist(const struct loader *l);
 /* Renews the envelopes that `keys` can sign. It continues after a failure, and names the first few on stderr. It may
  * take minutes and locks only that directory, so release other locks first or a revocation would have to wait. It
  * fails if the directory cannot be locked or read. `check` may be NULL, and only warns, because a renewal that lasts
- * for a while is better than none. With keeps_dates, only an earlier release's default date makes a version due,
- * also if it has passed. */
+ * for a while is better than none. With keeps_dates, a version is due only if an earlier release has stored it with
+ * a default date, also if that has passed. */
 MUST_CHECK int renew_envelopes(const struct loader *l, const struct keyring *keys, publication_check check,
                                bool keeps_dates, uint64_t now_ms, struct renew_envelopes_counts *ret, struct err *err);
 

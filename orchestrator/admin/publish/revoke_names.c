@@ -10,7 +10,6 @@
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/walk/pcr_signature_file.h"
-#include "proto/level.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -202,8 +201,6 @@ static int add_member(struct renew_changes *c, const struct shelf *s, const char
 {
     if (c->revoke_member_count == RENEW_CHANGES_MAX)
         return err_set(err, ERR_USAGE, "more than %d names at once", RENEW_CHANGES_MAX);
-    TRY(level_require(shelf_level(s), LEVEL_REVOKED_MEMBERS, err, ERR_VERSION,
-                      "a member's key can be removed with `enfilade plan`; revoking it"));
 
     TRY(members_find_id(shelf_root(s), text, c->revoke_members[c->revoke_member_count], err));
     c->revoke_member_count++;
@@ -232,10 +229,6 @@ bool revoke_names_has_meaning(const struct shelf *s, enum revoke_kind kind, cons
 int revoke_names_add(const struct shelf *s, enum revoke_kind kind, const char *name, struct renew_changes *changes,
                      struct err *err)
 {
-    const bool concerns_builds = kind == REVOKE_SIGNER || kind == REVOKE_BUILD || kind == REVOKE_PCR11;
-    if (concerns_builds)
-        TRY(level_require(shelf_level(s), LEVEL_BUILDS, err, ERR_VERSION, "revoking a build"));
-
     char memory[NOTE_NAME_MAX + 2];
     switch (kind) {
     case REVOKE_WORKLOAD:

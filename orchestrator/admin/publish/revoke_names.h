@@ -18,7 +18,7 @@ enum revoke_kind {
 
 /* Adds the revocation to `changes`, which borrows the name. A name must occur in a document, so that a typing error
  * does not go unnoticed; renew_status checks that for workloads and nodes. Errors: ERR_USAGE, ERR_NOT_FOUND,
- * ERR_VERSION (the network's level is too low), ERR_CONFIG, ERR_IO. */
+ * ERR_CONFIG, ERR_IO. */
 MUST_CHECK int revoke_names_add(const struct shelf *s, enum revoke_kind kind, const char *name,
                                 struct renew_changes *changes, struct err *err);
 /* Returns whether a document has this name for something of this kind. No document lists standing approvals or values

@@ -9,7 +9,6 @@
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -211,8 +210,6 @@ static int write_and_sign(struct attempt *a, struct err *err)
     struct renew_changes changes = q->changes != NULL ? *q->changes : (struct renew_changes){.is_renewal = true};
     const char *name = NULL;
     TRY(find_name(a, root, &name, err));
-    if (changes.level > shelf_level(a->remote->shelf))
-        TRY(level_check_signers(a->remote, changes.level, err));
 
     int rc = remote_reserve_status(a->remote, root->version, highest_version(a, root) + 1, &changes.version, err);
     a->may_repeat = rc == ERR_STALE;

@@ -167,7 +167,7 @@ static int write_nodes(struct exporting *e, const struct document *roster, struc
 
         buf_printf(&e->body, "  - {name: %s, fingerprint: %s", n->name, fingerprint);
         write_succeeds(&roster->roster, n->name, &e->body);
-        buf_printf(&e->body, "} # operator %s\n", n->operator_); /* a comment, which every release can read */
+        buf_printf(&e->body, "} # operator %s\n", n->operator_);
     }
     return 0;
 }

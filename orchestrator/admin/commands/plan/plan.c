@@ -17,12 +17,12 @@
 #include "orchestrator/admin/commands/plan/plan_workload_owners.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/publish/capacity.h"
-#include "orchestrator/admin/publish/level_check.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/cli.h"
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+#define HALTED_STAY_MAX 509u /* with more policies, dropped ones leave the status */
 
 /* ---- comparing */
 
@@ -58,7 +58,7 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_leave(p, err));
     }
 
-    TRY(plan_hardware_level(p, err));
+    TRY(plan_hardware_forms(p, err));
     TRY(plan_check_removals(p, err));
     plan_workload_owners(p);
     plan_name_differences(p);
@@ -157,13 +157,12 @@ static size_t count_new_policies(const struct planning *p)
     return count;
 }
 
-/* Workloads of earlier releases refuse a status that a policy has left. So halted policies stay while there is room. */
+/* A dropped policy stays in the status, halted, while there is room. Release 0.10 must plan the same steps. */
 static bool must_remove_policies(const struct planning *p)
 {
     const struct status *status = &p->status->status;
-    const bool is_long = capacity_count_policies(status) + count_new_policies(p) > STATUS_POLICIES_EARLIER_MAX;
-    return status->level >= LEVEL_MANY_POLICIES &&
-           (is_long || status->halt_count > HALTS_MAX / 2 || plan_size_is_low(p));
+    const bool is_long = capacity_count_policies(status) + count_new_policies(p) > HALTED_STAY_MAX;
+    return is_long || status->halt_count > HALTS_MAX / 2 || plan_size_is_low(p);
 }
 
 static void halt_dropped_policies(const struct planning *p, struct change_draft *d)
@@ -286,20 +285,6 @@ static int check_capacity(const struct shelf *live, const struct change *c, stru
     return 0;
 }
 
-static int check_policy_count(const struct planning *p, const struct change *c, struct err *err)
-{
-    const size_t count = capacity_count_policies(&p->status->status), new_count = count_new_policies(p);
-    TRY(capacity_check_policies(p->live->shelf, new_count, err));
-    if (c == NULL || count > STATUS_POLICIES_EARLIER_MAX || !must_remove_policies(p))
-        return 0;
-
-    if (count + new_count <= STATUS_POLICIES_EARLIER_MAX && !change_has_edit(c, CHANGE_HALT_POLICY, NULL))
-        return 0;
-    return remote_old_workloads_check_all(
-        p->live->remote, "a network with more than 509 policies, or one that needs the room of removed ones",
-        p->options->allows_outage, err);
-}
-
 static int make(struct planning *p, struct change_draft *d, struct change **ret, struct err *err)
 {
     if (p->status == NULL || plan_current(p, DOCUMENT_ROSTER) == NULL || plan_current(p, DOCUMENT_INVENTORY) == NULL)
@@ -310,12 +295,11 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
     TRY(plan_size_check(p, err));
     TRY(add_phases(p, d, err));
     TRY(plan_roster_attestations(p, d, err));
-    d->has_new_signers = p->live->remote != NULL && level_check_signers(p->live->remote, LEVEL_SSHSIG, NULL) == 0;
     if (d->phase_count > 0)
         TRY(plan_size_finish(p, d, ret, err));
 
     TRY(check_capacity(p->live->shelf, *ret, err));
-    TRY(check_policy_count(p, *ret, err));
+    TRY(capacity_check_policies(p->live->shelf, count_new_policies(p), err));
     TRY(plan_record_update(p, *ret, err));
     if (plan_has_files(p))
         TRY(save_policies(p, err));

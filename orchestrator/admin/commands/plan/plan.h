@@ -44,7 +44,6 @@ struct plan_options {
     bool is_dry_run;         /* no policy file is written */
     bool allows_removals;    /* removes what the file lacks even if `removed` does not list it */
     bool allows_undo;        /* the file may change documents that its record does not know */
-    bool allows_outage;      /* the network may outgrow the workloads of earlier releases */
     struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
     struct buf *requests;    /* NULL, or gets the fingerprints of the requests that were fetched */
 };

@@ -571,7 +571,7 @@ static int admit(struct admission *a, struct err *err)
         return err_set(
             err, ERR_EVIDENCE,
             "nothing to admit: that needs a refusal of the last 24 hours, in which nodes of two operators saw "
-            "the same new PCR values from the enrolled TPM of %s. Nodes before release 0.5 keep no such values. "
+            "the same new PCR values from the enrolled TPM of %s. "
             "`enfilade audit explain --workload NAME` shows the latest refusal",
             p->options->admits);
 

@@ -25,7 +25,6 @@
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/cli/shell_word.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -38,7 +37,7 @@ struct invocation {
     struct cli_list lifts, returning, reopened, dropped, weaker;
     struct buf not_applied, requests;
     const char *out, *expires;
-    bool checks, signs, exports, may_lose_log, is_offline, resets_clock, has_default_file;
+    bool checks, signs, allows_outage, exports, may_lose_log, is_offline, resets_clock, has_default_file;
 };
 
 /* ---- making the change */
@@ -163,11 +162,9 @@ static int add_clock_reset(const struct remote *r, struct change_draft *d, struc
     if (status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network's status document is missing");
 
-    if (status->status.level >= LEVEL_ROOT_RESETS) {
-        CLEANUP(buf_done) struct buf root = {0};
-        TRY(change_resetting_root(shelf_root(d->base), status, cli_now_s_ms(), &root, err));
-        change_draft_document(d, buf_view(&root));
-    }
+    CLEANUP(buf_done) struct buf root = {0};
+    TRY(change_resetting_root(shelf_root(d->base), status, cli_now_s_ms(), &root, err));
+    change_draft_document(d, buf_view(&root));
 
     const struct change_edit edit = change_next_clock_reset(status);
     return change_draft_lifts(d, &edit, 1, err);
@@ -189,7 +186,7 @@ static void warn_of_silent_nodes(const struct remote *r)
                           r->nodes[i]->name);
 }
 
-/* A script of release 0.6 relies on `--admit` to edit the files of network.yaml. */
+/* If there is a network.yaml, `--admit` edits its files. */
 static bool admits_without_file(const struct invocation *o)
 {
     return o->plan.admits != NULL && o->has_default_file && access(o->plan.path, F_OK) != 0;
@@ -272,7 +269,7 @@ static int check_deliverable(const struct invocation *o, struct err *err)
     const struct change_session *s = &o->session;
     TRY(change_session_check_new(s, err));
     TRY(plan_leaving_keys_check(&s->words, o->plan.in_policies, err));
-    if (o->plan.allows_outage || s->chosen != &s->own)
+    if (o->allows_outage || s->chosen != &s->own)
         return 0;
     if (s->words.is_unchecked)
         return err_set(err, ERR_UNAVAILABLE,
@@ -352,9 +349,6 @@ static int plan(struct invocation *o, struct err *err)
         return 0;
     }
 
-    /* Without a list, a change may close what was stored in an earlier second. */
-    if (o->plan.allows_outage && shelf_level(s->loader.shelf) < LEVEL_CLOSES)
-        (void)sleep(1);
     o->plan.pending = &s->pending;
     TRY(make_change(o, &c, err));
     if (!buf_ok(&o->not_applied) || !buf_ok(&o->requests))
@@ -362,7 +356,7 @@ static int plan(struct invocation *o, struct err *err)
     if (c == NULL)
         return 0;
 
-    if (o->plan.allows_outage)
+    if (o->allows_outage)
         TRY(change_impact_list_closing(&s->loader, &c, err));
     TRY(change_session_adopt(s, c, err));
     TRY(returning_node_check(c, s->loader.remote, o->may_lose_log, err));
@@ -465,7 +459,7 @@ static const char *misuse(const struct invocation *o)
     if (o->checks && (o->plan.renews || o->exports || signs_or_writes || restores || has_lifts(o)))
         return "--check only compares FILE with the network, so it cannot renew, export, restore, lift, sign or write";
     if (o->exports && (o->plan.renews || o->lifts.count > 0 || signs_or_writes || o->plan.is_dry_run ||
-                       o->plan.allows_outage || o->session.json))
+                       o->allows_outage || o->session.json))
         return "--export makes no change, so it takes only FILE, --config, --key and --" LOADER_OFFLINE_OPTION;
 
     if (o->lifts.count > 0 && has_file_or_renews)
@@ -546,7 +540,7 @@ static const struct command_option options[] = {
                 "Let an owner's first policy admit these workloads, although they have enrolled without a TPM."),
     OPTION_TEXT(struct invocation, out, "out", "FILE",
                 "Write the change to FILE instead of posting it, for holders without a network."),
-    OPTION_FLAG(struct invocation, plan.allows_outage, GUARD_OPTION,
+    OPTION_FLAG(struct invocation, allows_outage, GUARD_OPTION,
                 "Propose the change even though secrets would close. It then lists them."),
     PLAN_LEAVING_KEYS_ROW(struct invocation, plan.in_policies),
     OPTION_TEXT(struct invocation, plan.admits, "admit", "PATTERN",

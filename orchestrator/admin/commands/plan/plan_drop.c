@@ -59,7 +59,7 @@ int plan_drop(const struct cli_list *names, struct change_draft *d, struct err *
     if (current == NULL || s.status == NULL)
         return err_set(err, ERR_DOCUMENTS, "a plan needs the network's inventory and status");
 
-    const struct device_changes changes = {.level = shelf_level(d->base), .drops = select_workload, .arg = &s};
+    const struct device_changes changes = {.drops = select_workload, .arg = &s};
     CLEANUP(buf_done) struct buf text = {0};
     CLEANUP_POINTER(parts_unref) struct parts *parts = NULL;
     TRY(next_inventory(current, &changes, cli_now_s_ms(), lifetime_of(current), &text, &parts, err));

@@ -1,4 +1,4 @@
-/* plan_hardware: marks people's hardware keys in the next root, and raises the level if one of them needs that. */
+/* plan_hardware: marks people's hardware keys in the next root, which accepts the SSHSIG form if one needs that. */
 #include "common/documents/approval_check.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -6,7 +6,6 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,7 +39,7 @@ int plan_hardware_keys(struct planning *p, struct root *next, bool *differs, str
     return change_hardware_check_signers(next, CHANGE_SIGNER_ADVICE, err);
 }
 
-/* ---- the level */
+/* ---- the forms of signatures */
 
 static bool signs_documents(const struct root *root, const uint8_t *key)
 {
@@ -88,7 +87,7 @@ static int check_approvers(const struct planning *p, const struct root *root, st
     return 0;
 }
 
-int plan_hardware_level(struct planning *p, struct err *err)
+int plan_hardware_forms(struct planning *p, struct err *err)
 {
     struct root next = plan_final_root(p)->root;
     TRY(check_approvers(p, &next, err));
@@ -98,7 +97,6 @@ int plan_hardware_level(struct planning *p, struct err *err)
         is_needed |= needs_sshsig(p, &next, &next.hardware_keys[i]);
     if (!is_needed || next.forms == SIGNATURE_ANY_FORM)
         return 0;
-    TRY(level_require(shelf_level(p->live->shelf), LEVEL_NEWEST, err, ERR_VERSION, "adding a hardware key"));
 
     next.forms = SIGNATURE_ANY_FORM;
     p->unraised_root = p->root;

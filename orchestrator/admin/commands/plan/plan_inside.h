@@ -23,7 +23,7 @@ struct planning { /* all documents are references */
 
     /* The next versions. Each is NULL, or its count is 0, if the current one stays. */
     struct document *root;
-    struct document *unraised_root; /* what `root` was before plan_hardware_level; others may borrow from it */
+    struct document *unraised_root; /* what `root` was before plan_hardware_forms; others may borrow from it */
     struct buf *removals;           /* the texts of the lists that its new removals name */
     size_t removal_count;
     struct document *rosters[CHANGE_PHASES_MAX];
@@ -70,7 +70,7 @@ MUST_CHECK int plan_size_check(const struct planning *p, struct err *err);
 /* Like change_draft_finish, but its ERR_FULL says what to shorten. */
 MUST_CHECK int plan_size_finish(const struct planning *p, const struct change_draft *d, struct change **ret,
                                 struct err *err);
-/* Each of these three returns true only in a network that is nearly full. Release 0.8 plans otherwise then. */
+/* Each of these three returns true only in a network that is nearly full. */
 bool plan_size_is_low(const struct planning *p);          /* so a removed policy must leave the status */
 bool plan_size_repeats_by_name(const struct planning *p); /* a policy that is signed again */
 bool plan_size_has_long_lists(const struct planning *p);  /* in p->removals */
@@ -87,7 +87,7 @@ MUST_CHECK int plan_fit(struct planning *p, struct err *err);
 MUST_CHECK int plan_approvers(struct planning *p, struct err *err);
 MUST_CHECK int plan_enter(struct planning *p, struct err *err);
 MUST_CHECK int plan_leave(struct planning *p, struct err *err);
-MUST_CHECK int plan_hardware_level(struct planning *p, struct err *err);
+MUST_CHECK int plan_hardware_forms(struct planning *p, struct err *err);
 
 /* For plan_root, after plan_teams: fills in the marks, and sets *differs if one is new. */
 MUST_CHECK int plan_hardware_keys(struct planning *p, struct root *next, bool *differs, struct err *err);

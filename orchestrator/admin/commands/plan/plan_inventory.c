@@ -162,8 +162,7 @@ static int compare(struct building *b)
 static int write_next(const struct building *b)
 {
     struct planning *p = b->plan;
-    const struct device_changes changes = {
-        .enrolled = buf_view(&b->rows), .has_new_keys = true, .level = shelf_level(p->live->shelf)};
+    const struct device_changes changes = {.enrolled = buf_view(&b->rows), .has_new_keys = true};
     int rc = next_inventory(b->current, &changes, p->now_ms, plan_lifetime(p, b->current), &p->inventory,
                             &p->inventory_parts, b->err);
     return rc == ERR_DEVICE ? err_wrap(b->err, ERR_CONFIG, "%s", p->options->path) : rc;

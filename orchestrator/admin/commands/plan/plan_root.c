@@ -1,12 +1,10 @@
 /* plan_root: builds the root that the file describes. A key that stays keeps its name, so its signatures stay valid. */
-#include "common/admission/enrolled_keys.h"
 #include "common/base/cleanup.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
-#include "proto/level.h"
 #include <string.h>
 
 struct building {
@@ -141,7 +139,7 @@ static bool admits_enrolled_keys(const struct building *b)
         return str_equal(f->admit_enrolled_keys, "true");
     if (!b->before->is_founding)
         return b->before->admits_enrolled_keys;
-    return f->device_cas_count == 0 && shelf_level(b->plan->live->shelf) >= LEVEL_ENROLLED_KEYS;
+    return f->device_cas_count == 0;
 }
 
 /* ---- the whole root */
@@ -185,6 +183,5 @@ int plan_root(struct planning *p, struct err *err)
     TRY(check_founding_key(&b, err));
     if (!b.differs)
         return 0;
-    TRY(plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err));
-    return enrolled_keys_check_level(p->root, p->status, err);
+    return plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err);
 }

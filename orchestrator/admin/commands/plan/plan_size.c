@@ -7,7 +7,6 @@
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/cli/shell_word.h"
-#include "proto/level.h"
 
 #define NEW_POLICY_LEN 1024u /* an estimate for its signatures, and for its entries in the statuses */
 
@@ -26,21 +25,16 @@ static size_t lists_len(const struct planning *p)
     return len;
 }
 
-/* ---- shorter forms. A signer follows the proposal, whichever release has made it. */
+/* ---- shorter forms */
 
 bool plan_size_is_low(const struct planning *p)
 {
-    if (p->options->proposal != NULL)
-        return bytes_contain(p->options->proposal->steps, "\n" CHANGE_REMOVE_POLICY_KEY ": ");
     return capacity_is_low(current_len(p), CAPACITY_CHANGE_MAX);
 }
 
 bool plan_size_repeats_by_name(const struct planning *p)
 {
-    if (p->options->proposal != NULL)
-        return bytes_contain(p->options->proposal->steps, "\nsame-policy: ");
-    return shelf_level(p->live->shelf) >= LEVEL_MANY_POLICIES &&
-           current_len(p) + capacity_policies_len(p->live->shelf) + lists_len(p) > CAPACITY_CHANGE_MAX;
+    return current_len(p) + capacity_policies_len(p->live->shelf) + lists_len(p) > CAPACITY_CHANGE_MAX;
 }
 
 bool plan_size_has_long_lists(const struct planning *p)

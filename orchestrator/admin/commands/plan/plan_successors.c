@@ -4,7 +4,6 @@
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "proto/level.h"
 #include <string.h>
 
 struct lines { /* it may have duplicates */
@@ -93,8 +92,7 @@ int plan_successors(struct planning *p, struct roster *wanted, struct err *err)
     struct roster named = *wanted;
     named.successors = l.at;
     named.successor_count = l.count;
-    if (shelf_level(p->live->shelf) >= LEVEL_SUCCESSORS)
-        TRY(roster_successors_pair(current, &named, &p->memory, &paired.at, &paired.count, err));
+    TRY(roster_successors_pair(current, &named, &p->memory, &paired.at, &paired.count, err));
 
     add_for_leaving(p->file, current, wanted, &paired, &l);
     return roster_successors_inherit(&(struct roster){.count = 0}, l.at, l.count, wanted, &p->memory, err);

@@ -10,7 +10,7 @@
  *   2. those of the file's `succeeds`
  *   3. those that pair the nodes that leave with the added ones, unless `succeeds` names either
  *
- * There are none below LEVEL_SUCCESSORS. ERR_CONFIG, ERR_NOMEM. */
+ * ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int plan_successors(struct planning *p, struct roster *wanted, struct err *err);
 
 #endif

@@ -105,7 +105,7 @@ static int check_claims(const struct planning *p, const struct prefix_policies *
         halted->document->name, o->prefix, halted->document->name, o->prefix);
 }
 
-/* Release 0.7 drops a policy's line when it edits that policy. */
+/* A stored policy lacks its line if release 0.7 has edited it. */
 static const struct document *find_lost_claim(const struct prefix_policies *s, const struct root_owner *o)
 {
     for (size_t i = 0; i < s->count; i++) {
@@ -139,7 +139,7 @@ int plan_targets_explain_absence(const struct planning *p, const struct prefix_p
                    others[0] != '\0' ? ". To use an existing policy, give " : "", others);
 }
 
-/* Release 0.7 gave one policy to all prefixes of a key, and its `add` named them all. */
+/* A stored policy of release 0.7 may serve all prefixes of a key. */
 static int check_shared(const struct planning *p, const struct prefix_policies *s, const struct root_owner *o,
                         const struct plan_targets *found, struct err *err)
 {

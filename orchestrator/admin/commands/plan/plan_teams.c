@@ -11,7 +11,6 @@
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
-#include "proto/level.h"
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,12 +184,6 @@ static int grant(struct building *b, const struct root_owner *o, enum team_role 
     return append(b, o, role, known != NULL ? known : key);
 }
 
-static int check_level(const struct building *b)
-{
-    return level_require(shelf_level(b->plan->live->shelf), LEVEL_TEAMS, b->err, ERR_USAGE,
-                         "a prefix with several keys");
-}
-
 static int add_grants(struct building *b)
 {
     const struct network_file *f = b->plan->file;
@@ -201,10 +194,7 @@ static int add_grants(struct building *b)
         for (size_t k = 0; k < wanted->writers_count; k++)
             TRY(grant(b, &b->next->owners[i], TEAM_WRITER, wanted->writers[k]));
     }
-
-    if (b->next->team_line_count == b->before->team_line_count)
-        return 0;
-    return check_level(b);
+    return 0;
 }
 
 /* ---- removals */
@@ -223,8 +213,7 @@ static bool stays(const struct building *b, const struct root_owner *old, const 
 
     /* A sole owner whose prefix goes to somebody else gets a removal only if he leaves altogether, so that prefixes can
      * be rearranged. Without one, nodes still refuse his records for that prefix. */
-    const bool can_remove = shelf_level(b->plan->live->shelf) >= LEVEL_TEAMS && b->plan->live->remote != NULL;
-    return !can_remove || team_has_member(b->next, NULL, key, TEAM_HOLDER);
+    return b->plan->live->remote == NULL || team_has_member(b->next, NULL, key, TEAM_HOLDER);
 }
 
 static int remove_leavers(struct building *b, const struct root_owner *old, enum team_role role)

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/change/change_record.h"
 #include "orchestrator/admin/key/terminal.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -105,7 +104,7 @@ static void write_json(const struct remote *r, const struct change_record *c, st
 
 static bool has_records(const struct change_session *s)
 {
-    return s->loader.remote != NULL && shelf_level(s->loader.shelf) >= LEVEL_OWNER_RECORDS;
+    return s->loader.remote != NULL && shelf_last_status(s->loader.shelf) != NULL;
 }
 
 static int list_one(void *arg, struct change_record *c, struct err *err)

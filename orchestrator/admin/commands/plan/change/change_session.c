@@ -148,16 +148,6 @@ int change_session_check_new(const struct change_session *s, struct err *err)
     const struct pending_change *same = change_pending_find(&s->pending, s->chosen->change->id);
     if (same != NULL && !change_pending_is_open(same))
         return err_set(err, ERR_BUSY, "this very change was cancelled a moment ago; run the command again");
-    return change_session_check_releases(s, err);
-}
-
-/* The nodes may not list workloads for a newcomer. The signer service checks again before it applies the change. */
-int change_session_check_releases(const struct change_session *s, struct err *err)
-{
-    struct err why = {0};
-    const int rc = change_hardware_check_releases(s->loader.remote, s->chosen->change, false, &why);
-    if (rc != 0)
-        return err_set(err, rc, "nothing was signed, because %s", why.text);
     return 0;
 }
 
@@ -364,8 +354,7 @@ static void write_conflict(const struct pending_change *p, const struct pending_
 
     if (change_waiting_is_ended_by(other, p->change))
         buf_str(out, "This change ends it, so its remaining steps will never be applied, and every node that it would "
-                     "have replaced stays. Those who sign need a release "
-                     "after 0.8.\n");
+                     "have replaced stays.\n");
     else if (change_waiting_continues_after(other, p->change))
         buf_str(out,
                 "It continues after this change. If it finishes first, this one must be proposed and signed again.\n");

@@ -60,8 +60,6 @@ MUST_CHECK int change_session_open_file(struct change_session *s, const char *pa
 bool change_session_is_blocked_by(const struct change_session *s, const struct pending_change *p);
 /* Call this before proposing the chosen change. ERR_BUSY: another one is half applied, or this one was cancelled. */
 MUST_CHECK int change_session_check_new(const struct change_session *s, struct err *err);
-/* Refuses a chosen change that raises the level while an earlier release may run (change_hardware.h). */
-MUST_CHECK int change_session_check_releases(const struct change_session *s, struct err *err);
 /* Posts the chosen change if it is new, and otherwise this signature, which may be empty. */
 MUST_CHECK int change_session_post(struct change_session *s, struct bytes record, struct err *err);
 /* Writes the chosen change and its signatures. */

@@ -1,6 +1,5 @@
 /* change_signing: everything that can refuse comes before the key is used. */
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
-#include "common/admission/enrolled_keys.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -122,7 +121,6 @@ static int check_documents(const struct change *c, struct remote *r, struct err 
                            type);
 
         TRY(precheck_document(d->next, type, err));
-        TRY(enrolled_keys_check_level(d->next, c->base_status, err));
         for (const struct change_document *earlier = c->documents; earlier <= d; earlier++)
             if (d->next->type == DOCUMENT_ROSTER && earlier->next->type == DOCUMENT_ROSTER)
                 TRY(remote_rosters_check_log_keys(earlier == d ? r : NULL, earlier->before, d->next, err));
@@ -130,7 +128,7 @@ static int check_documents(const struct change *c, struct remote *r, struct err 
     return 0;
 }
 
-/* An earlier release may have planned the change, and its root has no mark for a key whose line has lacked one. */
+/* The change's root has no mark for a hardware key whose line has lacked one. */
 static int check_status_keys(const struct change *c, const struct ed25519_signer *key, struct err *err)
 {
     const struct root *root = &c->phases[c->phase_count - 1].root->root;
@@ -372,7 +370,6 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
     TRY(check_status_keys(p->change, key, err));
-    TRY(change_session_check_releases(s, err));
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
     TRY(check_names(s, o, signer->key, err));
     TRY(enrol_devices(s, o, is_named, signer->key, err));
@@ -415,7 +412,7 @@ void change_signing_say_last_step(const struct change_session *s, const char *fi
 }
 
 /* A signer extends its lease only between two polls, so the lease expires while it works on a large change. It stays
- * connected to the nodes meanwhile. Older nodes report only the lease. */
+ * connected to the nodes meanwhile. */
 static bool has_signer_service(const struct remote *r)
 {
     size_t connected_count = 0;

@@ -17,7 +17,6 @@
 #include "orchestrator/admin/commands/plan/network_file.h"
 #include "orchestrator/admin/join/join_lines.h"
 #include "orchestrator/cli/dispatch.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -369,7 +368,7 @@ static void hand_over(struct adding *a, const char *old, const char *successor)
 {
     json_t *file = a->edit.file;
     network_edit_delete(file, "nodes", old);
-    if (former_nodes_find_hsm(&shelf_roster(a->live)->roster, old) != NULL && shelf_level(a->live) >= LEVEL_SUCCESSORS)
+    if (former_nodes_find_hsm(&shelf_roster(a->live)->roster, old) != NULL)
         network_edit_include(network_edit_list(network_edit_row(file, "nodes", successor), "succeeds"), old);
 }
 

@@ -122,7 +122,7 @@ int edit_session_open(struct edit_session *e, struct err *err)
         return err_set(err, ERR_DOCUMENTS,
                        "a change needs the network's roster, inventory and status. If the status keys were just "
                        "replaced, run `enfilade connect` with an invitation from before that, or with a new one from a "
-                       "node's host that has this release");
+                       "node's host");
     return 0;
 }
 
@@ -155,7 +155,6 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
                                          .pending = &e->session.pending,
                                          .in_policies = e->in_policies,
                                          .allows_removals = true,
-                                         .allows_outage = e->is_forced,
                                          .not_applied = &e->not_applied,
                                          .requests = &e->requests};
     e->requests.len = 0;

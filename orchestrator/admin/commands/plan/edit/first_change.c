@@ -8,7 +8,6 @@
 #include "common/documents/write.h"
 #include "orchestrator/admin/commands/plan/edit/network_edit.h"
 #include "orchestrator/admin/join/join_request.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -68,7 +67,7 @@ int first_change_check_base(const struct shelf *s, json_t *file, struct err *err
     if (status->status.document_count != DOCUMENT_COUNT)
         return refuse("status", err);
     const struct status plain = {
-        .level = LEVEL_NEWEST, .documents = status->status.documents, .document_count = DOCUMENT_COUNT};
+        .written_level = STATUS_LEVEL, .documents = status->status.documents, .document_count = DOCUMENT_COUNT};
     TRY(compare(status, (struct document){.status = plain}, err));
     TRY(compare(shelf_inventory(s), (struct document){.inventory.count = 0}, err));
     TRY(compare(roster, (struct document){.roster = {.nodes = roster->roster.nodes, .count = 1}}, err));

@@ -57,8 +57,7 @@ bool proposal_alters(const struct change *proposal, json_t *names)
 
 /* ---- does it have the same effect? */
 
-/* The status may have been renewed since. Its level decides which versions may close, and its version whether the
- * change can be applied again after a lift. */
+/* The status may have been renewed since. Its version decides whether the change can be applied again after a lift. */
 const char *proposal_check_base(const struct change *proposal, const struct shelf *live, uint64_t now_ms)
 {
     const struct document *theirs = proposal->base_status, *ours = shelf_last_status(live);
@@ -68,7 +67,7 @@ const char *proposal_check_base(const struct change *proposal, const struct shel
         return "it restores the network from backups";
 
     const bool is_earlier = theirs == shelf_status(proposal->base) && theirs->version < ours->version;
-    if (hash_equal(theirs->hash, ours->hash) || (is_earlier && theirs->status.level == ours->status.level))
+    if (hash_equal(theirs->hash, ours->hash) || is_earlier)
         return NULL;
     return "it starts from a status that the network does not have";
 }
@@ -78,6 +77,8 @@ static bool closes_no_more(const struct change *proposal, const struct change *o
 {
     if (change_guard_allows_earlier(own))
         return true;
+    if (change_guard_allows_earlier(proposal))
+        return false;
 
     struct cursor theirs = {proposal->may_close}, ours = {own->may_close};
     struct bytes wanted, line;

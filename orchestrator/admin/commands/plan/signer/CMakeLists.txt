@@ -3,6 +3,4 @@ target_sources(enfilade-admin PRIVATE
   signer_changes.c
   signer_items.c
   signer_lease.c
-  signer_quota.c
-  signer_withdrawals.c
 )

@@ -8,7 +8,6 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/commands/plan/signer/signer_changes.h"
 #include "orchestrator/admin/commands/plan/signer/signer_lease.h"
-#include "orchestrator/admin/commands/plan/signer/signer_withdrawals.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_cache.h"
@@ -32,7 +31,7 @@
 #define FEW_DOCUMENTS 11u /* in the status; loading them all costs less than selecting */
 #define FAILURES_BEFORE_RELEASE 3u
 
-enum task { TASK_RENEWAL, TASK_WITHDRAWALS, TASK_CHANGES, TASK_RESEND, TASK_CACHE, TASK_COUNT };
+enum task { TASK_RENEWAL, TASK_CHANGES, TASK_RESEND, TASK_CACHE, TASK_COUNT };
 
 struct logged { /* the last message about one subject */
     char text[ERR_TEXT_MAX];
@@ -51,7 +50,6 @@ struct signer {
     struct path key_file; /* "" if the key is not in a file */
     uint64_t status_span_ms;
     struct signer_lease lease;
-    struct signer_withdrawals withdrawals;
     struct signer_changes changes;
     size_t resend_position;
     struct task_state tasks[TASK_COUNT];
@@ -65,7 +63,7 @@ struct signer {
 
 static bool is_status_due(const struct signer *s, const struct document *status)
 {
-    if (status == NULL)
+    if (status == NULL || renew_is_behind(s->remote->shelf, status))
         return true;
     uint64_t lifetime_ms = status->expires_ms - status->issued_ms;
     uint64_t span_ms = min_u64(lifetime_ms, s->status_span_ms);
@@ -100,14 +98,6 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
     return 0;
 }
 
-static int withdraw(struct signer *s, bool *ret_has_more, struct err *err)
-{
-    int rc = signer_withdrawals_poll(&s->withdrawals, s->remote, s->status_span_ms, ret_has_more, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "cannot enter withdrawals");
-    return 0;
-}
-
 static int apply(struct signer *s, bool *ret_has_more, struct err *err)
 {
     return signer_changes_poll(&s->changes, s->remote, s->lease.is_held, ret_has_more, err);
@@ -136,8 +126,10 @@ static const struct {
     int (*run)(struct signer *s, bool *ret_has_more, struct err *err);
     bool needs_lease;
 } tasks[TASK_COUNT] = {
-    [TASK_RENEWAL] = {renew, true}, [TASK_WITHDRAWALS] = {withdraw, true}, [TASK_CHANGES] = {apply, false},
-    [TASK_RESEND] = {resend, true}, [TASK_CACHE] = {write_cache, false},
+    [TASK_RENEWAL] = {renew, true},
+    [TASK_CHANGES] = {apply, false},
+    [TASK_RESEND] = {resend, true},
+    [TASK_CACHE] = {write_cache, false},
 };
 
 /* ---- one poll */
@@ -258,7 +250,7 @@ static void select_policies(struct signer *s)
     const bool has_few = status == NULL || status->status.document_count <= FEW_DOCUMENTS;
     const bool is_renewing =
         s->tasks[TASK_RENEWAL].failure_count > 0 || change_draft_renewal_is_due(r->shelf, clock_system_now_ms());
-    if (has_few || is_renewing || s->withdrawals.has_requests)
+    if (has_few || is_renewing)
         remote_policies_select_all(r);
 }
 
@@ -393,7 +385,7 @@ static const struct command_option options[] = {
 };
 
 static const char description[] =
-    "The service also enters owners' withdrawals into the status, merges statuses that have diverged, and proposes the "
+    "The service also merges statuses that have diverged, and proposes the "
     "renewal of the root, roster and inventory 60 days before they expire, or at once if an earlier release gave them "
     "a date by default. It needs a connected configuration, and "
     "runs until SIGTERM or SIGINT.\n"

@@ -2,7 +2,9 @@
 #include "orchestrator/admin/commands/plan/signer/signer_items.h"
 #include "common/base/cleanup.h"
 #include "common/base/log.h"
-#include "orchestrator/admin/commands/plan/signer/signer_quota.h"
+#include "common/documents/policy_owners.h"
+#include "common/documents/revoked.h"
+#include "common/documents/team.h"
 #include "orchestrator/admin/remote/remote_items.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,6 +38,31 @@ static bool has_reader(const struct remote_item *item, struct bytes key)
     return false;
 }
 
+struct owner_search {
+    const uint8_t *key;
+    bool is_in_a_root, is_in_a_policy;
+};
+
+static void search_owner(void *arg, struct document *d)
+{
+    struct owner_search *s = arg;
+    s->is_in_a_root |= d->type == DOCUMENT_ROOT && team_has_member(&d->root, s->key, s->key, TEAM_HOLDER);
+    s->is_in_a_policy |= policy_owners_find(d, s->key) != NULL;
+}
+
+/* Policies go on listing a former owner, so that its secrets open. A key that has left a team or is revoked does not
+ * count. */
+static bool is_owner(const struct shelf *s, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const struct document *root = shelf_root(s);
+    struct owner_search search = {.key = key};
+    shelf_each(s, search_owner, &search);
+
+    if (team_find_removal(root, key, "", key) != NULL || revoked_check_member(shelf_last_status(s), key) == ERR_REVOKED)
+        return false;
+    return search.is_in_a_root ? team_has_member(&root->root, key, key, TEAM_HOLDER) : search.is_in_a_policy;
+}
+
 /* Nodes limit the copies of each author. That means nothing for anonymous senders, or for the keys that an owner has
  * invited, because there can be any number of them. */
 static bool has_known_author(const struct remote *r, const struct remote_items *list, const struct remote_item *item)
@@ -45,7 +72,7 @@ static bool has_known_author(const struct remote *r, const struct remote_items *
     if (author.len != ED25519_PUBLIC_LEN)
         return false;
 
-    if (change_pending_is_from_role(root, item) || signer_quota_is_owner(r->shelf, author.p))
+    if (change_pending_is_from_role(root, item) || is_owner(r->shelf, author.p))
         return true;
     for (size_t i = 0; i < list->count; i++)
         if (has_reader(&list->at[i], author) && change_pending_is_from_role(root, &list->at[i]))
