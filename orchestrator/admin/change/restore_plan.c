@@ -28,8 +28,8 @@
 
 #define FIRST_HOUR_MS UINT64_C(1767225600000) /* 2026-01-01 */
 
-#define WRITTEN_DROPS                                                                                                  \
-    5u /* no workload was dropped before a backup whose status says less, as those of release 0.4 do */
+/* A backup whose status says less is of release 0.4 or earlier, and no workload was dropped before it. */
+#define WRITTEN_DROPS 5u
 
 struct planning {
     const struct restore_plan_options *options;

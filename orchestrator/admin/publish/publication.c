@@ -108,11 +108,10 @@ static int check_outage(const struct sending *p, struct err *err)
         .documents = p->documents,
         .before = {.roster = p->roster, .status = p->status},
         .after = &(struct guard_state){.roster = shelf_roster(s), .status = shelf_last_status(s)},
-        .phase_count = 1,
-        .is_quiet = p->options->is_quiet};
+        .phase_count = 1};
     struct guard_report r;
 
-    if (p->status == NULL || p->options->is_checked)
+    if (p->status == NULL)
         return 0;
 
     if (shelf_root(s) != p->root && !p->options->allows_outage &&
@@ -129,7 +128,7 @@ static int check_outage(const struct sending *p, struct err *err)
     bool is_urgent = change.after->roster == p->roster && must_reach_all(p);
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
-        rc = guard_report_refuse(&r, p->options->allows_outage || is_urgent, p->options->is_quiet, err);
+        rc = guard_report_refuse(&r, p->options->allows_outage || is_urgent, false, err);
     guard_report_done(&r);
     return is_urgent ? 0 : rc;
 }
@@ -184,8 +183,7 @@ static int check_and_send(const struct sending *p, struct bytes *texts, struct e
                                        .parts_shelf = p->documents->shelf,
                                        .wait = must_reach_all(p) ? REMOTE_WAIT_ALL : REMOTE_WAIT_MAJORITY};
     TRY(remote_publish(p->documents->remote, &batch, &outcome, err));
-    if (!p->options->is_quiet)
-        report(p, &outcome);
+    report(p, &outcome);
     return 0;
 }
 

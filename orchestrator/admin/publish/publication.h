@@ -16,8 +16,6 @@ typedef int (*publication_check)(struct remote *r, const struct bytes *notes, si
 struct publication_options {
     publication_check check; /* may be NULL */
     bool allows_outage;
-    bool is_checked; /* the caller has run guard_check */
-    bool is_quiet;
     bool *ret_lacks_signatures; /* may be NULL; set if nothing was sent because signatures are missing */
 };
 

@@ -212,7 +212,7 @@ int emergency_run(const struct emergency *e, const struct emergency_options *o, 
     if (!loader_is_connected(source.config, NULL))
         return err_set(err, ERR_USAGE,
                        "%s cannot be read, or is not connected. Run this command as root on a host that runs the "
-                       "signer, or after `enfilade connect`. In a network that is run with files, use `enfilade "
+                       "signer, or after `enfilade connect`. In a network that is not connected yet, use `enfilade "
                        "document status` with %s",
                        source.config, e->by_file);
 
