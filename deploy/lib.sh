@@ -105,10 +105,10 @@ is_moved() {
         [ "$(cached CMAKE_GENERATOR)" = Ninja ]; }
 }
 
-# commit_of RELEASE: the commit of a release such as 0.3
+# commit_of RELEASE: the commit of a release such as 0.10
 commit_of() { awk -v release="$1" '$1 == release { print $2 }' "$top/tests/releases"; }
 
-# source_version: that of these sources, such as 0.5.0
+# source_version: that of these sources, as MAJOR.MINOR.PATCH
 source_version() {
     sed -En 's/^#define ENF_VERSION_(MAJOR|MINOR|PATCH) //p' "$top/orchestrator/enfilade.h" |
         paste -sd.

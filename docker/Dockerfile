@@ -39,7 +39,6 @@ COPY deploy/packages /usr/share/enfilade/packages
 COPY --from=build /build/libraries /usr/share/enfilade/libraries
 # One uid per program, one group: which volumes a container mounts decides what it sees.
 # Directories exist with their owners here, so that a new volume mounted over one takes its owner from it.
-# The links in /srv/enfilade/published keep the path that operator.yaml had in the example of release 0.3.
 RUN apt-get update -qq \
  && apt-get install -y -qq --no-install-recommends $(sed -n 's/^run //p' /usr/share/enfilade/packages) \
         ca-certificates $(cat /usr/share/enfilade/libraries) >/dev/null \
@@ -59,9 +58,6 @@ RUN apt-get update -qq \
  && install -d -m 1777 /srv/enfilade/dev \
  && install -d -m 0750 -o 991 -g 990 /run/enfilade \
  && install -d -m 0750 -o 994 -g 990 /run/tpm \
- && for name in c1 n1 n2 n3 n4 n5 n6 n7; do \
-        mkdir -p /srv/enfilade/published && ln -s /tmp /srv/enfilade/published/$name || exit 1; \
-    done \
  && find / -xdev -perm /6000 -type f -exec chmod a-s {} +
 
 FROM run AS try
@@ -76,7 +72,7 @@ LABEL org.enfilade.image=node
 COPY --from=build /build/bin/enfilade-node /build/bin/enfilade-tokend /build/bin/enfilade-tpm-list /usr/sbin/
 COPY --from=build /build/bin/enfilade /build/bin/enfilade-admin /build/bin/enfilade-collateral /usr/bin/
 RUN ldd /usr/sbin/enfilade-* /usr/bin/enfilade* >/tmp/libraries && ! grep 'not found' /tmp/libraries
-COPY docker/enter docker/0.3/enter-0.3 /usr/libexec/enfilade/
+COPY docker/enter /usr/libexec/enfilade/
 USER 992:990
 HEALTHCHECK --interval=30s --start-period=2m CMD ["/usr/libexec/enfilade/enter", "health"]
 ENTRYPOINT ["/usr/libexec/enfilade/enter"]
@@ -85,7 +81,7 @@ CMD ["help"]
 FROM try AS workload
 LABEL org.enfilade.image=workload
 COPY --from=build /build/bin/enfilade /usr/bin/
-COPY docker/enter docker/0.3/enter-0.3 /usr/libexec/enfilade/
+COPY docker/enter /usr/libexec/enfilade/
 COPY deploy/examples/unlock-db /usr/share/enfilade/unlock-db
 ENV ENFILADE_CONFIG=/srv/enfilade/device/client.yaml
 USER 995:990

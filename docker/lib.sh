@@ -31,17 +31,10 @@ compose_found() {
     return 1
 }
 
-# Only release 0.3 and earlier created the volume `ceremony`.
-has_volumes_of_0_3() {
-    [ -n "$(docker volume ls -q --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" --filter label=com.docker.compose.volume=ceremony)" ]
-}
-
 # compose ARGUMENTS…: after compose_found
 compose() {
-    local file=$top/docker/docker-compose.yml
-    ! has_volumes_of_0_3 || file=$top/docker/0.3/docker-compose.yml
     # shellcheck disable=SC2086
-    within "${ENFILADE_COMPOSE_S:-600}" $ENFILADE_COMPOSE -f "$file" "$@"
+    within "${ENFILADE_COMPOSE_S:-600}" $ENFILADE_COMPOSE -f "$top/docker/docker-compose.yml" "$@"
 }
 
 # container SERVICE: its id, running or not; nothing when there is none

@@ -10,8 +10,7 @@ uid_of() {
     alice | bob | carol | dba) echo 993 ;;
     tpm) echo 994 ;;
     workload) echo 995 ;;
-    *admin | signer) echo 0 ;;
-    renew) if has_volumes_of_0_3; then echo 993; else echo 0; fi ;;
+    *admin | signer | renew) echo 0 ;;
     esac
 }
 
@@ -132,7 +131,7 @@ deaths() {
 }
 
 version() { # TYPE: as n7 has it
-    inside n7 enfilade network status --json --config /srv/enfilade/published/n7/operator.yaml | tr -d ' \n' |
+    inside n7 enfilade network status --json --config /tmp/operator.yaml | tr -d ' \n' |
         sed "s/.*\"type\":\"$1\",\"name\":\"\",\"version\":\([0-9]*\).*/\1/"
 }
 
@@ -167,9 +166,9 @@ by_itself() {
 ledgers() {
     local s wrong=()
     for s in "${hsm_nodes[@]}"; do
-        inside "$s" enfilade audit verify --state /tmp --config "/srv/enfilade/published/$s/operator.yaml" >/dev/null 2>&1 || wrong+=("$s")
+        inside "$s" enfilade audit verify --state /tmp --config /tmp/operator.yaml >/dev/null 2>&1 || wrong+=("$s")
     done
     same "the ledgers of all nodes verify" '' "${wrong[*]}"
     same "the manual's audit command shows a grant" 0 \
-        "$(code_of grep grant <<<"$(inside n2 enfilade audit show n2 --config /srv/enfilade/published/n2/operator.yaml)")"
+        "$(code_of grep grant <<<"$(inside n2 enfilade audit show n2 --config /tmp/operator.yaml)")"
 }

@@ -107,7 +107,7 @@ GROUP("dev", TOPIC_TRYING, "Run a network for development on this machine")
 ADMIN(command_dev_start, "dev start", TOPIC_TRYING, SHOWN, "Start a network for development on this machine")
 ADMIN(command_dev_stop, "dev stop", TOPIC_TRYING, HIDDEN, "Stop a network for development")
 
-GROUP("node", TOPIC_NODES, "Add, maintain and remove a node")
+GROUP("node", TOPIC_NODES, "Create and maintain the node of this host")
 ADMIN(command_node_start, "node start", TOPIC_NODES, HIDDEN, "Start or reload the node of this host")
 ADMIN(command_node_stop, "node stop", TOPIC_NODES, HIDDEN, "Stop the node and the other services of this host")
 ADMIN(command_node_reset, "node reset", TOPIC_NODES, HIDDEN, "Delete the node of this host, so that it can start over")
@@ -119,7 +119,7 @@ ADMIN(command_node_rotate_mirror, "node rotate mirror", TOPIC_NODES, HIDDEN,
 ADMIN(command_node_rotate_identity, "node rotate identity", TOPIC_NODES, HIDDEN, "Replace the node's TLS identity key")
 ADMIN(command_node_rotate_keys, "node rotate keys", TOPIC_NODES, HIDDEN, "Generate new kem, seal and peer keys")
 ADMIN(command_node_retire_keys, "node retire-keys", TOPIC_NODES, HIDDEN,
-    "Write the entry that has only the new kem, seal and peer keys")
+    "Post the entry that has only the new kem, seal and peer keys")
 ADMIN(command_node_destroy_keys, "node destroy-keys", TOPIC_NODES, HIDDEN,
     "Permanently destroy the retired kem, seal and peer keys")
 ADMIN(command_node_post_quantum, "node post-quantum", TOPIC_NODES, HIDDEN, "Generate the node's ML-KEM key")
@@ -200,19 +200,9 @@ ADMIN(command_document_record, "document record", TOPIC_FILES, HIDDEN,
     "Remove or restore a secret that is kept in files")
 ADMIN(command_renew, "renew", TOPIC_FILES, HIDDEN, "Renew the documents that are due, with the local keys")
 ADMIN(command_seal, "seal", TOPIC_FILES, HIDDEN, "Seal a secret into an envelope file")
-ADMIN(command_node_admit, "node admit", TOPIC_FILES, HIDDEN, "Sign the next roster with a node's entry")
-ADMIN(command_node_remove, "node remove", TOPIC_FILES, HIDDEN, "Revoke a node, and sign the next roster without it")
 GROUP("device", TOPIC_FILES, "Enrol, list and describe workloads")
-GROUP("device enroll", TOPIC_FILES, "Enrol workloads by exchanging files")
+GROUP("device enroll", TOPIC_FILES, "Enrol workloads without their asking to join")
 ADMIN(command_device_enroll_local, "device enroll local", TOPIC_FILES, HIDDEN, "Enrol this machine in one step")
-ADMIN(command_device_enroll_request, "device enroll request", TOPIC_FILES, HIDDEN,
-    "Step 1, on the workload: create its key and a request")
-ADMIN(command_device_enroll_challenge, "device enroll challenge", TOPIC_FILES, HIDDEN,
-    "Step 2, by the operator: challenge the request")
-ADMIN(command_device_enroll_answer, "device enroll answer", TOPIC_FILES, HIDDEN,
-    "Step 3, on the workload: answer the challenge")
-ADMIN(command_device_enroll_accept, "device enroll accept", TOPIC_FILES, HIDDEN,
-    "Step 4, by the operator: check the answer and certify the workload")
 ADMIN(command_device_enroll_many, "device enroll many", TOPIC_FILES, HIDDEN,
     "Add workloads whose keys are known to the inventory")
 ADMIN(command_device_renew, "device renew", TOPIC_FILES, HIDDEN, "Renew a workload's certificate")

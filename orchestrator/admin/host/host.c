@@ -1,6 +1,5 @@
 /* host: locates a node's files, in the layout of deploy/systemd or in one directory, and imports documents. */
 #include "orchestrator/admin/host/host.h"
-#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -229,22 +228,20 @@ int host_read_entry(struct host *h, struct err *err)
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_NOT_FOUND,
-                       "the roster has no node %s: import the newest with --documents. A node that was removed must "
-                       "join under a new name",
-                       h->name);
+                       "the roster has no node %s. A node that was removed must join under a new name", h->name);
     roster_entry_init(&h->me, listed);
     return 0;
 }
 
 int host_save_entry(struct host *h, struct err *err)
 {
-    char fingerprint[2 * HASH_LEN + 1], fields[ROSTER_ENTRY_CHANGES_MAX];
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
 
     if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
         return 0;
-    return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);
+    return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, err);
 }
 
 static void keep_attestation_of(const struct roster_node *earlier, struct roster_node *n)
@@ -267,19 +264,4 @@ void host_keep_attestation(struct host *h)
 
     roster_entry_keep_mlkem(&h->me, roster_entry_current(h->loaded.shelf, h->name));
     keep_attestation_of(roster_entry_current(h->loaded.shelf, h->name), &h->me.node);
-}
-
-int host_export_entry(struct host *h, const char *path, char ret_fingerprint[2 * HASH_LEN + 1], struct err *err)
-{
-    TRY(roster_entry_write(&h->me, h->network, path, ret_fingerprint, err));
-    if (!roster_attestation_exists(&h->me.node))
-        return 0;
-
-    CLEANUP(buf_done) struct buf text = {0};
-    if (roster_attestation_load(h->documents.text, &h->me.node, &text, NULL) != 0) /* a backup may be older */
-        return 0;
-
-    char beside[PATH_MAX];
-    (void)snprintf(beside, sizeof(beside), "%s" ROSTER_ENTRY_ATTESTATION, path);
-    return file_write(beside, buf_view(&text), 0644, err);
 }

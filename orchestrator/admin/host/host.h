@@ -68,8 +68,5 @@ MUST_CHECK int host_save_entry(struct host *h, struct err *err);
 /* Copies the key attestation from the pending entry or the roster into `me`, if it is about the same keys and vendor.
  * It also copies the ML-KEM key from there. */
 void host_keep_attestation(struct host *h);
-/* Writes `me` to a file for `node admit`, and its key attestation next to it. */
-MUST_CHECK int host_export_entry(struct host *h, const char *path, char ret_fingerprint[2 * HASH_LEN + 1],
-                                 struct err *err);
 
 #endif

@@ -28,13 +28,9 @@ static int ask(const struct host *h, const char *verb, const char *option, struc
     return user_run_reading(&h->token_user, &c, read_answer, ret, err);
 }
 
-/* The installed program may be of release 0.9, which lists only the labels. */
 int host_tokens_list(const struct host *h, struct buf *ret_places, struct err *err)
 {
-    static const char option[] = "--fingerprints";
-    CLEANUP(buf_done) struct buf help = {0};
-    const bool lacks_option = ask(h, "list", "--help", &help, NULL) == 0 && !bytes_contain(buf_view(&help), option);
-    return ask(h, "list", lacks_option ? NULL : option, ret_places, err);
+    return ask(h, "list", "--fingerprints", ret_places, err);
 }
 
 void host_tokens_successors(const struct host *h, struct buf *ret)

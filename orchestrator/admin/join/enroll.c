@@ -81,8 +81,8 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
     return enroll_save_certificate(buf_view(&leaf), out_certificate, err);
 }
 
-int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
-                   const char *out_certificate, struct err *err)
+static int certify_by_file(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
+                           const char *out_certificate, struct err *err)
 {
     CLEANUP(buf_done) struct buf ca;
     TRY(load_certificate(ca_certificate, &ca, err));
@@ -146,7 +146,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
     if (rc == 0)
         rc = identity_key_save(key, out_key, err);
     if (rc == 0) {
-        rc = enroll_certify(ca_certificate, ca_key, id, buf_view(&spki), out_certificate, err);
+        rc = certify_by_file(ca_certificate, ca_key, id, buf_view(&spki), out_certificate, err);
         if (rc != 0)
             (void)unlink(out_key); /* would be in the way of the next try */
     }

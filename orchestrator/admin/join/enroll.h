@@ -8,12 +8,8 @@
 
 #define ENROLL_CERTIFICATE_MS (365ull * 24 * 3600 * 1000)
 
-/* Issues a certificate for the public key `spki` from the device CA, and writes it to out_certificate. It is valid for
- * ENROLL_CERTIFICATE_MS, but not longer than the CA's own certificate. */
-MUST_CHECK int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
-                              const char *out_certificate, struct err *err);
-
-/* Like enroll_certify, but with a chosen lifetime, and `ca` and ret_der are certificates in DER. With needs_inventory,
+/* Issues a certificate for the public key `spki` from the device CA. It is valid for span_ms, but not longer than the
+ * CA's own certificate. `ca` and ret_der are certificates in DER. With needs_inventory,
  * the certificate counts only while the inventory lists its key. Call buf_done(ret_der) also after an error. */
 MUST_CHECK int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, uint64_t span_ms,
                             bool needs_inventory, struct buf *ret_der, struct err *err);

@@ -1,4 +1,4 @@
-/* next_roster: edits the nodes of the next roster, for `plan` and for `node admit` and `node remove`. */
+/* next_roster: edits the nodes of the next roster, for `plan`. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_NEXT_ROSTER_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_NEXT_ROSTER_H
 

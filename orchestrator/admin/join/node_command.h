@@ -7,9 +7,9 @@
 struct node_command {
     const char *word; /* the argument: a name, a file, a directory or a key */
     const char *invitation, *name, *tag_profile;
-    const char *dir, *documents, *root_hash, *out;
+    const char *dir, *documents;
     const char *role, *address, *listen, *gossip, *region, *operator_, *vendor;
-    const char *config, *keys, *network, *replace, *succeeds;
+    const char *keys, *replace;
     struct cli_list down, files; /* files: all arguments */
     struct cli_list recipients;  /* age's public keys for a backup */
     const char *identity;        /* the file with age's private key */
@@ -23,7 +23,7 @@ struct node_command {
     bool undo, yes, dry_run, is_data_only, checks, allow_incomplete;
     bool never_waits;    /* --wait 0 */
     bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
-    bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, is_offline, json;
+    bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, json;
 };
 
 /* Prints one line of progress on stderr, except with --json. */

@@ -97,18 +97,11 @@ int roster_entry_read(const char *path, const char *network, struct roster_entry
     return rc;
 }
 
-int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
-                       char ret_fingerprint[2 * HASH_LEN + 1], struct err *err)
+int roster_entry_write(struct roster_entry *l, const char *network, const char *path, struct err *err)
 {
     struct buf text;
-    uint8_t hash[HASH_LEN];
     TRY(join_request_of_node(&l->node, network, &text, err));
-    sha256(buf_view(&text), hash);
-    hex_encode(BYTES_OF(hash), ret_fingerprint);
-
-    int rc = 0;
-    if (path != NULL)
-        rc = file_write(path, buf_view(&text), 0644, err);
+    int rc = file_write(path, buf_view(&text), 0644, err);
     buf_done(&text);
     return rc;
 }
@@ -188,8 +181,8 @@ int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, 
         return err_set(err, ERR_USAGE,
                        "the roster has %s with other keys, on which its log and its shares depend: restore "
                        "its backup, or join under a new name. The administrators then run `enfilade add --replace "
-                       "%s=NEW --nodes NEW=OPERATOR`, or with files `enfilade node admit` with --replace %s",
-                       n->name, n->name, n->name);
+                       "%s=NEW --nodes NEW=OPERATOR`",
+                       n->name, n->name);
 
     if (listed != NULL && listed->mlkem.len > 0 && !bytes_equal(listed->mlkem, n->mlkem))
         return err_set(

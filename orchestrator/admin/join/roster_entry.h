@@ -1,4 +1,4 @@
-/* roster_entry: one node's entry for the roster, as a file that is sent to the roster's signers.
+/* roster_entry: one node's entry for the roster, as a file that waits to be admitted.
  *
  * The file is the text of a roster with only that node, so the roster's parser validates it. It expired in 1970, so
  * signing it by mistake has no effect. */
@@ -13,7 +13,6 @@
 #define ROSTER_ENTRY_ADDRESSES_MAX 8 /* this limit and the next are those of a roster */
 #define ROSTER_ENTRY_IDENTITY_MAX 8192
 #define ROSTER_ENTRY_CHANGES_MAX 128
-#define ROSTER_ENTRY_ATTESTATION ".attestation" /* appended to an entry's path for the file of its key attestation */
 
 struct roster_entry { /* `node` points into this struct, so never copy one */
     struct roster_node node;
@@ -30,9 +29,7 @@ void roster_entry_keep_mlkem(struct roster_entry *l, const struct roster_node *f
 MUST_CHECK int roster_entry_apply_options(struct roster_entry *l, const struct node_command *o, struct err *err);
 /* ERR_CONFIG: the file is not an entry, or belongs to another network. */
 MUST_CHECK int roster_entry_read(const char *path, const char *network, struct roster_entry *ret, struct err *err);
-/* Writes the entry and returns its fingerprint, the SHA-256 of the file. If path is NULL, nothing is written. */
-MUST_CHECK int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
-                                  char ret_fingerprint[2 * HASH_LEN + 1], struct err *err);
+MUST_CHECK int roster_entry_write(struct roster_entry *l, const char *network, const char *path, struct err *err);
 
 const struct roster_node *roster_entry_current(const struct shelf *s, const char *name); /* NULL if not listed */
 /* Do the entries differ? ret_fields gets the fields that do, as in " mirror addresses". */

@@ -54,10 +54,7 @@ int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *req
     TRY(take_tpm(o, &tpm, err));
     int rc = read_keys(tpm, o, request, err);
     leave_tpm(o, tpm);
-
-    if (rc != 0 || o->roots.count == 0)
-        return rc;
-    return tpm_proof_check_vendor(o, request, err);
+    return rc;
 }
 
 static int verify_ek(const struct cli_list *roots, const struct enroll_file *request, struct cert_bundle *trusted,
@@ -79,7 +76,8 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
     return 0;
 }
 
-int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request, struct err *err)
+/* Reports the root of the EK's certificate on stderr. Without roots it only prints a warning. */
+static int check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request, struct err *err)
 {
     if (o->roots.count == 0) {
         if (!o->is_quiet && !is_software_named(o))
@@ -99,21 +97,14 @@ int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enrol
 int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,
                         struct enroll_file *challenge, struct secret **ret_secret, struct err *err)
 {
-    struct bytes ek = buf_view(&request->ek);
-    TRY(tpm_proof_check_vendor(o, request, err));
-    /* A device of an older release sends neither, and would not read the field. */
-    if (request->ek_certificates.len > 0 || !credential_is_usual_ek(ek))
-        buf_put(&challenge->ek, ek);
-    return credential_make(ek, buf_view(&request->ak), ret_secret, &challenge->blob, err);
+    TRY(check_vendor(o, request, err));
+    return credential_make(buf_view(&request->ek), buf_view(&request->ak), ret_secret, &challenge->blob, err);
 }
 
 int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file *challenge, struct secret **ret_secret,
                      struct err *err)
 {
     struct tpm *tpm = NULL;
-    if (o->roots.count > 0)
-        return err_set(err, ERR_USAGE, "--ek-roots is only valid in the operator's step `challenge`");
-
     TRY(take_tpm(o, &tpm, err));
     int rc = enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
     leave_tpm(o, tpm);

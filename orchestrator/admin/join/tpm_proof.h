@@ -40,20 +40,14 @@ struct tpm_proof_options {
 /* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Runs on the device, and fills ek, ak and ek_certificates. Returns ERR_EVIDENCE for a software TPM that the user
- * did not declare, or if roots are given and do not certify the TPM. */
+ * did not declare. */
 MUST_CHECK int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *request, struct err *err);
 
-/* Runs on the operator's machine. Verifies the EK's certificate and reports the root on stderr. Without roots it
- * only prints a warning. */
-MUST_CHECK int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request,
-                                      struct err *err);
-
-/* Runs on the operator's machine. Calls tpm_proof_check_vendor and fills blob. Also fills ek if the device needs to
- * know which key is meant. */
+/* Runs on the operator's machine. Verifies the EK's certificate, or warns if there are no roots, and fills blob. */
 MUST_CHECK int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,
                                    struct enroll_file *challenge, struct secret **ret_secret, struct err *err);
 
-/* Runs on the device. Its TPM decrypts the secret in the challenge. */
+/* Runs on the device. Its TPM decrypts the secret in the challenge's blob, with the key `ek`. */
 MUST_CHECK int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file *challenge,
                                 struct secret **ret_secret, struct err *err);
 

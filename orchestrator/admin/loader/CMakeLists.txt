@@ -4,6 +4,5 @@ target_sources(enf_admin PRIVATE
   backup_directory.c
   backup_list.c
   envelope_index.c
-  host_node.c
   loader.c
 )

@@ -17,7 +17,8 @@
 #include <unistd.h>
 
 #define SET_ASIDE_MAX ((size_t)1 << 24) /* bytes */
-#define LEVEL_WITH_LISTS 5u             /* every release that can run such a network writes a list of files */
+/* Backups of release 0.4 have no list of files, and their statuses have written a lower level than this. */
+#define WRITTEN_WITH_LISTS 5u
 
 static const struct subdirectory {
     const char *prefix, *type;
@@ -40,10 +41,10 @@ struct search {
     uint64_t working_ms; /* the date of the newest backup whose last run did not fail, or 0 */
     /* These describe the backup that is being read. */
     const struct subdirectory *subdirectory;
-    bool is_backup;     /* as opposed to a holder's cache, whose files are named differently */
-    unsigned level;     /* the highest of its statuses */
-    struct buf intact;  /* hashes */
-    struct buf damaged; /* a struct backup_entry for each file that does not match its name */
+    bool is_backup;         /* as opposed to a holder's cache, whose files are named differently */
+    unsigned written_level; /* the highest of its statuses */
+    struct buf intact;      /* hashes */
+    struct buf damaged;     /* a struct backup_entry for each file that does not match its name */
 };
 
 static int compare_hashes(const void *a, const void *b)
@@ -96,15 +97,15 @@ static int add_link(struct search *s, const char *path, struct err *err)
     return 0;
 }
 
-static void notice_level(struct search *s, const char *path)
+static void notice_written_level(struct search *s, const char *path)
 {
     struct buf note;
     struct document *d = NULL;
     const bool is_status = file_read(path, NOTE_MAX, &note, NULL) == 0 &&
                            loader_has_type(buf_view(&note), DOCUMENT_STATUS) &&
                            document_parse_note(buf_view(&note), path, &d, NULL) == 0;
-    if (is_status && d->status.level > s->level)
-        s->level = d->status.level;
+    if (is_status && d->status.written_level > s->written_level)
+        s->written_level = d->status.written_level;
     document_unref(d);
     buf_done(&note);
 }
@@ -132,7 +133,7 @@ static int read_file(void *arg, const char *path, const char *name, struct err *
         return 0;
 
     if (s->subdirectory->prefix[0] == '\0')
-        notice_level(s, path);
+        notice_written_level(s, path);
     buf_put(&s->intact, BYTES_OF(actual));
     if (s->links == NULL || !s->subdirectory->has_secrets)
         return 0;
@@ -142,7 +143,7 @@ static int read_file(void *arg, const char *path, const char *name, struct err *
 static int read_files(struct search *s, const char *backup, struct err *err)
 {
     s->intact.len = s->damaged.len = 0;
-    s->level = 0;
+    s->written_level = 0;
     s->is_backup = path_exists(backup, BACKUP_DELETED) || path_exists(backup, BACKUP_ROOT_HASH) ||
                    path_exists(backup, BACKUP_AS_OF) || path_exists(backup, BACKUP_LIST) ||
                    path_exists(backup, BACKUP_LISTED);
@@ -202,7 +203,7 @@ static void check_without_list(struct search *s, const char *backup, const char 
     struct backup_damage *d = s->result;
     buf_put(&d->lost, buf_view(&s->damaged));
 
-    const bool is_of_earlier_release = s->level < LEVEL_WITH_LISTS && path_exists(backup, BACKUP_AS_OF) &&
+    const bool is_of_earlier_release = s->written_level < WRITTEN_WITH_LISTS && path_exists(backup, BACKUP_AS_OF) &&
                                        !path_exists(backup, BACKUP_LISTED) && !path_exists(backup, BACKUP_LIST);
     if (is_of_earlier_release) {
         buf_printf(&d->notices, "%s is from an earlier release, and cannot be checked for missing files\n", name);

@@ -8,7 +8,7 @@
  *   collateral/HASH       one packed Pieces message each
  *   deleted/              for each file that the node no longer has, the date and the uptime when that was noticed
  *   root-hash             the root that the node pins
- *   contents              the files that the backup must have (backup_list.h); earlier releases wrote none
+ *   contents              the files that the backup must have (backup_list.h); those of release 0.4 lack it
  *   listed-at             the time in `contents`, so that a lost or outdated list is noticed
  *   failed-at             the time of the last run, if that could not show that the backup has the current values
  *   set-aside             a line for each version that the node has set aside, and that a restore loses

@@ -10,7 +10,6 @@
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/loader/host_node.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
@@ -424,18 +423,6 @@ static int sync_remote(struct loader *l, struct err *err)
     return 0;
 }
 
-/* Only a command that signs fails if the directory may be out of date. */
-static int update_from_host_node(const struct loader *l, struct err *err)
-{
-    struct err why = {0};
-    int rc = host_node_update_directory(l->config, l->is_locked, &why);
-    if (rc != 0 && (l->source.mode == LOADER_WITH_EXPIRED || l->source.key != NULL))
-        return err_set(err, rc, "%s", why.text);
-    if (rc != 0)
-        (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
-    return 0;
-}
-
 static int load_from_source(struct loader *l, bool syncs, struct err *err)
 {
     const struct loader_source *source = &l->source;
@@ -459,9 +446,6 @@ static int load_from_source(struct loader *l, bool syncs, struct err *err)
     if (source->locks)
         TRY(path_lock(l->network != NULL ? l->network : l->directory, LOCK_EX, &l->lock, err));
     l->is_locked = source->locks;
-
-    if (l->config != NULL && !source->is_offline)
-        TRY(update_from_host_node(l, err));
     return load_documents(l, source, err);
 }
 

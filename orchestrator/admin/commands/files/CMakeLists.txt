@@ -1,6 +1,4 @@
 target_sources(enfilade-admin PRIVATE
-  admit.c
-  admit_attestation.c
   ceremony.c
   chain.c
   connected_signing.c
@@ -18,7 +16,6 @@ target_sources(enfilade-admin PRIVATE
   parts_diff.c
   record_command.c
   renew_command.c
-  roster_change.c
   status_document.c
   withdrawal_report.c
 )

@@ -169,7 +169,6 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     if (old == NULL)
         return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory: copy the newest one there", c->folder);
 
-    changes.level = shelf_level(c->shelf);
     TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
     shelf_preload_parts(c->shelf, parts);
     parts_unref(parts);

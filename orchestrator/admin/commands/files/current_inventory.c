@@ -1,10 +1,10 @@
 /* current_inventory: fetches the inventory from the nodes for a `device` command, and publishes the next one. */
 #include "orchestrator/admin/commands/files/current_inventory.h"
+#include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/files/connected_signing.h"
 #include "orchestrator/admin/publish/signing.h"
-#include "proto/level.h"
 
 #define CARRY "write it with --out, and have its signers run `enfilade document sign` on that file"
 
@@ -22,10 +22,9 @@ int current_inventory_open(struct loader_source source, struct loader *ret, cons
 }
 
 /* A connected network renews its documents rarely or never, and a shorter inventory would expire before them. */
-uint64_t current_inventory_span_ms(const struct document *inventory, unsigned level)
+uint64_t current_inventory_span_ms(const struct document *inventory)
 {
-    uint64_t own_ms = lifetime_of(inventory);
-    return level >= LEVEL_ONLINE && own_ms > INVENTORY_SPAN_MS ? own_ms : INVENTORY_SPAN_MS;
+    return max_u64(lifetime_of(inventory), INVENTORY_SPAN_MS);
 }
 
 static int sign_and_publish(struct loader *l, const struct document *old, struct buf *note, struct err *err)
@@ -57,8 +56,7 @@ int current_inventory_publish(struct loader *l, struct device_changes changes, s
     if (l->remote == NULL)
         return err_set(err, ERR_USAGE, "nothing can be published with --offline: " CARRY);
 
-    changes.level = shelf_level(l->shelf);
-    TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old, changes.level), &note, &parts, err));
+    TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old), &note, &parts, err));
     shelf_preload_parts(l->shelf, parts);
     parts_unref(parts);
 

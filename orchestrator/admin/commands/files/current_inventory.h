@@ -9,8 +9,8 @@
  * Call loader_close also after a failure. */
 MUST_CHECK int current_inventory_open(struct loader_source source, struct loader *ret, const char **ret_path,
                                       struct err *err);
-/* Returns the lifetime of the inventory after this one, in a network of this level. */
-uint64_t current_inventory_span_ms(const struct document *inventory, unsigned level);
+/* Returns the lifetime of the inventory after this one. */
+uint64_t current_inventory_span_ms(const struct document *inventory);
 /* Signs the next inventory with the user's key, and publishes it. ERR_USAGE if it needs more signatures. */
 MUST_CHECK int current_inventory_publish(struct loader *l, struct device_changes changes, struct err *err);
 

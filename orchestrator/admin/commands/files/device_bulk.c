@@ -15,7 +15,6 @@
 #include "orchestrator/admin/publish/issued_archive.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -98,15 +97,10 @@ static void start_close(struct start *s)
 int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
                            const char *out, struct err *err)
 {
-    struct document *status = status_beside(old_path, old->network);
     struct parts *parts = NULL;
     struct buf text;
-    changes.level = status != NULL ? status->status.level : LEVEL_FIRST;
-    /* An inventory that was copied elsewhere may belong to a connected network, so its lifetime is not shortened. */
-    const uint64_t span_ms = current_inventory_span_ms(old, status != NULL ? changes.level : LEVEL_NEWEST);
-    document_unref(status);
 
-    TRY(next_inventory(old, &changes, now_ms(), span_ms, &text, &parts, err));
+    TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old), &text, &parts, err));
     parts_search_near(parts, old_path);
     int rc = document_files_save_parts(parts, out, err);
     if (rc == 0)
@@ -370,7 +364,7 @@ const struct command command_device_compact = {
     .description =
         "A workload that is not in the inventory cannot be revoked, and a valid certificate would still pass the "
         "stages that have no `device` factor. A workload therefore stays if --issued has no certificate for it. The id "
-        "of a removed workload can be used again. At level 2, a long inventory is also split into parts.\n\n"
+        "of a removed workload can be used again. A long inventory is also split into parts.\n\n"
         "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the "
         "revocations of the removed workloads. With --network, this happens automatically.",
     .example = "enfilade device compact --network net --issued net/devices",

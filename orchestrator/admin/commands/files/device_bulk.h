@@ -5,7 +5,7 @@
 #include "orchestrator/admin/publish/next_inventory.h"
 
 /* Writes the unsigned successor of the inventory `old` to the file `out`, and its parts into the same directory.
- * old_path is the file of `old`. The status in that directory determines the network's level. */
+ * old_path is the file of `old`. */
 MUST_CHECK int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
                                       const char *out, struct err *err);
 

@@ -19,7 +19,6 @@
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/publish/fault_tolerance.h"
 #include "orchestrator/cli/warnings.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -198,7 +197,7 @@ static int issue_root(struct init *in, struct err *err)
     d.root.tag_profile = in->spec.tag_profile;
     d.root.device_cas = &ca;
     d.root.device_ca_count = 1;
-    d.root.admits_enrolled_keys = in->options.is_for_development && in->spec.level >= LEVEL_ENROLLED_KEYS;
+    d.root.admits_enrolled_keys = in->options.is_for_development;
     for (int r = 0; r < ROLE_COUNT; r++)
         d.root.role[r] = (struct role_keys){.threshold = r == ROLE_ROOT ? CEREMONY_ROOT_THRESHOLD : 1,
                                             .keys = in->role[r],
@@ -325,7 +324,7 @@ static int issue_policy(struct init *in, struct document **ret, struct err *err)
 
 static int issue_documents(struct init *in, struct document **ret_policy, struct err *err)
 {
-    const struct renew_changes first = {.first = true, .level = (unsigned)in->spec.level};
+    const struct renew_changes first = {.first = true};
     TRY(issue_root(in, err));
     TRY(issue_roster(in, err));
     TRY(issue_inventory(in, err));
@@ -433,7 +432,7 @@ int network_init_create(const char *directory, const struct spec *s, const struc
 }
 
 struct arguments {
-    const char *from, *level;
+    const char *from;
     struct network_options how;
     struct cli_list set;
     struct tpm_proof_options tpm;
@@ -453,8 +452,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
         TRY(spec_load(a->from, &spec, err));
     else
         spec_default(&spec);
-    if (a->level != NULL)
-        TRY(cli_value(text_u64(a->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &spec.level, err), err));
 
     return create(operands.at[0], &spec, &how, &a->set, &a->tpm, err);
 }
@@ -466,9 +463,6 @@ static const struct command_option options[] = {
                 "the file, only workloads on this machine are admitted."),
     OPTION_LIST(struct arguments, set, "set", "NAME=VALUE", "The value for @NAME@ in the policy. Can be repeated.",
                 .keys = &cli_first_of_each_key),
-    OPTION_TEXT(struct arguments, level, "level", "N",
-                "Start below the newest level, so that nodes of an older release can take part. A policy that needs a "
-                "higher level raises it."),
     OPTION_FLAG(struct arguments, how.post_quantum, "post-quantum",
                 "Give each HSM node a key for post-quantum sealing. This needs OpenSSL 3.5 or later."),
     OPTION_TEXT(struct arguments, tpm.tcti, "tcti", "TCTI",

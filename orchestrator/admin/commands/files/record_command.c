@@ -201,8 +201,8 @@ const struct command command_document_record = {
     .operands_max = CLI_LIST_MAX,
     COMMAND_OPTIONS(struct job, options),
     .description =
-        "This is `enfilade secret rm`, `withdraw` and `restore` for an envelope without a name, and for a network that "
-        "is run with files. The network must be at level 4. Give the envelopes of one secret, including the newest. "
+        "This is `enfilade secret rm`, `withdraw` and `restore` for an envelope that is kept in a file, such as one "
+        "without a name. Give the envelopes of one secret, including the newest. "
         "For a team's secret, give --config, whose root lists the holders. No default configuration is used.",
     .notes = "Put FILE into a configuration server's documents directory, or run `enfilade network publish FILE`. If "
              "the command says that the policy role must sign too, its holders first run `enfilade document sign` on "

@@ -124,7 +124,7 @@ static const struct command_option options[] = {
                 "Keep running, and renew once per SPAN, such as 12h. SIGHUP renews at once and SIGTERM exits. Without "
                 "this option the command runs once, for use with a timer."),
     OPTION_FLAG(struct arguments, keeps_dates, "keep-dates",
-                "Only remove the date that an earlier release gave to versions of secrets by default, even if it has "
+                "Only remove the default date of 3,650 days that old versions of secrets have, even if it has "
                 "passed. Without this option, the command also extends the versions whose date you chose."),
     LOADER_OFFLINE_ROW(struct arguments, is_offline),
     OPTION_CONFIG(struct arguments, config),
@@ -132,12 +132,13 @@ static const struct command_option options[] = {
 
 const struct command command_renew = {
     COMMAND_OPTIONS(struct arguments, options),
-    .description = "A document is due after half of its lifetime, and the status after an eighth of it. With a "
-                   "connected configuration, a version of a secret is also due if an earlier release gave it 3,650 "
-                   "days by default, and it loses that date. The command names each secret that it extends, and never "
-                   "reopens one that has expired. The envelopes in the directory `envelopes` are renewed last. With a "
-                   "connected configuration the new versions are published to the nodes. Otherwise they are written to "
-                   "its documents directory, from which a configuration server hands them to nodes and workloads.",
+    .description =
+        "A document is due after half of its lifetime, and the status after an eighth of it. With a "
+        "connected configuration, a version of a secret is also due if it was stored with the default of 3,650 "
+        "days, and it loses that date. The command names each secret that it extends, and never "
+        "reopens one that has expired. The envelopes in the directory `envelopes` are renewed last. With a "
+        "connected configuration the new versions are published to the nodes. Otherwise they are written to "
+        "its documents directory, from which a configuration server hands them to nodes and workloads.",
     .notes = "A document is written only with all its signatures. If a key is not on this host, the command names the "
              "document and the command that the key's holder must run. The exit code is 4 if such a document expires "
              "soon.\n\n"

@@ -9,11 +9,9 @@
 #include "orchestrator/admin/publish/device_table.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/admin/publish/issued_archive.h"
-#include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -148,7 +146,6 @@ static int sign_status(const struct given *g, const struct loader *l, uint64_t s
 {
     const struct document *root = shelf_root(l->shelf);
     struct buf note;
-    TRY(level_check_nodes(l->config, l->shelf, &g->changes, err));
     TRY(renew_status(l, &g->changes, now_ms(), span_ms, &note, err));
 
     int rc = sign_and_write(g, l, &root->root, &note, err);
@@ -187,7 +184,6 @@ static int publish_status(struct given *g, const struct loader *l, uint64_t span
 
     if (g->changes.first)
         return err_set(err, ERR_USAGE, "running nodes refuse a status that starts over; --first needs --offline");
-    TRY(level_check_nodes(l->config, l->shelf, &g->changes, err));
 
     int rc = status_publish(l->remote, &request, &result, err);
     if (rc == 0 && result.status != NULL)
@@ -264,7 +260,6 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
 static int sign_in_network(struct given *g, struct ceremony *c, uint64_t span_ms, struct err *err)
 {
     TRY(add_revocations(g, c->shelf, err));
-    TRY(level_check_nodes(NULL, c->shelf, &g->changes, err));
     if (g->changes.withdraw_older)
         TRY(withdrawal_report_print(&c->documents, NULL, err));
     return ceremony_status(c, &g->changes, span_ms, err);
@@ -338,9 +333,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     c->lifted_withdrawal_count = copy_list(c->lifted_withdrawals, &g->lifted);
     c->lists_lifts = c->lift_halts || c->lift_revocations || c->lifted_withdrawal_count > 0;
 
-    if (g->level != NULL)
-        TRY(cli_value(text_u64(g->level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, err), err));
-    c->level = (unsigned)level;
+    if (g->level != NULL) /* scripts that follow the manual of 0.10 give it */
+        TRY(cli_value(text_u64(g->level, "--level", 1, STATUS_LEVEL, &level, err), err));
     if (g->envelope != NULL)
         TRY(add_withdrawal(g, err));
     if (g->expires != NULL)
@@ -389,19 +383,17 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct given, changes.lift_halts, "lift-halts", "Remove all halts."),
     OPTION_FLAG(struct given, changes.lift_revocations, "lift-revocations",
                 "Remove all revocations. In a connected network, also drop the entries for documents that the nodes do "
-                "not have, and with --level correct a level that does not exist. Only a thief of the status key "
-                "would sign either."),
+                "not have, which only a thief of the status key would sign."),
     OPTION_LIST(struct given, lifted, "lift-withdrawal", "NAME",
                 "Remove the withdrawal of a secret, of an envelope's id, or with '*' of all."),
     OPTION_FLAG(
         struct given, changes.compacts, "compact",
         "Drop the revocations of workloads that are no longer in the inventory (see `enfilade device compact`), "
-        "and from level 2 on move a long text into parts."),
+        "and move a long text into parts."),
     OPTION_TEXT(struct given, issued, "issued", "DIR",
                 "With --compact: a directory with EVERY envelope that was ever sealed or renewed. A withdrawal is "
                 "dropped if each version that it withdraws is there and has expired."),
-    OPTION_TEXT(struct given, level, "level", "N",
-                "Raise the network's level permanently. Every node must answer and support the level."),
+    OPTION_TEXT(struct given, level, "level", "N", "Has no effect. N is a number from 1 to 6."),
     OPTION_FLAG(struct given, changes.allows_outage, GUARD_OPTION,
                 "Name the newest roster and policies even if that closes secrets or breaks a quorum."),
     OPTION_FLAG(struct given, changes.first, "first",
@@ -427,7 +419,7 @@ const struct command command_document_status = {
              "A new version that would close a secret or break a quorum is held back: the status names the previous "
              "one, and a message explains why. Revocations, halts and withdrawals are still included, and the exit "
              "code is 0.\n\n" USER_KEY_HELP,
-    .example = "enfilade document status --level 4\n"
+    .example = "enfilade document status\n"
                "enfilade document status --network net --revoke-device web-2",
     .locks_memory = true,
     .run = run,

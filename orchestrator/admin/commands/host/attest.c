@@ -67,7 +67,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_TEXT(struct node_command, vendor, "vendor", "NAME",
                 "Also change the node's vendor, which must be yubihsm, luna or securosys."),
-    HOST_OUT_ROW,
     HOST_ROWS,
 };
 

@@ -378,7 +378,7 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
         buf_init(&c.damage.notices, BACKUP_LIST_MAX);
         if (path_exists(directory, BACKUP_KEYS))
             buf_str(&c.damage.faults, "the backup has no data: its directory " BACKUP_DATA " is missing\n");
-        else /* release 0.3 saved none */
+        else /* a backup of release 0.3 has none */
             buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
     } else if (has_keys) {
         rc = check_data_with_keys(o, directory, &c, err);

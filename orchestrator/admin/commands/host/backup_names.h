@@ -4,9 +4,8 @@
 
 #define BACKUP_CONNECTED "connected" /* an empty file in the backup of a connected host */
 #define BACKUP_DATA "data"           /* the directory with the network's data; backups of release 0.3 lack it */
-#define BACKUP_KEYS "public-keys"    /* which keys it holds (backup_keys.h); earlier releases did not record that */
-#define BACKUP_PLACES                                                                                                  \
-    "key-places"                 /* where each key is stored (backup_places.h); earlier releases did not record that */
-#define BACKUP_SUMS "SHA256SUMS" /* written last, so a directory without it is not a complete backup */
+#define BACKUP_KEYS "public-keys"    /* which keys it holds (backup_keys.h); old backups lack it */
+#define BACKUP_PLACES "key-places"   /* where each key is stored (backup_places.h); old backups lack it */
+#define BACKUP_SUMS "SHA256SUMS"     /* written last, so a directory without it is not a complete backup */
 
 #endif

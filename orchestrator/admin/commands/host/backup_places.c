@@ -44,7 +44,7 @@ bool backup_places_has_new(struct bytes places, const char *place, struct bytes 
     return false;
 }
 
-/* A backup of an earlier release has only the labels. */
+/* A backup of release 0.9 or earlier has only the labels. */
 bool backup_places_has_token_key(struct bytes places, const struct document *envelope)
 {
     uint8_t hash[HASH_LEN];

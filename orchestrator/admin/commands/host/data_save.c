@@ -21,7 +21,6 @@
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/loader/backup_list.h"
-#include "proto/level.h"
 #include "proto/status_get.h"
 #include <fcntl.h>
 #include <inttypes.h>
@@ -60,7 +59,6 @@ struct saving {
     struct err doubt;                  /* why the store may lack the network's current values; code 0 if it has them */
     uint64_t status_ms, status_end_ms; /* when the newest status was issued, and when it expires */
     uint64_t progress_ms;              /* when the next line is due */
-    unsigned level;
 };
 
 static void mark_current(struct saving *s, const struct backup_entry *entry)
@@ -244,7 +242,6 @@ static void notice_status(struct saving *s, struct bytes note)
     if (d != NULL && d->issued_ms > s->status_ms) {
         s->status_ms = d->issued_ms;
         s->status_end_ms = d->expires_ms;
-        s->level = d->status.level;
     }
     document_unref(d);
 }
@@ -374,7 +371,7 @@ static int check_store(struct saving *s, bool has_caught_up, const struct err *u
     TRY(check_disk(h, err));
     if (s->is_damaged)
         return err_set(err, ERR_INTEGRITY, "the store of %s has a damaged document. " REFETCH_ADVICE, h->name);
-    if (s->status_ms == 0 || (s->is_catching_up && !has_caught_up && s->level >= LEVEL_ONLINE))
+    if (s->status_ms == 0 || (s->is_catching_up && !has_caught_up))
         return err_set(err, ERR_UNAVAILABLE, "%s has not yet caught up with the other nodes", h->name);
 
     if (!h->is_connected || (unasked->code != 0 && !h->command->is_data_only))
@@ -435,7 +432,7 @@ static void write_mark(const char *path, uint64_t time_ms)
     (void)close(fd);
 }
 
-/* Returns 0 if there is none. Earlier releases wrote the time into the file. */
+/* Returns 0 if there is none. The marks in old backups have the time as their text. */
 static uint64_t read_mark(const char *path)
 {
     struct stat st;

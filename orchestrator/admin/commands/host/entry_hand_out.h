@@ -4,8 +4,7 @@
 
 #include "orchestrator/admin/host/host.h"
 
-/* If the roster lists h->me, this prints `result` and `next`. Otherwise it posts the entry to the nodes, or writes it
- * to a file for `node admit`. */
+/* If the roster lists h->me, this prints `result` and `next`. Otherwise it posts the entry to the nodes. */
 MUST_CHECK int entry_hand_out(struct host *h, struct node_command_result result, const char *next, struct err *err);
 
 #endif

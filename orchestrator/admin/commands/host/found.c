@@ -12,7 +12,6 @@
 #include "orchestrator/admin/join/host_names.h"
 #include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/admin/publish/lifetimes.h"
-#include "proto/level.h"
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -70,7 +69,8 @@ static int issue_all(struct founding *f, struct err *err)
     struct document root = {.type = DOCUMENT_ROOT, .root = {.tag_profile = f->tag_profile, .is_founding = true}};
     struct document roster = {.type = DOCUMENT_ROSTER, .roster = {.nodes = &h->me.node, .count = 1}};
     struct document inventory = {.type = DOCUMENT_INVENTORY};
-    struct document status = {.type = DOCUMENT_STATUS, .status = {.level = LEVEL_NEWEST, .documents = f->named}};
+    struct document status = {.type = DOCUMENT_STATUS,
+                              .status = {.written_level = STATUS_LEVEL, .documents = f->named}};
     for (int role = 0; role < ROLE_COUNT; role++)
         root.root.role[role] =
             (struct role_keys){.threshold = 1, .keys = f->keys, .count = role == ROLE_STATUS ? 2 : 1};

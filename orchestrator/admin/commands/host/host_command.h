@@ -17,10 +17,11 @@
 #define HOST_DOCUMENTS_ROW                                                                                             \
     OPTION_TEXT(struct node_command, documents, "documents", "DIR",                                                    \
                 "A copy of the network's documents. Those that verify are imported.")
+#define HOST_WAIT_ROW                                                                                                  \
+    OPTION_TEXT(struct node_command, wait, "wait", "SPAN",                                                             \
+                "Wait up to SPAN, such as 1h, for a roster that admits the node.")
 #define HOST_ADMISSION_ROWS                                                                                            \
-    HOST_DOCUMENTS_ROW,                                                                                                \
-        OPTION_TEXT(struct node_command, wait, "wait", "SPAN",                                                         \
-                    "Wait up to SPAN, such as 1h, for a roster that admits the node."),                                \
+    HOST_DOCUMENTS_ROW, HOST_WAIT_ROW,                                                                                 \
         OPTION_FLAG(struct node_command, allow_outage, GUARD_OPTION,                                                   \
                     "Import a new root or roster even if it closes secrets or breaks a quorum.")
 #define HOST_GIVE_UP_ROW                                                                                               \
@@ -29,8 +30,6 @@
     OPTION_TEXT(                                                                                                       \
         struct node_command, identity, "identity", "FILE|-",                                                           \
         "The private key of age that decrypts a backup of keys. The backup's keys are unpacked only in memory.")
-#define HOST_OUT_ROW                                                                                                   \
-    OPTION_TEXT(struct node_command, out, "out", "FILE", "Where to write the entry. The default is NAME.entry.")
 #define HOST_ADDRESS_ROWS                                                                                              \
     OPTION_TEXT(struct node_command, address, "address", "ADDRESS",                                                    \
                 "The HOST or HOST:PORT at which others reach the node. The default port is 7600."),                    \

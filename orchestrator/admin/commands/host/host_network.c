@@ -21,6 +21,16 @@ bool host_network_is_used(const struct host *h)
     return h->is_connected && h->command->documents == NULL;
 }
 
+int host_network_require(const struct host *h, struct err *err)
+{
+    if (h->is_connected)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "%s has not joined with an invitation, so it cannot ask for a new entry in the roster. Connect this "
+                   "host, and run the command again (manual: guides/air-gapped.md, Switch to connected commands)",
+                   h->name);
+}
+
 /* ---- fetching */
 
 static int open_link(struct host *h, struct err *err)

@@ -1,4 +1,4 @@
-/* host_network: what a connected host fetches from the other nodes and posts to them, in place of copied files.
+/* host_network: what a connected host fetches from the other nodes and posts to them.
  *
  * It needs no login, so it gets only the roots and the roster. The node fetches everything else once it runs. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_HOST_NETWORK_H
@@ -10,6 +10,8 @@
 
 /* Is the host connected, and does the command have no --documents? */
 bool host_network_is_used(const struct host *h);
+/* Returns ERR_USAGE unless the host is connected, which it must be in order to post an entry. */
+MUST_CHECK int host_network_require(const struct host *h, struct err *err);
 
 /* Adds the network's roots and roster to HOST_FETCHED, and loads them. It asks the nodes of the command's invitation,
  * or else those in the documents that the host has. A majority must answer. A host without a pinned root gets one.

@@ -15,15 +15,10 @@
 
 static int check_options(const struct node_command *o, struct err *err)
 {
-    const bool names_root = o->root_hash != NULL || o->invitation != NULL;
-    if (o->address == NULL || o->region == NULL || o->operator_ == NULL || !names_root)
-        return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash or an INVITATION");
-    if (o->invitation != NULL && (o->root_hash != NULL || o->out != NULL))
-        return err_set(err, ERR_USAGE, "--root-hash and --out cannot be combined with an INVITATION");
+    if (o->address == NULL || o->region == NULL || o->operator_ == NULL || o->invitation == NULL)
+        return err_set(err, ERR_USAGE, "join needs an INVITATION, --address, --region and --operator");
     if (o->role != NULL && !str_equal(o->role, "hsm") && !str_equal(o->role, "config"))
         return err_set(err, ERR_USAGE, "--role must be hsm or config");
-    if (o->status_key && o->invitation == NULL)
-        return err_set(err, ERR_USAGE, "--status-key needs an INVITATION");
     return cli_value(text_name(o->word, "the node's name", err), err);
 }
 
@@ -32,17 +27,12 @@ static int apply_options(struct host *h, struct err *err)
     const struct node_command *o = h->command;
     TRY(check_options(o, err));
 
-    uint8_t root_hash[HASH_LEN] = {0};
     bool is_hsm = o->role == NULL || str_equal(o->role, "hsm");
-    if (o->root_hash != NULL)
-        TRY(cli_value(text_hex(o->root_hash, "--root-hash", root_hash, HASH_LEN, err), err));
-
     if (host_has(h, "node.yaml")) {
         TRY(host_config_read(h, "node.yaml", err));
-        const bool has_other_root = o->root_hash != NULL && !hash_equal(h->root_hash, root_hash);
-        if (!str_equal(h->name, o->word) || h->is_hsm != is_hsm || has_other_root)
+        if (!str_equal(h->name, o->word) || h->is_hsm != is_hsm)
             return err_set(err, ERR_USAGE,
-                           "%s has node %s/%s already, with another name, role or root: a host has one "
+                           "%s has node %s/%s already, with another name or role: a host has one "
                            "node. " HOST_CONFIG_START_OVER,
                            h->etc.text, h->network, h->name);
         return 0;
@@ -52,7 +42,6 @@ static int apply_options(struct host *h, struct err *err)
         return err_set(err, ERR_USAGE, "a restore was started in %s: run it again. " HOST_CONFIG_START_OVER,
                        h->etc.text);
     WORDS_COPY(h->name, o->word);
-    memcpy(h->root_hash, root_hash, HASH_LEN);
     h->is_hsm = is_hsm;
     return 0;
 }
@@ -137,9 +126,7 @@ static int join_run(struct host *h, struct err *err)
     TRY(host_new_entry(h, err));
     TRY(host_config_check_listen(h->command, err));
 
-    if (h->command->invitation != NULL)
-        TRY(fetch_documents(h, err));
-    TRY(host_read_documents(h, err));
+    TRY(fetch_documents(h, err));
     (void)host_names_check(&h->me.node, roster_entry_current(h->loaded.shelf, h->name), HOST_NAMES_JOIN_AGAIN);
 
     bool has_keys;
@@ -148,10 +135,7 @@ static int join_run(struct host *h, struct err *err)
         TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
 
     TRY(remember_roster(h, err));
-    if (h->command->invitation != NULL)
-        TRY(host_network_take(h, err));
-    else
-        TRY(host_import_documents(h, err));
+    TRY(host_network_take(h, err));
 
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
         TRY(create_token(h, err));
@@ -168,7 +152,7 @@ static int join_run(struct host *h, struct err *err)
         TRY(host_tpm_check_begin(h, err));
     TRY(host_save_entry(h, err));
     TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
-    return start_or_write_entry(h, err);
+    return start_when_admitted(h, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -196,25 +180,21 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct node_command, existing, "existing",
                 "Use an existing token, as in `enfilade-tokend init --existing`. If it lacks Ed25519, a SoftHSM token "
                 "for the log's keys is created and added to tokend.yaml."),
-    OPTION_TEXT(struct node_command, root_hash, "root-hash", "HEX",
-                "The hash of the first root document, from a source that you trust."),
-    HOST_ADMISSION_ROWS,
-    HOST_OUT_ROW,
+    HOST_WAIT_ROW,
     HOST_ROWS,
 };
 
 const struct command command_node_join = {
-    .operands = "[NAME] [INVITATION]",
+    .operands = "[NAME] INVITATION",
     .operands_max = 2,
     HOST_COMMAND(options),
     .description =
         "The command generates the node's keys, its configuration and its entry for the roster. It needs --address, "
         "--region and --operator. It uses an existing tokend.yaml. Without one, the keys are stored in SoftHSM. "
         "The default NAME is the host name up to its first dot.\n\n"
-        "With an INVITATION, the command posts the entry and prints a line for `enfilade add`. The node starts when "
+        "It posts the entry and prints a line for `enfilade add`. The node starts when "
         "that change is in force. A service waits for this; with --dir or --wait, the command itself waits. With "
-        "--wait 0 it never does.\n\n"
-        "Without one, give --root-hash and --documents, and pass the entry file to `enfilade node admit`.",
+        "--wait 0 it never does.",
     .example = "enfilade node join \"$invitation\" --address 10.0.0.11 --region east --operator alice",
     .run = run,
 };

@@ -54,7 +54,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    HOST_OUT_ROW,
     HOST_ROWS,
 };
 

@@ -470,7 +470,7 @@ static int restore_node(struct host *h, struct err *err)
 
     if (host_network_is_used(h))
         TRY(host_config_write_operator(h, err));
-    return start_or_write_entry(h, err);
+    return start_when_admitted(h, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -492,7 +492,6 @@ static const struct command_option options[] = {
     OPTION_FLAG(struct node_command, lose_log, "lose-log",
                 "For a node without mirrors: accept that its log starts over."),
     HOST_ADMISSION_ROWS,
-    HOST_OUT_ROW,
     HOST_ROWS,
 };
 

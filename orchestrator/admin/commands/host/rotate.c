@@ -31,10 +31,11 @@ static int check_key(const struct host *h, const char *key, struct err *err)
             continue;
         if (keys[i].tie == NULL)
             return 0;
-        return err_set(err, ERR_USAGE,
-                       "%s needs a new name for this, since %s. Nothing was changed. Run `enfilade node join` "
-                       "and `admit` for a new node, `enfilade reseal`, then `enfilade node remove %s`",
-                       h->name, keys[i].tie, h->name);
+        return err_set(
+            err, ERR_USAGE,
+            "%s needs a new name for this, since %s. Nothing was changed. Run `enfilade node join` "
+            "for a new node, and have the administrators run `enfilade add --replace %s=NEW --nodes NEW=OPERATOR`",
+            h->name, keys[i].tie, h->name);
     }
     return err_set(err, ERR_USAGE, "there is no key '%s': choose pin, mirror, identity or keys", key);
 }
@@ -69,6 +70,7 @@ static int rotate_run(struct host *h, struct err *err)
                                    "run " HOST_BACK_UP_KEYS ", and destroy older backups: they have the old PIN");
     }
 
+    TRY(host_network_require(h, err));
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
@@ -76,13 +78,12 @@ static int rotate_run(struct host *h, struct err *err)
     if (host_has(h, HOST_PENDING)) {
         TRY(check_pending(h, key, err));
     } else {
-        if (host_network_is_used(h))
-            TRY(host_network_check_majority_without(h, err));
+        TRY(host_network_check_majority_without(h, err));
         TRY(host_units_stop(h, err));
         TRY(host_keys_replace(h, key, err));
         TRY(host_save_entry(h, err));
     }
-    return start_or_write_entry(h, err);
+    return start_when_admitted(h, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -91,8 +92,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    HOST_ADMISSION_ROWS,
-    HOST_OUT_ROW,
+    HOST_WAIT_ROW,
     HOST_ROWS,
 };
 

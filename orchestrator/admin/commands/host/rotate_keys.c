@@ -15,7 +15,6 @@
 #include "orchestrator/admin/commands/host/key_dependents.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,8 +46,7 @@ static void drop_outdated_attestation(struct host *h)
 int rotate_keys_begin(struct host *h, struct err *err)
 {
     TRY(read_listed_entry(h, err));
-    if (shelf_last_status(h->loaded.shelf) != NULL)
-        TRY(level_require(shelf_level(h->loaded.shelf), LEVEL_ROTATION, err, ERR_USAGE, "rotating a node's keys"));
+    TRY(host_network_require(h, err));
 
     struct roster_node *n = &h->me.node;
     struct host_key_sets token;
@@ -60,7 +58,8 @@ int rotate_keys_begin(struct host *h, struct err *err)
         return err_set(err, ERR_USAGE,
                        "the token still holds the keys of the last rotation: run `enfilade node destroy-keys` first");
     if (!roster_keys_equal(token.oldest, roster_keys_current(n)))
-        return err_set(err, ERR_USAGE, "the roster has other keys for %s than its token: import the newest documents",
+        return err_set(err, ERR_USAGE,
+                       "the roster has other keys for %s than its token: run `enfilade node start`, and try again",
                        h->name);
 
     roster_keys_set(n, token.oldest, &token.newest);
@@ -190,9 +189,7 @@ static int run_retire(void *arguments, struct operands operands, struct err *err
 }
 
 static const struct command_option retire_options[] = {
-    OPTION_FLAG(struct node_command, undo, "undo", "Write the entry that has both sets of keys again."),
-    HOST_DOCUMENTS_ROW,
-    HOST_OUT_ROW,
+    OPTION_FLAG(struct node_command, undo, "undo", "Post the entry that has both sets of keys again."),
     HOST_ROWS,
 };
 
@@ -215,7 +212,6 @@ static const struct command_option destroy_options[] = {
     OPTION_FLAG(struct node_command, yes, "yes", "Destroy the keys."),
     OPTION_FLAG(struct node_command, lose_secrets, "lose-secrets",
                 "Do so even if a listed envelope would never open again."),
-    HOST_DOCUMENTS_ROW,
     HOST_ROWS,
 };
 

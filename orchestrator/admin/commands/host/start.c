@@ -25,10 +25,13 @@ static int check_listed(const struct host *h, struct err *err)
     if (listed != NULL && !roster_entry_differs(listed, &me, fields))
         return 0;
 
+    const char *cure = h->is_connected
+                           ? "run `enfilade node start` without --documents, which posts it"
+                           : "have the roster role sign a roster with it, and run `enfilade node start "
+                             "--documents DIR` (manual: guides/air-gapped.md, Restore a node that is not connected)";
     return err_set(err, ERR_UNAVAILABLE,
-                   "the roster lacks the new%s of %s: have %s/" HOST_PENDING
-                   " admitted (`enfilade node admit`), and import the result with --documents%s%s",
-                   fields, h->name, h->etc.text, skipped->code != 0 ? ". Skipped: " : "", skipped->text);
+                   "the roster lacks the new%s of %s. Its entry is in %s/" HOST_PENDING ": %s%s%s", fields, h->name,
+                   h->etc.text, cure, skipped->code != 0 ? ". Skipped: " : "", skipped->text);
 }
 
 /* A directory that is being copied may be unreadable for a moment, so only the last attempt's error counts. */
@@ -225,28 +228,11 @@ static int start_wait(struct host *h, struct err *err)
 
 /* ---- any host */
 
-int start_or_write_entry(struct host *h, struct err *err)
+int start_when_admitted(struct host *h, struct err *err)
 {
-    const struct node_command *o = h->command;
     if (host_network_is_used(h))
         return start_or_post_entry(h, err);
-    if (check_listed(h, NULL) == 0)
-        return start(h, err);
-
-    char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
-    (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);
-    const char *file = o->out != NULL ? o->out : usual;
-    TRY(host_export_entry(h, file, fingerprint, err));
-
-    TRY(node_command_finish(
-        o, (struct node_command_result){.node = h->name, .state = "pending", .file = file, .fingerprint = fingerprint},
-        err, "where the roster is signed, run `enfilade node admit %s`; then %s", shell_word(file).text,
-        o->wait_ms > 0 ? "copy the documents here: this command waits for them"
-                       : "run `enfilade node start --documents DIR` here"));
-
-    if (o->wait_ms > 0)
-        return start(h, err);
-    return 0;
+    return start(h, err);
 }
 
 /* Nobody may ever sign the pending entry, so the node serves under its present one meanwhile, as it does after a boot.

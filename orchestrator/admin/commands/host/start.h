@@ -4,8 +4,8 @@
 
 #include "orchestrator/admin/host/host.h"
 
-/* Starts the node if the roster lists h->me, and otherwise writes its entry for the roster's signers. A connected host
- * posts the entry, and starts the node once it is admitted. */
-MUST_CHECK int start_or_write_entry(struct host *h, struct err *err);
+/* Starts the node if the roster lists h->me. Otherwise a connected host posts the entry, and starts the node once it is
+ * admitted. With --documents or without a connection, that is ERR_UNAVAILABLE. */
+MUST_CHECK int start_when_admitted(struct host *h, struct err *err);
 
 #endif
