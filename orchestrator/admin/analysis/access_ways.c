@@ -325,14 +325,6 @@ static bool by_erasing_token_key(const struct access_question *q)
     return count_shares(q, last).own == last->count;
 }
 
-/* Below level 4, nodes may run release 0.3, which deletes what the status withdraws. */
-static bool by_withdrawal(const struct access_question *q)
-{
-    const struct document *status = q->access->network->status;
-    return status != NULL && status->status.level >= LEVEL_ONLINE && status->status.level < LEVEL_OWNER_RECORDS &&
-           has_or_appoints(q, ROLE_STATUS);
-}
-
 /* ---- halting */
 
 static bool by_halt(const struct access_question *q)
@@ -396,8 +388,6 @@ static const struct access_way ways[] = {
      by_erasing_token_key},
     {"erase", ACCESS_DESTROYS, NULL, "by erasing the keys of their nodes",
      "Add nodes of other operators or recovery keys, and store the secrets again", by_erasing},
-    {"withdraw", ACCESS_DESTROYS, NULL, "by withdrawing it with a status key", "Raise the network's level to 4",
-     by_withdrawal},
     {"destroy", ACCESS_DESTROYS, NULL, "by signing `secret destroy` as its owner and as the policy role", OWNER_FIX,
      by_owner},
     {"status", ACCESS_HALTS, NULL, "by using a status key, until the administrators lift that", NULL, by_halt},

@@ -300,10 +300,6 @@ static void compare_repair(const struct pass *p, const struct policy_repair *a, 
 {
     if (b->is_allowed && !a->is_allowed)
         allows(p, "repair", "repair, in which the operators of a stage's members give a share to another node", "");
-    if (b->is_allowed && !a->is_allowed && p->is_forward)
-        diagnostics_note(p->r, TOPIC_CHANGED, "upgrade", "",
-                         "upgrade all workloads of releases 0.1 and 0.2 first, if you have any: they cannot read a "
-                         "policy that allows repair");
 
     if (!a->is_allowed || !b->is_allowed)
         return;

@@ -137,7 +137,7 @@ void lint_chips(const struct policy_context *s, struct diagnostics *r)
 
     if (c.impossible > 0)
         diagnostics_warn(r, TOPIC_FACTORS, "impossible-chip", "",
-                         "workloads whose `chip` is not valid in any evidence format: %zu (%s). It is ignored below "
-                         "level 3, and from level 3 on nodes refuse their evidence: enrol them again with --chip",
+                         "workloads whose `chip` is not valid in any evidence format: %zu (%s). Nodes refuse their "
+                         "evidence: enrol them again with --chip",
                          c.impossible, c.names.text);
 }

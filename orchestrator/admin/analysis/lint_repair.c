@@ -23,14 +23,6 @@ static void explain(const struct policy_repair *repair, struct diagnostics *r)
                          repair->wait_ms / 1000);
 }
 
-/* Such workloads can use no policy that allows repair. A first root that names owners was written by a later release.
- */
-static bool may_have_old_workloads(const struct policy_context *s)
-{
-    const bool is_new_network = s->root != NULL && s->root->version == 1 && s->root->root.owner_count > 0;
-    return !is_new_network && !s->all_policies_allow_repair;
-}
-
 static void check_operators(const struct policy_repair *repair, const struct roster *roster, struct diagnostics *r)
 {
     if (roster == NULL)
@@ -71,9 +63,6 @@ void lint_repair(const struct policy_context *s, struct diagnostics *r)
     r->template = NULL;
     r->stage = NULL;
     explain(&p->repair, r);
-    if (may_have_old_workloads(s))
-        diagnostics_note(r, TOPIC_LOST, "repair-upgrade", "",
-                         "upgrade all workloads of this policy first: releases 0.1 and 0.2 cannot read it");
     check_operators(&p->repair, s->roster, r);
 
     for (size_t t = 0; t < p->template_count; t++) {

@@ -284,8 +284,6 @@ static void keep(void *arg, struct document *d)
                                                            [DOCUMENT_STATUS] = &s->status};
     if (places[d->type] != NULL)
         (void)document_keep_newest(places[d->type], d);
-    if (d->type == DOCUMENT_POLICY && !d->policy.repair.is_allowed)
-        s->all_policies_allow_repair = false;
 }
 
 static int add_config(struct policy_context *s, struct err *err)
@@ -296,7 +294,6 @@ static int add_config(struct policy_context *s, struct err *err)
     int rc = is_wanted(s, shelf.config->network) ? 0 : of_other_network(s, path, shelf.config->network, err);
     if (rc == 0)
         rc = envelope_index_add(&s->envelopes, &shelf, ENVELOPE_INDEX_SHELF, err);
-    s->all_policies_allow_repair = rc == 0;
     if (rc == 0)
         shelf_each(shelf.shelf, keep, s);
     if (rc == 0 && s->wants_history)

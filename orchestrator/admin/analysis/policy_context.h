@@ -34,7 +34,6 @@ struct policy_context { /* zero it, and then set the options */
     const struct roster *roster; /* this and the next three are NULL if unknown */
     struct document *root, *inventory, *status;
     struct access_history history;
-    bool all_policies_allow_repair; /* false if the network's policies are unknown */
 
     struct envelope_group *groups; /* the newest generation of each of this policy's envelopes, with its repairs */
     size_t group_count, envelope_count;

@@ -3,9 +3,10 @@
  * A policy names its owners by their first keys, and one key can identify several prefixes. A prefix's own policy is
  * the one that claims it (policy_prefix.h), with the signature of one of its owners.
  *
- * Policies of release 0.7 and hand-written ones claim nothing. A key's first policy was made for the key's oldest
- * prefix, so that prefix takes one of them unless a policy claims it: the one that is named after the key, or else the
- * only one, or else the only one for enrolled workloads. The others are *further* policies, and belong to no prefix.
+ * Policies that release 0.7 has written and hand-written ones claim nothing. A key's first policy was made for the
+ * key's oldest prefix, so that prefix takes one of them unless a policy claims it: the one that is named after the key,
+ * or else the only one, or else the only one for enrolled workloads. The others are *further* policies, and belong to
+ * no prefix.
  *
  * `add --fit` gives a prefix a new policy of its own. The earlier ones are its *old* policies, which their lines say.
  *

@@ -67,8 +67,7 @@ void recovery_findings_diff(const struct policy *was, const struct policy *now, 
 
     if (a->count == 0 && b->count > 0)
         diagnostics_note(r, TOPIC_CHANGED, "recovery", "",
-                         "existing secrets can be recovered only after their owners put or reseal them, and nodes "
-                         "and workloads need release 0.3 to read this policy");
+                         "existing secrets can be recovered only after their owners put or reseal them");
 }
 
 void recovery_findings_envelopes(const struct policy_context *s, struct diagnostics *r)

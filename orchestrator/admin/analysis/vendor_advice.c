@@ -106,7 +106,7 @@ void vendor_advice_check(const struct reference *want, const char *cpu, boot_pcr
     if (lacks_intel_checks(want))
         warn(arg, "intel-checks", want->format,
              "it admits TDX quotes with an unsupported running module or unknown attributes, which Intel's verifier "
-             "refuses: add `" TCB_CHECKS "`, which needs level 5");
+             "refuses: add `" TCB_CHECKS "`");
 }
 
 static bool has_caveat(const struct claims *c, const char *name)

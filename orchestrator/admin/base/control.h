@@ -10,7 +10,7 @@
  * ERR_DEADLINE. */
 MUST_CHECK int control_ask(const char *socket_path, const struct message *question, enum message_type expected,
                            struct message **ret_answer, struct err *err);
-/* The same for a question without fields. NULL: it failed, as at an older node that does not know it. */
+/* The same for a question without fields. NULL: it failed. */
 struct message *control_get(const char *socket_path, enum message_type type, enum message_type expected,
                             struct err *err);
 

@@ -1,7 +1,6 @@
 /* spec: the file that describes a network to be made. */
 #include "orchestrator/admin/base/spec.h"
 #include "common/walk/derive.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -11,7 +10,7 @@ struct raw_node {
     char *name, *role, *address, *listen, *gossip, *mirror, *region, *operator, * token, *vendor;
 };
 struct raw {
-    char *enfilade, *network, *policy, *tag_profile, *level;
+    char *enfilade, *network, *policy, *tag_profile;
     char **owners, **devices;
     unsigned owners_count, devices_count;
     struct raw_node *nodes;
@@ -37,7 +36,6 @@ static const cyaml_schema_field_t fields[] = {
     TEXT(enfilade, raw, 0),
     TEXT(network, raw, 0),
     TEXT(tag_profile, raw, CYAML_FLAG_OPTIONAL),
-    TEXT(level, raw, CYAML_FLAG_OPTIONAL),
     TEXT(policy, raw, CYAML_FLAG_OPTIONAL),
     CYAML_FIELD_SEQUENCE("owners", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, owners, &name_item, 1,
                          SPEC_NAMES_MAX),
@@ -125,9 +123,6 @@ static int convert(const char *path, const struct raw *raw, struct spec *s, stru
     TRY(resolve(path, raw->policy, "policy", s->policy, err));
     TRY(text_u64(raw->tag_profile != NULL ? raw->tag_profile : "1", "tag_profile", DERIVE_PROFILE_MIN,
                  DERIVE_TAG_PROFILE_MAX, &s->tag_profile, err));
-    s->level = LEVEL_NEWEST;
-    if (raw->level != NULL)
-        TRY(text_u64(raw->level, "level", LEVEL_FIRST, LEVEL_NEWEST, &s->level, err));
     if (raw->owners_count > 0)
         TRY(convert_names(raw->owners, raw->owners_count, "owners", s->owners, &s->owner_count, err));
     TRY(convert_names(raw->devices, raw->devices_count, "devices", s->devices, &s->device_count, err));
@@ -178,7 +173,6 @@ void spec_default(struct spec *ret)
     words_copy(ret->devices[0], sizeof(ret->devices[0]), "device-1");
     ret->owner_count = ret->device_count = 1;
     ret->tag_profile = 1;
-    ret->level = LEVEL_NEWEST;
     for (unsigned i = 0; i < 5; i++) {
         struct spec_node *n = &ret->nodes[ret->node_count++];
         n->hsm = n->mirror = i > 0;

@@ -7,7 +7,6 @@
  *   owners: [dba]                 # default: [owner]
  *   devices: [web-1]              # optional; the first one's key is the client's
  *   tag_profile: 1                # optional
- *   level: 2                      # optional; default: the newest
  *   nodes:
  *     - {name: n1, role: hsm, address: "127.0.0.11:7600", region: r1, operator: op1}
  *     # optional: listen: (default: address), gossip: (default: the host of address, port 7700),
@@ -39,7 +38,7 @@ struct spec {
     char policy[PATH_MAX]; /* "": the built-in one */
     struct spec_node nodes[SPEC_NODES_MAX];
     size_t node_count;
-    uint64_t tag_profile, level;
+    uint64_t tag_profile;
     name_text owners[SPEC_NAMES_MAX], devices[SPEC_NAMES_MAX];
     size_t owner_count, device_count;
 };

@@ -34,7 +34,7 @@ static bool (*may_ask)(void);
 
 enum text_use {
     USE_DOCUMENT,
-    USE_LOGIN,  /* nodes accept the SSHSIG form at every level */
+    USE_LOGIN,  /* nodes accept the SSHSIG form under every root */
     USE_ANSWER, /* the person has just asked for this signature, so its failure prevents no later one */
     USE_PLAIN,  /* its verifiers accept only the plain form */
 };
@@ -174,7 +174,8 @@ static int refuse_fido2(const struct text_type *type, struct err *err)
     if (type->use == USE_PLAIN)
         return err_set(err, ERR_CONFIG, "a FIDO2 key cannot sign %s; use a key in a file or a token", type->words);
     return err_set(err, ERR_VERSION,
-                   "this network accepts a FIDO2 key only for logins, because it is below level 9. Run `enfilade "
+                   "this network accepts a FIDO2 key only for logins, because its root does not admit hardware keys "
+                   "yet. Run `enfilade "
                    "connect` again, and have the administrators give its whole line to `enfilade add "
                    "--auditors NAME`, or to `enfilade add --replace NAME=NAME` if you have a role");
 }

@@ -4,7 +4,6 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/key/user_key.h"
-#include "proto/level.h"
 #include <string.h>
 
 static bool has_kind(const struct document *d, enum secret_kind kind)
@@ -98,7 +97,6 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
     char copy_name[SECRET_NAME_MAX + 1];
     const struct document *previous = held->latest;
     const bool is_key = secret_kind_read_value(value, copy_name);
-    const bool has_marks = shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS;
 
     if (has_kind(previous, SECRET_KIND_DECRYPTING))
         return err_set(err, ERR_USAGE,
@@ -111,8 +109,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
         TRY(check_id_is_new(r, name, secret_kind_id_in(copy_name), err));
         TRY(check_copy_exists(r, copy_name, err));
         *ret = (struct bridge_keys_put){.is_key = true};
-        if (has_marks)
-            memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
+        memcpy(ret->mark, secret_kind_id_in(copy_name), SECRET_KIND_ID_LEN);
         return 0;
     }
 
@@ -125,7 +122,7 @@ int bridge_keys_check_put(struct remote *r, const char *name, const struct remot
                        name, name);
 
     *ret = (struct bridge_keys_put){.is_key = is_key && str_equal(copy_name, name)};
-    if (has_marks && !ret->is_key && secret_kind_has_key_len(name, value.len))
+    if (!ret->is_key && secret_kind_has_key_len(name, value.len))
         memcpy(ret->mark, SECRET_KIND_NO_KEY, sizeof(SECRET_KIND_NO_KEY));
     return 0;
 }
@@ -153,7 +150,7 @@ static int check_not_current(const char *copy_name, const char *name, const stru
     if (has_kind(d, SECRET_KIND_MAYBE_ENCRYPTING))
         return err_set(
             err, ERR_USAGE,
-            "'%s' may be the current key of '%s', so it is not destroyed. A key that was made below level 4 "
+            "'%s' may be the current key of '%s', so it is not destroyed. That key "
             "does not show its id. Rotate it with `enfilade-bridge key %s`, and move all data to the new key",
             copy_name, name, name);
     if (has_kind(d, SECRET_KIND_ENCRYPTING) && str_equal(d->envelope.bridge_key, secret_kind_id_in(copy_name)))

@@ -40,6 +40,8 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 static void on_close(void *arg, const struct err *why)
 {
     struct asked *a = arg;
+    if (why != NULL && why->code == ERR_VERSION)
+        a->result->too_old = *why;
     a->result->clocks_differ = why != NULL && why->code == ERR_CLOCK;
     a->result->has_no_address = dial_has_no_address(a->dial);
     a->result->is_silent = why != NULL && (why->code == ERR_UNAVAILABLE || why->code == ERR_DEADLINE);
@@ -80,6 +82,7 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
     for (size_t i = 0; i < count; i++) {
         all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
         nodes[i].level = 0;
+        nodes[i].too_old.code = 0;
         nodes[i].clocks_differ = nodes[i].has_no_address = false;
         nodes[i].is_silent = true;
         if (nodes[i].node != NULL)

@@ -1,4 +1,4 @@
-/* node_probe: finds out which nodes answer on the port for workloads, and at which level. */
+/* node_probe: finds out which nodes answer on the port for workloads. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_NODE_PROBE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_NODE_PROBE_H
 
@@ -8,6 +8,7 @@ struct node_probe {
     const struct roster_node *node; /* NULL: not asked */
     const char *address;            /* NULL: its addresses for workloads */
     unsigned level;                 /* the result; 0: no answer with the roster's identity */
+    struct err too_old;             /* ERR_VERSION if it runs a release that this one refuses; otherwise code 0 */
     bool clocks_differ;             /* its certificate is not valid at this host's time */
     bool has_no_address;            /* this host could not look up its name */
     bool is_silent;                 /* nothing has answered, not even by refusing the connection */

@@ -16,7 +16,6 @@
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/depot.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +31,10 @@
 #define TURNED_AWAY_PAUSE_MS 400u
 #define NODE_TEXT_MAX 300u /* of a reason that a node gives */
 
-#define RAISE_LEVEL "upgrade every node, then run `enfilade document status --level 3`"
+/* A node without a status answers ERR_VERSION. So does one of release 0.10 if its status is too old for the request. */
+#define RENEW_STATUS                                                                                                   \
+    "it needs a status that this release has signed: upgrade the signer's host, or run `enfilade document status` "    \
+    "with a status key"
 
 static uint64_t time_ms(const struct remote *r)
 {
@@ -57,6 +59,8 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
     struct buf text;
     if (code == 0)
         return 0;
+    if (code == ERR_VERSION)
+        return err_set(&n->err, code, RENEW_STATUS);
 
     buf_init(&text, 4 * NODE_TEXT_MAX + 1);
     buf_printable(&text, BYTES(posted->text.p, posted->text.len < NODE_TEXT_MAX ? posted->text.len : NODE_TEXT_MAX));
@@ -168,7 +172,7 @@ static void on_close(void *arg, const struct err *reason)
     }
 
     if (why.code == ERR_TLS && was_ready)
-        fail(c, ERR_VERSION, "it accepts no logins, because its network is below level 3: " RAISE_LEVEL);
+        fail(c, ERR_VERSION, RENEW_STATUS);
     else
         fail(c, why.code, why.text);
 }
@@ -183,6 +187,7 @@ static bool has_surely_expired(const struct remote *r, const struct tls_peer *pe
 static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 {
     struct remote_connection *c = arg;
+    (void)conn;
     c->remote->private->is_waiting = false;
     if (c->remote->private->tolerates_clock && has_surely_expired(c->remote, peer)) {
         fail(c, ERR_CLOCK, "its certificate expired before the newest status was signed; check its clock");
@@ -192,21 +197,12 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
 
     c->is_ready = true;
     c->silent_until_ms = 0;
-    c->node->level = tls_level(conn_tls(conn));
-    const bool is_fido2 = signature_is_sshsig(signature_view(&c->remote->private->login_signature));
-    if (c->node->level >= (is_fido2 ? LEVEL_SSHSIG : LEVEL_ONLINE))
-        return;
-
-    fail(c, ERR_VERSION,
-         is_fido2 ? "it runs a release before 0.9, which accepts no FIDO2 key; upgrade it"
-                  : "it runs an older release: " RAISE_LEVEL);
-    disconnect(c);
 }
 
 static const char *denial_text(int code, bool is_greeting, bool has_login)
 {
     if (code == ERR_VERSION)
-        return "its network is below level 3: " RAISE_LEVEL;
+        return RENEW_STATUS;
     if (code == ERR_EXPIRED)
         return "its clock differs too much from this host's, or has jumped in the last five minutes";
     if (code == ERR_REFUSED && is_greeting)

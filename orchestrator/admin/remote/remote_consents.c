@@ -6,7 +6,6 @@
 #include "common/documents/repair.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_voters.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,7 +16,7 @@ static bool may_consent(const struct remote *r, const struct remote_node *n)
 
 static bool is_asked(const struct remote *r, const struct remote_node *n)
 {
-    return may_consent(r, n) && n->view != NULL && n->level >= LEVEL_SUCCESSORS;
+    return may_consent(r, n) && n->view != NULL;
 }
 
 static void take_answer(const struct remote_node *n, struct remote_consents *consents)
@@ -37,11 +36,10 @@ static void take_answer(const struct remote_node *n, struct remote_consents *con
 
 static void note_unknown(const struct remote_node *n, struct remote_consents *consents)
 {
-    const bool is_old = n->level != 0 && n->level < LEVEL_SUCCESSORS;
     const char *why = n->err.code != 0 ? n->err.text : "it does not answer";
     if (consents->unknown.code == 0)
         (void)err_set(&consents->unknown, ERR_UNAVAILABLE, "%s has not listed its operator's consents: %.600s", n->name,
-                      is_old ? "it runs an older release" : why);
+                      why);
 }
 
 static int oldest_first(const void *x, const void *y)

@@ -4,12 +4,11 @@
 #include "common/documents/delta.h"
 #include "common/documents/login.h"
 #include "orchestrator/admin/remote/remote_cache.h"
-#include "proto/level.h"
 
 static bool can_all_decode(const struct remote *r)
 {
     const struct document *status = shelf_status(r->shelf);
-    if (status == NULL || shelf_level(r->shelf) < LEVEL_MANY_POLICIES)
+    if (status == NULL)
         return false;
 
     for (size_t i = 0; i < r->count; i++) {

@@ -13,7 +13,6 @@
 #include "orchestrator/admin/remote/remote_chunks.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_pages.h"
-#include "proto/level.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -79,7 +78,7 @@ static int take_entries(void *listing, size_t node, const struct message *page, 
 static int take_page(void *listing, size_t node, const struct message *page, struct err *err)
 {
     struct listing *l = listing;
-    TRY(take_entries(l, node, page, err)); /* an older node sends no chunks */
+    TRY(take_entries(l, node, page, err));
     return l->chunks != NULL ? remote_chunks_each(l->chunks, node, page, take_entries, l, err) : 0;
 }
 
@@ -406,15 +405,6 @@ void remote_envelopes_done(struct remote_envelopes *list)
 
 /* ---- layouts */
 
-/* An older node does not get the field, and lists the current versions instead. */
-static int check_levels(const struct remote *r, struct err *err)
-{
-    for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->is_voter && r->nodes[i]->level > 0 && r->nodes[i]->level < LEVEL_LAYOUTS)
-            return err_set(err, ERR_VERSION, "%s cannot list layouts", r->nodes[i]->name);
-    return 0;
-}
-
 static int check_agreement(const struct remote *r, const struct remote_envelopes *list, const bool *is_complete,
                            struct err *err)
 {
@@ -428,12 +418,11 @@ static int check_agreement(const struct remote *r, const struct remote_envelopes
     for (size_t i = 0; i < list->count; i++)
         if (list->at[i].is_record || list->at[i].holder_count < count || (nodes & ~list->at[i].holders) != 0)
             return err_set(err, ERR_STALE, "the nodes list different layouts");
-    return check_levels(r, err); /* of the nodes that were reached only now */
+    return 0;
 }
 
 static int each_layout(struct remote *r, const char *policy, remote_envelope_visit visit, void *arg, struct err *err)
 {
-    TRY(check_levels(r, err));
     bool *is_complete = alloc_zeroed(r->count + 1, sizeof(bool));
 
     const struct msg_secrets_get request = {.layouts = 1, .policy = bytes_str(policy)};

@@ -23,13 +23,13 @@ struct remote_envelopes {
 MUST_CHECK int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                      struct remote_envelopes *ret, struct err *err);
 
-/* The same with every stored version, also older, removed and withdrawn ones, and with all records. A node of release
- * 0.3 lists only what it lists for remote_envelopes_list. ret_complete is as for remote_pages_read, and may be NULL. */
+/* The same with every stored version, also older, removed and withdrawn ones, and with all records.
+ * ret_complete is as for remote_pages_read, and may be NULL. */
 MUST_CHECK int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                          struct remote_envelopes *ret, bool *ret_complete, struct err *err);
 
 /* Lists the secrets whose names begin with the prefix, like remote_envelopes_list_all if wants_all is set, and
- * otherwise like remote_envelopes_list. A node of release 0.3 ignores the prefix. */
+ * otherwise like remote_envelopes_list. */
 MUST_CHECK int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
                                             struct remote_envelopes *ret, struct err *err);
 

@@ -1,48 +1,37 @@
 /* remote_old_workloads: merges the nodes' rows. A workload's last grant counts, whichever node has made it. */
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "common/base/cleanup.h"
-#include "common/documents/devices.h"
+#include "common/base/duration.h"
+#include "common/base/minmax.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/remote/remote_early.h"
 #include "proto/level.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NOT_ENROLLED "a workload that is not enrolled"
+#define RECENT_MS (7 * DAY_MS)
+#define RIGHTS_TO_ASK (LOGIN_AUDIT | LOGIN_ROLE | LOGIN_OWNER | LOGIN_PUBLISH)
 
-struct row { /* of Health.users */
+/* ---- rows */
+
+struct row { /* of Health.users; the hash is zero for a workload that is not enrolled */
     uint8_t key_hash[HASH_LEN], time[8], level;
 };
 
-static int compare_descending(const void *a, const void *b)
+struct rows {
+    const struct row *at; /* by workload, and the newest grant first */
+    size_t count;
+};
+
+static struct message question_about(const char *policy)
 {
-    return memcmp(b, a, sizeof(struct row));
+    return (struct message){.type = MESSAGE_HEALTH_GET, .health_get.users_of = bytes_str(policy)};
 }
 
-static void visit_name(const struct shelf *s, const struct row *row, remote_old_workloads_visit visit, void *arg)
+static int append_answers(const struct remote *r, struct buf *all, struct err *err)
 {
-    if (bytes_is_zero(BYTES_OF(row->key_hash))) {
-        visit(arg, NOT_ENROLLED);
-        return;
-    }
-
-    struct device d;
-    if (devices_by_key(shelf_last_inventory(s), row->key_hash, &d, NULL) != 0)
-        return;
-    if (revoked_check_device(shelf_last_status(s), bytes_str(d.id), NULL) == 0)
-        visit(arg, d.id);
-}
-
-/* Appends all nodes' rows. */
-static int read_rows(struct remote *r, const char *policy, struct buf *all, struct err *err)
-{
-    const struct message question = {.type = MESSAGE_HEALTH_GET, .health_get.users_of = bytes_str(policy)};
-
-    /* Only the nodes that have granted a workload know it, and they may be the last to answer. */
-    if (remote_ask_all(r, &question, MESSAGE_HEALTH, REMOTE_WAIT_ALL) < r->majority)
-        return remote_explain(r, "too few nodes have listed their workloads", err);
-
     for (size_t i = 0; i < r->count; i++) {
         const struct bytes rows = r->nodes[i]->answer != NULL ? r->nodes[i]->answer->health.users : BYTES_NONE;
         if (rows.len % sizeof(struct row) == 0)
@@ -53,51 +42,180 @@ static int read_rows(struct remote *r, const char *policy, struct buf *all, stru
     return 0;
 }
 
-/* Visits the workloads whose last grant has a level below this one. */
-static void each_old(const struct remote *r, struct buf *all, unsigned level, remote_old_workloads_visit visit,
-                     void *arg)
+static int compare_descending(const void *a, const void *b)
 {
-    struct row *rows = (struct row *)all->p;
-    const size_t count = all->len / sizeof(*rows);
-    if (count > 0)
-        qsort(rows, count, sizeof(*rows), compare_descending);
+    return memcmp(b, a, sizeof(struct row));
+}
 
-    for (size_t i = 0; i < count; i++) {
-        const bool is_last_grant = i == 0 || !hash_equal(rows[i].key_hash, rows[i - 1].key_hash);
-        if (is_last_grant && rows[i].level < level)
-            visit_name(r->shelf, &rows[i], visit, arg);
+static struct rows sort_rows(struct buf *all)
+{
+    const size_t count = all->len / sizeof(struct row);
+    if (count > 0)
+        qsort(all->p, count, sizeof(struct row), compare_descending);
+    return (struct rows){(const struct row *)all->p, count};
+}
+
+static bool is_last_grant(struct rows rows, size_t i)
+{
+    return i == 0 || !hash_equal(rows.at[i].key_hash, rows.at[i - 1].key_hash);
+}
+
+static bool is_since(const struct row *row, uint64_t since_ms)
+{
+    uint8_t since[8];
+    u64be_put(since_ms, since);
+    return memcmp(row->time, since, sizeof(since)) >= 0;
+}
+
+static bool is_anonymous(const struct row *row)
+{
+    return bytes_is_zero(BYTES_OF(row->key_hash));
+}
+
+/* Returns false if the workload has been removed or revoked. */
+static bool find_workload(const struct shelf *s, const struct row *row, struct device *ret)
+{
+    return devices_by_key(shelf_last_inventory(s), row->key_hash, ret, NULL) == 0 &&
+           revoked_check_device(shelf_last_status(s), bytes_str(ret->id), NULL) == 0;
+}
+
+/* ---- old releases */
+
+struct search {
+    struct remote *remote;
+    struct message question;
+    const struct message **questions; /* for each node; NULL if it is not asked, or has failed */
+    remote_old_workloads_release_visit visit;
+    void *arg;
+    struct err failure;
+};
+
+/* A halt of the whole network does not count, because it says nothing about the use of a policy. */
+static bool is_halted(const struct document *status, const struct document *policy)
+{
+    for (size_t i = 0; i < status->status.halt_count; i++)
+        if (str_equal(status->status.halts[i].policy, policy->name) && status->status.halts[i].node[0] == '\0')
+            return true;
+    return false;
+}
+
+/* Returns how many policies it has stored in ret, which has room for all documents of the status. */
+static size_t list_policies(const struct shelf *shelf, const struct document *status, const struct document **ret)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < status->status.document_count; i++) {
+        const struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, status->status.documents[i].hash);
+        if (policy != NULL && !is_halted(status, policy))
+            ret[count++] = policy;
+    }
+    return count;
+}
+
+static void visit_old_releases(const struct search *s, const struct document *policy, struct rows rows)
+{
+    for (size_t i = 0; i < rows.count; i++) {
+        const struct row *row = &rows.at[i];
+        if (row->level >= LEVEL_OLDEST_WORKLOAD)
+            continue;
+
+        if (is_anonymous(row) && (is_last_grant(rows, i) || is_since(row, clock_system_now_ms() - RECENT_MS))) {
+            s->visit(s->arg, policy, NULL, row->level);
+            return; /* these rows come last */
+        }
+
+        struct device d;
+        if (is_last_grant(rows, i) && find_workload(s->remote->shelf, row, &d))
+            s->visit(s->arg, policy, &d, row->level);
     }
 }
 
-static void add_name(void *names, const char *name)
+/* A node that has failed is not asked again, so that it delays the search only once. */
+static void search_policy(struct search *s, const struct document *policy)
 {
-    description_add(names, ", ", "%s", name);
-}
+    struct remote *r = s->remote;
+    s->question = question_about(policy->name);
+    (void)remote_ask_each(r, s->questions, MESSAGE_HEALTH, REMOTE_WAIT_ALL);
+    for (size_t i = 0; i < r->count; i++) {
+        const struct remote_node *n = r->nodes[i];
+        if (s->questions[i] != NULL && n->answer == NULL) {
+            (void)err_set(&s->failure, ERR_UNAVAILABLE, "%s: %.600s", n->name, n->err.text);
+            s->questions[i] = NULL;
+        }
+    }
 
-int remote_old_workloads(struct remote *r, const char *policy, struct description *ret, struct err *err)
-{
     CLEANUP(buf_done) struct buf all;
     buf_init(&all, r->count * NOTE_MAX);
-    *ret = (struct description){""};
-    TRY(read_rows(r, policy, &all, err));
-    each_old(r, &all, LEVEL_TEAMS, add_name, ret);
+    if (append_answers(r, &all, &s->failure) == 0)
+        visit_old_releases(s, policy, sort_rows(&all));
+}
+
+/* The questions about these policies share one round trip. */
+static void search_together(struct search *s, const struct document **policies, size_t count)
+{
+    remote_early_forget(s->remote);
+    for (size_t i = 1; i < count; i++) {
+        const struct message question = question_about(policies[i]->name);
+        remote_early_ask(s->remote, &question, MESSAGE_HEALTH, s->remote->count);
+    }
+
+    for (size_t i = 0; i < count; i++)
+        search_policy(s, policies[i]);
+    remote_early_forget(s->remote);
+}
+
+static int choose_nodes(struct search *s, struct err *err)
+{
+    size_t count = 0, refusing_count = 0;
+    for (size_t i = 0; i < s->remote->count; i++) {
+        const struct remote_node *n = s->remote->nodes[i];
+        if ((n->roles & NODE_HSM) == 0 || n->view == NULL)
+            continue;
+
+        s->questions[i] = &s->question;
+        count++;
+        refusing_count += (n->rights & RIGHTS_TO_ASK) == 0;
+    }
+
+    if (count == 0)
+        return err_set(err, ERR_NOT_FOUND, "no HSM node answers");
+    if (refusing_count == count)
+        return err_set(err, ERR_REFUSED, "the nodes tell that only to owners, auditors and the holders of a role");
     return 0;
 }
 
-static void add_enrolled_name(void *names, const char *name)
+int remote_old_workloads_each_of_old_release(struct remote *r, remote_old_workloads_release_visit visit, void *arg,
+                                             struct err *err)
 {
-    if (!str_equal(name, NOT_ENROLLED))
-        add_name(names, name);
+    const struct document *status = shelf_last_status(r->shelf);
+    if (status == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the network has no status");
+
+    CLEANUP(arena_done) struct arena memory = {0};
+    struct search s = {
+        .remote = r, .questions = alloc_in(&memory, r->count + 1, sizeof(void *)), .visit = visit, .arg = arg};
+    TRY(choose_nodes(&s, err));
+
+    const struct document **policies = alloc_in(&memory, status->status.document_count + 1, sizeof(void *));
+    const size_t count = list_policies(r->shelf, status, policies);
+    for (size_t i = 0; i < count; i += 1 + REMOTE_EARLY_MAX)
+        search_together(&s, policies + i, min_size(count - i, 1 + REMOTE_EARLY_MAX));
+
+    if (s.failure.code != 0)
+        return err_set(err, s.failure.code, "%s", s.failure.text);
+    return 0;
 }
 
-int remote_old_workloads_enrolled(struct remote *r, unsigned level, struct description *ret, struct err *err)
+/* ---- former owners */
+
+/* Appends all nodes' rows. */
+static int read_rows(struct remote *r, const char *name, struct buf *all, struct err *err)
 {
-    CLEANUP(buf_done) struct buf all;
-    buf_init(&all, r->count * NOTE_MAX);
-    *ret = (struct description){""};
-    TRY(read_rows(r, "*", &all, err));
-    each_old(r, &all, level, add_enrolled_name, ret);
-    return 0;
+    const struct message question = question_about(name);
+
+    /* Only the nodes that have granted a workload know it, and they may be the last to answer. */
+    if (remote_ask_all(r, &question, MESSAGE_HEALTH, REMOTE_WAIT_ALL) < r->majority)
+        return remote_explain(r, "too few nodes have listed their workloads", err);
+    return append_answers(r, all, err);
 }
 
 int remote_old_workloads_each_of_former_owner(struct remote *r, const char *prefix, remote_old_workloads_visit visit,
@@ -106,70 +224,38 @@ int remote_old_workloads_each_of_former_owner(struct remote *r, const char *pref
     CLEANUP(buf_done) struct buf all;
     name_text name;
     buf_init(&all, 2 * r->count * NOTE_MAX);
-    TRY(level_require(shelf_level(r->shelf), LEVEL_TEAMS, err, ERR_VERSION, "finding that out"));
 
-    /* All these rows have the level 0. Those for the present owner get a higher one, so that they do not count as old.
-     */
+    /* The nodes send 0 in the last byte of all these rows, so it is free to mark those for the present owner. */
     team_users_name(prefix, false, name);
     TRY(read_rows(r, name, &all, err));
     for (size_t at = 0; at < all.len; at += sizeof(struct row))
-        all.p[at + offsetof(struct row, level)] = LEVEL_TEAMS;
+        all.p[at + offsetof(struct row, level)] = 1;
 
     team_users_name(prefix, true, name);
     TRY(read_rows(r, name, &all, err));
-    each_old(r, &all, LEVEL_TEAMS, visit, arg);
+
+    const struct rows rows = sort_rows(&all);
+    for (size_t i = 0; i < rows.count; i++) {
+        struct device d;
+        if (!is_last_grant(rows, i) || rows.at[i].level != 0)
+            continue;
+        if (is_anonymous(&rows.at[i]))
+            visit(arg, "a workload that is not enrolled");
+        else if (find_workload(r->shelf, &rows.at[i], &d))
+            visit(arg, d.id);
+    }
     return 0;
 }
 
 bool remote_old_workloads_has_former_owner(struct remote *r, uint64_t since_ms)
 {
     CLEANUP(buf_done) struct buf all;
-    uint8_t since[8];
     buf_init(&all, r->count * NOTE_MAX);
-    u64be_put(since_ms, since);
-    if (shelf_level(r->shelf) < LEVEL_TEAMS || read_rows(r, TEAM_ANY_FORMER_OWNER, &all, &(struct err){0}) != 0)
+    if (read_rows(r, TEAM_ANY_FORMER_OWNER, &all, &(struct err){0}) != 0)
         return false;
 
     for (size_t at = 0; at < all.len; at += sizeof(struct row))
-        if (memcmp(all.p + at + offsetof(struct row, time), since, sizeof(since)) >= 0)
+        if (is_since((const struct row *)(all.p + at), since_ms))
             return true;
     return false;
-}
-
-static int refuse(const struct err *why, bool allows_outage, struct err *err)
-{
-    if (!allows_outage)
-        return err_set(err, ERR_POLICY, "%s. Upgrade them and let each open a secret, or add --allow-outage",
-                       why->text);
-
-    (void)fprintf(stderr, "enfilade: warning: %s\n", why->text);
-    return 0;
-}
-
-int remote_old_workloads_check(struct remote *r, const char *policy, bool allows_outage, struct err *err)
-{
-    struct description names;
-    TRY(remote_old_workloads(r, policy, &names, err));
-    if (names.text[0] == '\0')
-        return 0;
-
-    struct err why = {0};
-    (void)err_set(&why, ERR_POLICY,
-                  "workloads before release 0.5 use policy %s, and cannot open what your key signs: %.400s", policy,
-                  names.text);
-    return refuse(&why, allows_outage, err);
-}
-
-int remote_old_workloads_check_all(struct remote *r, const char *what, bool allows_outage, struct err *err)
-{
-    struct description names = {"only the nodes know whether there are any"};
-    if (r != NULL)
-        TRY(remote_old_workloads(r, "*", &names, err));
-    if (names.text[0] == '\0')
-        return 0;
-
-    struct err why = {0};
-    (void)err_set(&why, ERR_POLICY, "workloads before release 0.5 cannot use %s, and would open nothing: %.400s", what,
-                  names.text);
-    return refuse(&why, allows_outage, err);
 }

@@ -4,9 +4,9 @@
 
 #include "common/dial/dial.h"
 #include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_early.h"
 
 #define REMOTE_ATTEMPT_LEN 16u
-#define REMOTE_EARLY_MAX 6u
 #define REMOTE_LOGIN_MS (LOGIN_LIFETIME_MS_MAX / 2) /* leaves room for a node whose clock is behind */
 
 struct remote_early { /* a question of remote_early.h */

@@ -166,7 +166,7 @@ static int collect(struct publishing *p, struct err *err)
 
     if (p->envelopes.len > 0)
         remote_voters_include_revoked(p->remote, false);
-    if (p->batch->wait == REMOTE_WAIT_ALL || !remote_voters_are_fixed(p->remote))
+    if (p->batch->wait == REMOTE_WAIT_ALL)
         p->revoker = p->status;
     if (count_voters(p) == 0)
         p->revoker = NULL;
@@ -178,11 +178,6 @@ static int collect(struct publishing *p, struct err *err)
 }
 
 /* ---- sending */
-
-static size_t majority_of(const struct publishing *p)
-{
-    return remote_voters_are_fixed(p->remote) ? p->remote->majority : count_voters(p) / 2 + 1;
-}
 
 /* A node keeps an expired baseline although it refuses it as a status. What counts is whether it takes the next one. */
 static bool is_baseline(const struct publishing *p, struct bytes note)
@@ -223,10 +218,10 @@ static void send_message(struct publishing *p, const struct message *m, size_t s
     const size_t voter_count = count_voters(p);
     const bool waits_for_all = p->batch->wait == REMOTE_WAIT_ALL || !is_last;
     const size_t extra_ms = size / BYTES_PER_MS + m->publish.notes.count * NOTE_MS;
-    const bool needs_revoked = voter_count < majority_of(p);
+    const bool needs_revoked = voter_count < p->remote->majority;
     const struct remote_round round = {.questions = p->questions,
                                        .expected = MESSAGE_PUBLISHED,
-                                       .need = waits_for_all ? voter_count : majority_of(p),
+                                       .need = waits_for_all ? voter_count : p->remote->majority,
                                        .waits_for_all = waits_for_all,
                                        .revoker = p->revoker,
                                        .grace_ms = needs_revoked ? REMOTE_ANSWER_MS : 0,
@@ -289,11 +284,11 @@ static struct remote_outcome count_outcome(struct publishing *p)
         vote_count += n->is_voter && n->err.code == 0;
         if (is_counted(p, n))
             o.stored_count += n->err.code == 0;
-        else if (o.voter_count >= majority_of(p))
+        else if (o.voter_count >= p->remote->majority)
             n->err = (struct err){0};
     }
 
-    o.has_majority = (remote_voters_are_fixed(p->remote) ? vote_count : o.stored_count) >= majority_of(p);
+    o.has_majority = vote_count >= p->remote->majority;
     return o;
 }
 

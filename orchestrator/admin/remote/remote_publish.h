@@ -21,13 +21,10 @@ MUST_CHECK int remote_reserve(struct remote *r, const struct remote_reservation 
                               struct err *err);
 /* Reserves the lowest possible version number for up to RESERVE_IDS_MAX secrets of one owner, or for none of them.
  * `ids` has their ids, one after the other. No lower number exists, so no other command can have stored such a secret.
- * More than one id needs a network of LEVEL_RESERVE_MANY. ERR_BUSY: that number is taken. Other errors:
+ * ERR_BUSY: that number is taken. Other errors:
  * remote_reserve's. */
 MUST_CHECK int remote_reserve_first(struct remote *r, const uint8_t *owner, struct bytes ids, uint64_t *ret_version,
                                     struct err *err);
-/* Finds a number above all that a majority has granted, without reserving it. `used` is a version that exists. */
-MUST_CHECK int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t used,
-                                   uint64_t *ret_next, struct err *err);
 
 /* Reserves the number of a status that will be published together with the root of this version. */
 MUST_CHECK int remote_reserve_status(struct remote *r, uint64_t root_version, uint64_t least, uint64_t *ret_version,

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/base/loop.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,8 +31,6 @@ static struct votes ask(struct remote *r, bool is_hasty)
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
         int code = n->answer != NULL ? remote_code(n->answer->reserved.code) : 0;
-        if (n->answer != NULL && r->private->reservation.reserve.more_ids.len > 0 && n->level < LEVEL_RESERVE_MANY)
-            code = ERR_VERSION; /* it has seen only the first id */
         v.granted += n->answer != NULL && code == 0;
         v.taken += code == ERR_STALE;
         v.outdated += code == ERR_DOCUMENTS;
@@ -145,9 +142,9 @@ static int reserve(struct remote *r, struct msg_reserve request, bool gives_way,
         uint64_t next = next_number(r, confirmed_number(r, request.version), GAP_MAX);
         const bool may_wait = attempt < HASTY_ATTEMPTS && is_late_anywhere(r);
 
-        /* A stolen owner key could block a secret with a high number at half of the nodes. From level 4 on, the nodes
+        /* A stolen owner key could block a secret with a high number at half of the nodes. The nodes
          * keep the numbers of a secret from being used up, so any gap is safe. */
-        if (next == 0 && !may_wait && request.owner.len > 0 && shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
+        if (next == 0 && !may_wait && request.owner.len > 0)
             next = next_number(r, request.version, UINT64_MAX);
         if (next == 0 && !may_wait)
             break;
@@ -203,27 +200,6 @@ int remote_reserve_first(struct remote *r, const uint8_t *owner, struct bytes id
     int rc = reserve(r, request, true, ret_version, err);
     r->private->reservation.type = 0; /* it borrows `ids` */
     return rc;
-}
-
-int remote_reserve_peek(struct remote *r, const uint8_t *owner, const uint8_t *id, uint64_t used, uint64_t *ret_next,
-                        struct err *err)
-{
-    struct msg_reserve request = request_for(r, owner, id, used);
-    struct votes v = {.granted = 0};
-    uint64_t next = 0;
-    TRY(begin(r, &request, err));
-
-    r->private->reservation = (struct message){.type = MESSAGE_RESERVE, .reserve = request};
-    for (unsigned attempt = 0; attempt < 2 && next == 0; attempt++) {
-        v = ask(r, attempt == 0);
-        next = next_number(r, confirmed_number(r, request.version), GAP_MAX);
-    }
-    r->private->reservation.type = 0;
-
-    if (next == 0)
-        return explain(r, &v, err);
-    *ret_next = next;
-    return 0;
 }
 
 int remote_reserve_status(struct remote *r, uint64_t root_version, uint64_t least, uint64_t *ret_version,

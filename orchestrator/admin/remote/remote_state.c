@@ -309,8 +309,7 @@ static bool covers(const struct shelf *s, const struct document *current, const 
     const struct root *root = &shelf_root(s)->root;
     if (lost_at != 0)
         return succession_keeps_lists(other, current);
-    return other->version < current->version && other->status.level <= current->status.level &&
-           succession_status(other, current, root, root, NULL) == 0;
+    return other->version < current->version && succession_status(other, current, root, root, NULL) == 0;
 }
 
 static bool is_collected(const struct remote_state *s, const struct remote_candidate *c)
@@ -354,12 +353,15 @@ static bool is_settled(const struct building *b, const struct document *d, uint6
     return hash_equal(lift->hash, d->hash) || status_order_is_newer(b->state->shelf, lift, d, lost_at);
 }
 
-/* Below LEVEL_KEPT_BASELINE, no change signs the baseline again, so is_settled may not know of a lift. */
+/* The changes that followed a status of release 0.4 or earlier did not sign the baseline again, so is_settled may not
+ * know of a lift. */
+#define WRITTEN_WITH_KEPT_BASELINE 5u
+
 static bool may_be_replayed(const struct building *b, const struct remote_candidate *c, const struct document *d)
 {
     const struct document *current = b->state->statuses[0];
     const bool is_under_earlier_root = status_order_named_root(d) < status_order_named_root(current);
-    return d->status.level < LEVEL_KEPT_BASELINE && !is_confirmed(b, c) && is_under_earlier_root &&
+    return d->status.written_level < WRITTEN_WITH_KEPT_BASELINE && !is_confirmed(b, c) && is_under_earlier_root &&
            d->version < current->version;
 }
 

@@ -133,7 +133,7 @@ static struct census assess(struct remote *r)
 
 static bool are_too_many_revoked(const struct remote *r)
 {
-    return remote_voters_are_fixed(r) && r->voter_count < r->majority;
+    return r->voter_count < r->majority;
 }
 
 static bool has_unknown_identity(const struct remote *r)
@@ -161,7 +161,7 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
         return rc;
 
     const struct err why = *err;
-    if (remote_voters_are_fixed(r) && confirming + r->count - r->voter_count >= r->majority)
+    if (confirming + r->count - r->voter_count >= r->majority)
         return err_set(err, rc,
                        "%.490s. Revoked nodes still vote on changes, such as `enfilade plan --lift-revocation`",
                        why.text);

@@ -1,11 +1,6 @@
-/* remote_voters: reads the level and the revocations from the last status. */
+/* remote_voters: reads the revocations from the last status. */
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/admin/remote/remote_private.h"
-
-bool remote_voters_are_fixed(const struct remote *r)
-{
-    return shelf_level(r->shelf) >= LEVEL_FIXED_MAJORITY;
-}
 
 bool remote_voters_is_revoked(const struct remote *r, const struct remote_node *n)
 {
@@ -15,15 +10,14 @@ bool remote_voters_is_revoked(const struct remote *r, const struct remote_node *
 
 void remote_voters_count(struct remote *r)
 {
-    const bool is_fixed = remote_voters_are_fixed(r);
     r->voter_count = 0;
     for (size_t i = 0; i < r->count; i++) {
         struct remote_node *n = r->nodes[i];
-        n->is_voter = (is_fixed && r->private->includes_revoked) || !remote_voters_is_revoked(r, n);
+        n->is_voter = r->private->includes_revoked || !remote_voters_is_revoked(r, n);
         r->voter_count += n->is_voter;
     }
 
-    r->majority = (is_fixed ? r->count : r->voter_count) / 2 + 1;
+    r->majority = r->count / 2 + 1;
 }
 
 void remote_voters_include_revoked(struct remote *r, bool are_included)

@@ -46,6 +46,7 @@ struct survey_node {
     const struct roster_node *entry;
     bool is_reachable;
     bool clocks_differ;  /* it is not reachable, because its certificate is not valid at this machine's time */
+    bool is_too_old;     /* it is not reachable, because this release refuses the one that it runs */
     bool has_no_address; /* it is not reachable, because this machine could not look up its name */
     struct message *view, *status, *health, *audit, *endings, *exposures; /* NULL where it did not answer */
     struct message *payloads;                                             /* likewise; its lists are sorted */
@@ -118,6 +119,7 @@ struct survey {
     struct access_network network;
     struct access_findings access; /* what single people can do */
 
+    const struct old_workloads *old_workloads; /* only `network status` sets it */
     struct remote_consents consents;
     struct change_pending changes;
     struct err changes_error;

@@ -88,7 +88,7 @@ static bool is_connected_to(const struct survey_node *from, const struct survey_
     return false;
 }
 
-/* A mirror knows of its own fault first. A node of an older release reports only the state of its token. */
+/* A mirror knows of its own fault first. Without its Health, only the state of its token is known. */
 struct bytes survey_nodes_no_cosign(const struct survey_node *author, const struct survey_node *mirror)
 {
     if (mirror->health != NULL && mirror->health->health.no_cosign.len > 0)
@@ -147,8 +147,9 @@ static int probe(struct survey *s, struct err *err)
         s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].level > 0;
         s->nodes[i].clocks_differ = probes[i].clocks_differ || gossip_probes[i].clocks_differ;
         s->nodes[i].has_no_address = probes[i].has_no_address;
+        s->nodes[i].is_too_old = probes[i].too_old.code != 0;
         if (!s->nodes[i].is_reachable)
-            WORDS_COPY(s->nodes[i].why, s->remote->nodes[i]->err.text);
+            WORDS_COPY(s->nodes[i].why, probes[i].too_old.text);
     }
     free(probes);
     return rc;
@@ -305,6 +306,9 @@ static int take_settled_views(struct survey *s, struct err *err)
 
 static void explain_silence(const struct survey *s, struct survey_node *n)
 {
+    if (n->is_too_old) /* `why` names its release */
+        return;
+
     if (n->clocks_differ) {
         (void)snprintf(
             n->why, sizeof(n->why),

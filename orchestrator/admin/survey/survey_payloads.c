@@ -3,7 +3,6 @@
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,8 +51,7 @@ void survey_payloads_take(struct survey *s)
     const struct message question = {.type = MESSAGE_PAYLOADS_GET}, **questions = new_questions(s);
 
     for (size_t i = 0; i < s->node_count; i++)
-        questions[i] =
-            can_deliver(&s->nodes[i]) && s->remote->nodes[i]->level >= LEVEL_PAYLOAD_LISTS ? &question : NULL;
+        questions[i] = can_deliver(&s->nodes[i]) ? &question : NULL;
     (void)remote_ask_each(s->remote, questions, MESSAGE_PAYLOADS, REMOTE_WAIT_ALL);
 
     for (size_t i = 0; i < s->node_count; i++) {

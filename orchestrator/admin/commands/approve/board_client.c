@@ -61,17 +61,10 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     const struct message m = {
         .type = MESSAGE_WATCH,
         .watch = {BYTES_OF(r->user_key->signer.public), r->pass_ends_ms, signature_view(&r->pass)}};
-    struct err err = {0};
+    (void)conn;
     (void)peer;
     r->has_reached_node = true;
-    s->is_older = tls_level(conn_tls(conn)) < LEVEL_ENDINGS;
-    if (tls_level(conn_tls(conn)) >= LEVEL_APPROVALS) {
-        ask(s, &m, MESSAGE_BOARD);
-        return;
-    }
-
-    err_set(&err, ERR_VERSION, "its software release does not support approvals");
-    on_close(s, &err);
+    ask(s, &m, MESSAGE_BOARD);
 }
 
 /* Offers the documents in the order that a shelf needs. It does so twice, because an intermediate version may make a

@@ -16,7 +16,6 @@ struct board_node { /* one node */
     name_text node;
     struct message *board; /* NULL if not connected; changes only in board_client_update */
     struct err why;        /* why it is not connected, or why the last Post failed; code 0 if it was stored */
-    bool is_older;         /* its Boards have no ended requests */
 
     /* private to board_client.c */
     struct board_client *client;

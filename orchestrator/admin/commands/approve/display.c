@@ -112,7 +112,7 @@ static void print_reports(const struct inbox_item *m)
 
     if (m->report_count == 0 && m->c.asked.device[0] == '\0') {
         label("evidence");
-        (void)puts("none is reported: the stage asks for none, or its nodes are older");
+        (void)puts("none is reported");
     }
 }
 
@@ -248,14 +248,6 @@ static void print_refusals(const struct inbox_item *m)
     if (m->omitted_refusal_count > 0) {
         label("WARNING");
         (void)printf("%zu further refusals are not shown\n", m->omitted_refusal_count);
-    }
-
-    bool has_older_member = false;
-    for (size_t i = 0; i < m->member_count; i++)
-        has_older_member |= m->members[i].is_older;
-    if (has_older_member) {
-        label("unknown");
-        (void)puts("earlier refusals may be missing, because a node is older");
     }
 }
 

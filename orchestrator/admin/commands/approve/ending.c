@@ -87,7 +87,7 @@ void ending_print(const struct inbox_item *m, const struct ending *e)
 {
     if (e->kind == REQUEST_PENDING) {
         (void)printf("Request %s is no longer listed, but may still wait. Its nodes have reported no ending: they may "
-                     "be older or unreachable, or have forgotten it.\n",
+                     "be unreachable, or have forgotten it.\n",
                      m->id);
         return;
     }

@@ -299,7 +299,6 @@ static void add_request(struct inbox *d, const struct board_node *s, const struc
     if (!member->shows && request->caller.len > 0) /* so there is at most one report for each member */
         add_report(m, (size_t)(member - m->members), request->caller);
     member->shows = true;
-    member->is_older = s->is_older;
     WORDS_COPY_BYTES(member->from, request->from);
 
     /* Take the latest, so that one member cannot make it expire. */

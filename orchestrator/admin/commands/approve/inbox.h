@@ -22,7 +22,6 @@ struct inbox_report { /* what one or more members say about the caller */
 struct inbox_member { /* a member of the stage, or a node that counts the uses of a standing approval */
     name_text node;
     bool shows;                       /* it has reported this item */
-    bool is_older;                    /* it does not report earlier refusals */
     char from[APPROVAL_FROM_MAX + 1]; /* the requester's address as this node sees it */
     uint64_t used;                    /* of a standing approval */
 };

@@ -16,7 +16,6 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -163,8 +162,6 @@ static int update(struct feed *d, struct err *err)
         return err_set(err, rc, "%s", why.text);
     if (rc != 0 && rc != f->shelf.sync_error.code)
         (void)fprintf(stderr, "enfilade: warning: the documents may be out of date: %s\n", why.text);
-    if (rc == 0)
-        TRY(level_require(shelf_level(d->remote->shelf), LEVEL_DOCUMENT_DETAILS, err, ERR_VERSION, "--follow"));
 
     const bool is_loaded = d->round > 0 && d->loaded_change_count == d->remote->change_count;
     TRY(is_loaded && d->round % RECHECK_ROUNDS != 0 ? ask_checkpoints(d, err) : load(d, err));

@@ -416,7 +416,6 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     coverage_init(&c->coverage, &c->history, &g->without);
     c->coverage.since_ms = c->filter.since_ms;
     c->coverage.until_ms = c->filter.until_ms;
-    c->has_details = c->history.status != NULL && c->history.status->status.level >= LEVEL_OWNER_RECORDS;
 
     walk_history_changes_begin(c);
     TRY(walk_history_read(c, err));

@@ -43,6 +43,8 @@ static bool may_see_all_names(void)
     return !node_access_was_refused() && node_access_owner() == NULL;
 }
 
+#define WRITTEN_WITH_DETAILS 4u /* the logs of release 0.3 and earlier have no details */
+
 /* Returns why the report has fewer names than it could have, or NULL. */
 static const char *names_note(const struct walk_history *c)
 {
@@ -51,8 +53,10 @@ static const char *names_note(const struct walk_history *c)
     if (node_access_owner() != NULL && c->filter.secret == NULL)
         return "Some names are not known, because " NODE_ACCESS_OWN_ONLY ".";
     bool needs_details = c->filter.secret != NULL || c->filter.subject != NULL || c->filter.signer != NULL;
-    if (needs_details && !c->has_details)
-        return "Nodes record versions, subjects, refusals and removals only after the network is raised to level 4.";
+    const struct document *status = c->history.status;
+    if (needs_details && status != NULL && status->status.written_level < WRITTEN_WITH_DETAILS)
+        return "Entries that an earlier release has logged in this network have no versions, subjects, refusals or "
+               "removals.";
     return NULL;
 }
 
@@ -139,10 +143,11 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 "%" PRIu64 " of the openings lack their names, because no node that answered has shown them. They "
                 "were erased or lost, or are kept only on a node that is down.",
                 c->stats.nameless_count);
-    if (c->stats.unknown_change_count > 0 && c->has_details && may_see_all_names())
+    if (c->stats.unknown_change_count > 0 && may_see_all_names())
         add_gap(&g, false,
                 "Puts and removals may be missing, because no node that answered has shown the details of %" PRIu64
-                " logged documents. They were erased or lost, or are kept only on a node that is down.",
+                " logged documents. They were erased or lost, are kept only on a node that is down, or were never "
+                "recorded by the release that logged them.",
                 c->stats.unknown_change_count);
     if (names_note(c) != NULL)
         add_gap(&g, false, "%s", names_note(c));

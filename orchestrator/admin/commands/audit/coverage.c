@@ -81,7 +81,7 @@ static bool is_in_any_roster(const struct history *h, const char *name)
     return false;
 }
 
-/* `node remove` revokes a name permanently, so the status also lists nodes that left before this host's first
+/* The removal of a node revokes its name permanently, so the status also lists nodes that left before this host's first
  * roster. */
 static void add_revoked(struct coverage *c)
 {

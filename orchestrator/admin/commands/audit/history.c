@@ -257,7 +257,7 @@ static void note_newer(const struct history *h, size_t node, const struct msg_do
     (void)err_set(ret, ERR_UNAVAILABLE,
                   "%s has %.*s version %" PRIu64 ", which %s: copy the current documents into the documents directory",
                   h->shelf->config->nodes[node].node, PRINTF_BYTES(v->type), v->version,
-                  h->nodes[node].held == NULL ? "that node's release cannot send" : "could not be verified here");
+                  h->nodes[node].held == NULL ? "that node has not sent" : "could not be verified here");
 }
 
 /* ---- rosters */
@@ -446,7 +446,7 @@ static void check_inventory(struct history *h, size_t node)
 
 int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err)
 {
-    const bool can_be_lazy = shelf->remote != NULL && shelf_level(shelf->shelf) >= LEVEL_SKIP_OLD;
+    const bool can_be_lazy = shelf->remote != NULL && shelf_last_status(shelf->shelf) != NULL;
     TRY(load(shelf, is_lazy && can_be_lazy, ret, err));
     for (size_t i = 0; i < shelf->config->node_count; i++) {
         if (may_have_other(ret, i, DOCUMENT_INVENTORY))

@@ -14,7 +14,7 @@
 
 struct history_node {       /* One node of client.yaml. A member is NULL if the node did not answer that request. */
     struct message *status; /* Status */
-    struct message *held;   /* History; nodes of 0.1 and 0.2 do not know it */
+    struct message *held;   /* History */
 };
 
 struct rosters {

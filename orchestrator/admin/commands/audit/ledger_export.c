@@ -56,7 +56,7 @@ static int fetch_pruned(struct fetching *f)
             m->subtrees.hashes.len != count * HASH_LEN)
             return err_set(&f->err, ERR_NOT_FOUND,
                            "the log is pruned below entry %llu, and %s does not supply the hashes of the earlier "
-                           "entries: it is older than release 0.6, or it lost them in a restore. Keep a proof or the "
+                           "entries: the request failed, or it lost them in a restore. Keep a proof or the "
                            "feed of `audit report` instead",
                            (unsigned long long)f->minimum, f->node->node);
 
@@ -105,7 +105,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
     return f->err.code;
 }
 
-/* A node of release 0.1 does not know HeadsGet, and sends its newest signed checkpoint with its entries. */
+/* The newest signed checkpoint comes with the entries, and the cosigned ones with the heads. */
 static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
 {
     struct fetching *f = arg;

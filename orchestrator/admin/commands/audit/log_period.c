@@ -48,7 +48,7 @@ static int ask_subtrees(const struct log_period *p, uint64_t from, uint64_t to, 
 static bool knows_all_resets(const struct history *h)
 {
     const uint64_t now_ms = cli_now_s_ms();
-    if (h->status == NULL || h->status->status.level < LEVEL_SKIP_OLD || h->shelf->sync_error.code != 0)
+    if (h->status == NULL || h->shelf->sync_error.code != 0)
         return false;
     return h->status->issued_ms <= now_ms + CLOCK_SKEW_MS && now_ms < h->status->expires_ms;
 }

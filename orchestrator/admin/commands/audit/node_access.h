@@ -37,7 +37,6 @@ MUST_CHECK int node_access_ask_denials(const void *node, const struct message *q
 #define NODE_ACCESS_OWN_ONLY "an owner sees workloads, secrets and the reasons for denials only for their own secrets"
 #define NODE_ACCESS_REFUSED                                                                                            \
     "the nodes show workloads, secrets and the reasons for denials only to an auditor or a holder of a root key, and " \
-    "to "                                                                                                              \
-    "a secret's owner once the network is raised to level 4"
+    "to a secret's owner"
 
 #endif

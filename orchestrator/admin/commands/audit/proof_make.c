@@ -13,7 +13,6 @@
 #include "orchestrator/admin/commands/audit/proof.h"
 #include "orchestrator/admin/commands/audit/row_finder.h"
 #include "proto/frame.h"
-#include "proto/level.h"
 #include "proto/salts_get.h"
 #include <assert.h>
 #include <errno.h>
@@ -452,8 +451,8 @@ static int make(struct making *m, struct loader *shelf, struct err *err)
 {
     const struct audit_given *g = &m->request->given;
     TRY(history_load_with_names(shelf, true, &m->history, err));
-    const unsigned level = m->history.status != NULL ? m->history.status->status.level : LEVEL_FIRST;
-    TRY(level_require(level, LEVEL_SKIP_OLD, err, ERR_USAGE, "a proof"));
+    if (m->history.status == NULL)
+        return err_set(err, ERR_USAGE, "a proof needs the network's status, and none is known here");
 
     coverage_init(&m->coverage, &m->history, &g->without);
     for (size_t i = 0; i < m->coverage.keyed_count; i++)

@@ -34,8 +34,6 @@ void row_finder_done(struct row_finder *f)
     f->pages = NULL;
 }
 
-/* A node before release 0.8 has only its own rows. It does not get the author's name over the network, and refuses it
- * on its control socket. One that does not support History would also refuse a request for inputs. */
 static struct message *ask(struct row_finder *f, size_t node, uint64_t from)
 {
     const struct client_node *holder = &f->history->shelf->config->nodes[node];
@@ -43,15 +41,9 @@ static struct message *ask(struct row_finder *f, size_t node, uint64_t from)
     struct message question = {MESSAGE_SALTS_GET, .salts_get = f->question}, *answer = NULL;
     question.salts_get.from = from;
     question.salts_get.author = bytes_str(f->author);
-    if (f->history->nodes[node].held == NULL && !node_access_is_connected())
-        question.salts_get.with_inputs = 0;
 
     struct err why = {0};
     int rc = node_access_ask(holder, &question, MESSAGE_SALTS, &answer, &why);
-    if (rc != 0 && is_author && holder->control != NULL) {
-        question.salts_get.author = BYTES_NONE;
-        rc = node_access_ask(holder, &question, MESSAGE_SALTS, &answer, &why);
-    }
     if (rc != 0 && is_author)
         f->author_error = why;
     if (rc == 0 && (is_author || bytes_is(answer->salts.author, f->author)))

@@ -267,7 +267,6 @@ struct walk_history {
     size_t walk_record_count;
     struct secret_changes changes;
     const char *false_holder; /* the first node that sent false details, or NULL */
-    bool has_details;         /* the network's level has EntryDetails */
     struct walk_stats stats;
     struct walk_totals totals;
     struct arena memory;

@@ -24,7 +24,7 @@ void walk_history_changes_begin(struct walk_history *c)
 {
     const struct walk_history_filter *f = &c->filter;
     struct secret_changes *s = &c->changes;
-    s->are_wanted = !walk_history_selects_walks(f) && (c->has_details || f->secret != NULL);
+    s->are_wanted = !walk_history_selects_walks(f);
     if (f->secret == NULL)
         return;
 
@@ -47,7 +47,8 @@ void walk_history_changes_begin(struct walk_history *c)
 
         struct err why = {.code = 0};
         if (remote_secret_get(c->shelf->remote, secret->a.p, secret->b.p, &s->held[s->held_count], NULL, &why) != 0)
-            (void)fprintf(stderr, "enfilade: note: puts from before level 4 may be missing: %s\n", why.text);
+            (void)fprintf(stderr, "enfilade: note: puts that were logged without details may be missing: %s\n",
+                          why.text);
         s->is_unknown &= why.code == 0 && s->held[s->held_count].highest == 0;
     }
 }
@@ -138,7 +139,7 @@ static uint64_t date_of(const struct walk_history *c, const struct walk_record *
     return d->issued_ms <= c->pruned_ms || walk_history_may_be_late_copy(c, p) ? d->issued_ms : logged_ms;
 }
 
-/* A new node logs these before it knows the network's level, and so without details. */
+/* A new node of release 0.10 or earlier has logged these without details, before it had a status. */
 static bool is_root_or_roster(const struct walk_history *c, const uint8_t hash[HASH_LEN])
 {
     const struct rosters *rosters = &c->history.rosters;

@@ -258,7 +258,7 @@ static int take_input(struct walk_history *c, struct walk_record *p, const struc
     return rc == ERR_NOMEM ? err_nomem(err) : 0;
 }
 
-/* Below level 4 there are no details, so every known secret and workload is tried with the salt. */
+/* The logs of release 0.3 and earlier have no details, so every known secret and workload is tried with the salt. */
 static void try_candidates(const struct naming *n, const struct log_event *e, const struct msg_salt *salt)
 {
     struct walk_record *p = e->walk_record;
@@ -317,8 +317,6 @@ static int name_entry(const struct naming *n, struct row_finder *rows, const str
     struct walk_history *c = n->walks;
     struct walk_record *p = e->walk_record;
     unsigned needed = entry_row_expected(entry);
-    if (!c->has_details)
-        needed &= ROW_SALT | ROW_APPROVALS;
     if (e->type == ENTRY_DENY)
         needed |= ROW_ENDING;
     if (!p->wants_names)
@@ -368,13 +366,12 @@ static int name_event(const struct naming *n, struct row_finder *rows, const str
 static int read_rows(const struct naming *n, size_t node, struct err *err)
 {
     const struct walk_history *c = n->walks;
-    struct msg_salts_get question = {.with_inputs = SALTS_WITH_ENDINGS,
-                                     .with_details = c->has_details ? SALTS_LEVEL_6_DETAILS : 0};
+    struct msg_salts_get question = {.with_inputs = SALTS_WITH_ENDINGS, .with_details = SALTS_LEVEL_6_DETAILS};
     uint8_t own_id[ENVELOPE_ID_LEN];
     const struct document *root = shelf_root(c->shelf->shelf);
     const char *name = c->filter.secret;
     const bool has_one_id = name != NULL && team_find_former(root, name) == NULL;
-    if (c->has_details && has_one_id && node_access_owner() != NULL) {
+    if (has_one_id && node_access_owner() != NULL) {
         secret_name_id(c->shelf->config->network, team_of_key(root, name, node_access_owner()), name, own_id);
         question.secret_id = BYTES_OF(own_id);
     }

@@ -93,11 +93,11 @@ static const struct command_option options[] = {
         "many openings are certain."),
     ANSWER(VOUCHERS, "vouchers", "LIST",
            "The keys of signers who confirm each workload's keys, or the word owners. Without vouchers, the person who "
-           "enrols workloads can open the secrets. Requires level 3."),
+           "enrols workloads can open the secrets."),
     ANSWER(VOUCHES, "vouches", "N", "How many of them must vouch. Default: 1"),
     ANSWER(REPAIR, "repair", "allowed",
            "Let the nodes' operators move shares to a new node without the owners, who consent by signing the policy. "
-           "Requires level 3, and workloads of release 0.3 or later. With none, they may not."),
+           "With none, they may not."),
     ANSWER(REPAIR_OPERATORS, "repair-operators", "LIST",
            "With --repair, the operators whose nodes may receive shares. Default: any"),
     ANSWER(REPAIR_WAIT, "repair-wait-s", "N",
@@ -347,7 +347,7 @@ static int add_evidence(const char *path, struct answers *a, struct err *err)
         return err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one", path);
 
     buf_str(&text, "\n");
-    if (a->network.has_checks)
+    if (a->network.is_connected)
         enable_checks(&text);
     write_evidence(buf_view(&text), &a->evidence);
     if (!buf_ok(&text) || !buf_ok(&a->evidence))
@@ -606,7 +606,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (answers.network.is_owner_named)
         given[OWNERS] = answers.network.owner;
 
-    /* Scripts for earlier releases had to give the network's name, and may sign the result with `document sign`. */
+    /* Scripts that give the network's name may sign the result with `document sign`. */
     answers.is_for_plan =
         answers.network.is_connected && given[NETWORK] == NULL && (a->takes_defaults || isatty(STDIN_FILENO));
     answers.keeps_checks = given[EVIDENCE] == NULL;

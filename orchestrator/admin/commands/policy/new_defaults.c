@@ -7,7 +7,6 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/cli.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,7 +119,6 @@ static int read_network(const struct loader *l, const char *owners, struct new_d
         return err_set(err, ERR_DOCUMENTS, "the network's root or roster is missing");
 
     const struct document *status = shelf_last_status(l->shelf);
-    d.has_checks = status != NULL && status->status.level >= LEVEL_TCB;
     TRY(policy_shape_choose(roster, status, &d.shape, err));
     (void)snprintf(d.needs, sizeof(d.needs), d.shape.stage_count > 1 ? "%u,%u" : "%u", d.shape.needs[0],
                    d.shape.needs[1]);

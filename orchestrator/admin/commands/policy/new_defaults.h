@@ -10,7 +10,6 @@ struct new_defaults {
     char owner[1024];    /* a key; empty if it is unclear whose policy this is */
     char holders[16384]; /* the keys of those who hold its prefix now, separated by spaces */
     bool is_owner_named; /* the option `owners` was the prefix of this owner */
-    bool has_checks;     /* the network's level allows the key `checks` */
     struct policy_shape shape;
     char needs[32];                          /* of the shape, such as "1,2" */
     struct document *root, *roster, *status; /* references; the status may be NULL */

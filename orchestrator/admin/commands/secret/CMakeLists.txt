@@ -16,7 +16,6 @@ target_sources(enfilade-admin PRIVATE
   restore_versions.c
   show.c
   sole_readers.c
-  status_withdrawal.c
   token_key.c
   value.c
   withdraw.c

@@ -7,7 +7,6 @@
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/publish/signing.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/warnings.h"
 #include "orchestrator/documents/depot.h"
@@ -127,7 +126,7 @@ static int name_policy_in_force(const struct edit_job *j, const struct document 
 
     if (!hash_equal(e->policy_hash, policy->hash))
         TRY(check_members(j->remote, &(*ret)->envelope, err));
-    return post_quantum_check_envelope(policy, &(*ret)->envelope, shelf_level(s), err);
+    return post_quantum_check_envelope(policy, &(*ret)->envelope, STATUS_LEVEL, err);
 }
 
 /* An adoption keeps the end date. Returns 0, for the same lifetime again, if there is none or it has passed. */
@@ -144,8 +143,6 @@ int adopt_version(struct edit_job *j, struct err *err)
     struct remote *r = j->remote;
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(fetch(j, &d, err));
-    if (j->secret.by.role != TEAM_FIRST_KEY)
-        TRY(remote_old_workloads_check(r, d->envelope.policy_name, j->allows_outage, err));
 
     struct required_signers who;
     CLEANUP(buf_done) struct buf note = {0};

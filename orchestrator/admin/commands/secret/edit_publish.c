@@ -6,19 +6,12 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/fence.h"
-#include "orchestrator/admin/commands/secret/status_withdrawal.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
 #include "orchestrator/admin/remote/remote_publish.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
 
 #define TIMEOUT_MS 60000u
-
-static bool has_records(const struct edit_job *j)
-{
-    return shelf_level(j->remote->shelf) >= LEVEL_OWNER_RECORDS;
-}
 
 static bool closes(const struct edit *e)
 {
@@ -64,8 +57,7 @@ static int predict_state(struct edit_job *j, struct err *err)
 {
     struct document next;
     TRY(draft(j, j->held.highest + 1, &next, err));
-    if (has_records(j))
-        j->state = edit_state(&j->held, &next);
+    j->state = edit_state(&j->held, &next);
     return 0;
 }
 
@@ -77,8 +69,10 @@ int edit_publish_connect(struct edit_job *j, struct err *err)
         TRY(cli_span(j->timeout, "timeout", &j->timeout_ms, err));
 
     TRY(named_connect(&j->options, &j->remote, err));
-    if (!closes(&j->edit))
-        TRY(named_require_records(j->remote, "this command", err));
+    if (!closes(&j->edit) && shelf_last_status(j->remote->shelf) == NULL)
+        return err_set(
+            err, ERR_DOCUMENTS,
+            "the network has no status; start the signer, or run `enfilade document status` with a status key");
     TRY(named_own(j->remote, j->edit.name, &j->secret, err));
     if (j->secret.by.role == TEAM_WRITER)
         return err_set(err, ERR_POLICY, "your key is a writer of '%s', and may only put new values; ask a holder",
@@ -142,8 +136,6 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
     const struct root_owner *owner = named_root_owner(j->remote, j->edit.name);
     if (held->count == 0 && owner != NULL && memcmp(owner->key.public, j->secret.owner, ED25519_PUBLIC_LEN) != 0)
         return named_refuse_foreign(j->remote, owner, j->edit.name, "", err);
-    if (!has_records(j) && held->current == NULL)
-        return named_absent(j->edit.name, held, err);
 
     /* A record that only a minority has comes from a command that failed, so its repetition must do the work again. */
     if (held->record == NULL || held->list.record_holder_count >= j->remote->majority)
@@ -152,32 +144,7 @@ int edit_publish_prepare(struct edit_job *j, struct err *err)
     return predict_state(j, err);
 }
 
-/* ---- below level 4 */
-
-/* A put that failed may have reached only nodes that do not answer now, but a majority has reserved its number. */
-static int withdraw_in_status(struct edit_job *j, struct err *err)
-{
-    const struct named *n = &j->secret;
-    struct status_withdrawal w = {.remote = j->remote,
-                                  .name = n->name,
-                                  .row.least_generation = j->edit.version,
-                                  .fewest_nodes = fewest_nodes(&j->held),
-                                  .timeout_ms = j->timeout_ms,
-                                  .is_quiet = j->options.json};
-    memcpy(w.row.owner, n->owner, sizeof(n->owner));
-    memcpy(w.row.envelope, n->id, sizeof(n->id));
-
-    if (j->edit.kind == EDIT_REMOVE)
-        TRY(remote_reserve_peek(j->remote, n->owner, n->id, j->held.highest, &w.row.least_generation, err));
-    w.row.least_generation = max_u64(w.row.least_generation, j->held.state.blocked_below);
-    j->state.blocked_below = w.row.least_generation;
-
-    if (w.row.least_generation <= 1)
-        return 0;
-    return status_withdrawal_run(&w, err);
-}
-
-/* ---- with a record */
+/* ---- publishing */
 
 /* A record that names a value must not rely on a version that could be lost with a minority of the nodes. */
 static int check_named_value(const struct edit_job *j, struct err *err)
@@ -254,8 +221,6 @@ static bool is_withdrawn_already(const struct edit_job *j)
 
 int edit_publish(struct edit_job *j, struct err *err)
 {
-    if (!has_records(j))
-        return withdraw_in_status(j, err);
     if (is_withdrawn_already(j))
         return 0;
 
@@ -272,10 +237,8 @@ int edit_publish(struct edit_job *j, struct err *err)
 
 int edit_publish_withdraw(struct remote *r, const char *name, uint64_t version, struct err *err)
 {
-    struct edit_job j = {.edit = {.kind = EDIT_WITHDRAW, .name = name, .version = version},
-                         .options.json = true, /* no progress is printed */
-                         .timeout_ms = TIMEOUT_MS,
-                         .remote = r};
+    struct edit_job j = {
+        .edit = {.kind = EDIT_WITHDRAW, .name = name, .version = version}, .timeout_ms = TIMEOUT_MS, .remote = r};
     TRY(named_own(r, name, &j.secret, err));
 
     int rc = read_secret(&j, err);

@@ -7,8 +7,7 @@
 
 /* clang-format off */
 #define EDIT_ROWS \
-    OPTION_TEXT(struct edit_job, timeout, "timeout", "SPAN", "How long to wait for other commands, or below level 4 " \
-                "for the signer service (default: 60s)."), \
+    OPTION_TEXT(struct edit_job, timeout, "timeout", "SPAN", "How long to wait for other commands (default: 60s)."), \
     NAMED_ROWS(struct edit_job, options)
 /* clang-format on */
 
@@ -30,10 +29,9 @@ struct edit_job { /* the arguments of these commands; they also set `edit` */
 /* Checks the name, connects, and sets `secret`. ERR_POLICY for a writer's key. */
 MUST_CHECK int edit_publish_connect(struct edit_job *j, struct err *err);
 /* Does that, reads the secret, and checks that the edit is possible. It changes nothing. Errors: those
- * of named.h and edit.h; ERR_POLICY if the name belongs to another owner; ERR_VERSION if the network's level is too
- * low. */
+ * of named.h and edit.h; ERR_POLICY if the name belongs to another owner. */
 MUST_CHECK int edit_publish_prepare(struct edit_job *j, struct err *err);
-/* Writes the record, or below level 4 the withdrawal in the status. ERR_APPROVALS: the record waits for the signatures
+/* Writes the record. ERR_APPROVALS: the record waits for the signatures
  * of the policy role. ERR_UNAVAILABLE: the message says whether it may still take effect. */
 MUST_CHECK int edit_publish(struct edit_job *j, struct err *err);
 /* Withdraws the versions before this one, for a command that is connected already. The errors are edit_publish's. */

@@ -6,9 +6,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/cli/warnings.h"
-#include "proto/level.h"
 #include <signal.h>
 #include <string.h>
 
@@ -117,19 +115,6 @@ int named_absent(const char *name, const struct remote_secret *s, struct err *er
                        " by a withdrawal in the status. Only the administrators can lift that (`enfilade plan "
                        "--lift-withdrawal`)");
     return err_set(err, ERR_NOT_FOUND, "the secret '%s' was removed%s", name, advice);
-}
-
-int named_require_records(const struct remote *r, const char *what, struct err *err)
-{
-    return level_require(shelf_level(r->shelf), LEVEL_OWNER_RECORDS, err, ERR_VERSION, "%s", what);
-}
-
-int named_check_outage(struct remote *r, const struct named *n, const struct document *current, bool allows_outage,
-                       struct err *err)
-{
-    if (n->by.role == TEAM_FIRST_KEY || current == NULL || current->signed_by.role != TEAM_FIRST_KEY)
-        return 0;
-    return remote_old_workloads_check(r, current->envelope.policy_name, allows_outage, err);
 }
 
 struct description named_expiry(uint64_t expires_ms)

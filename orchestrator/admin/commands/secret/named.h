@@ -19,8 +19,7 @@ struct named_options {
     OPTION_TEXT(type, o.key, "key", "KEY", "Use this key instead of the one that client.yaml names."), \
     OPTION_CONFIG(type, o.config), OPTION_JSON(type, o.json)
 #define NAMED_OUTAGE_ROW(type, flag) \
-    OPTION_FLAG(type, flag, "allow-outage", "Sign for a team even if workloads before release 0.5, which trust only " \
-                "its first key, can then no longer open the secret, or if a pending change removes your key.")
+    OPTION_FLAG(type, flag, "allow-outage", "Sign for a team even if a pending change removes your key.")
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
 
@@ -55,12 +54,6 @@ uint64_t named_withdrawn_up_to(const struct secret_state *state);
 /* Call this for a secret without a current version. It returns ERR_NOT_FOUND, with a message that says whether it was
  * removed or never existed, and what brings it back. */
 int named_absent(const char *name, const struct remote_secret *s, struct err *err);
-/* Returns ERR_VERSION, with the command that raises the level, unless the network has owner records. */
-MUST_CHECK int named_require_records(const struct remote *r, const char *what, struct err *err);
-/* Calls remote_old_workloads_check if a member is about to replace `current` (which may be NULL), and the first key has
- * signed that version. */
-MUST_CHECK int named_check_outage(struct remote *r, const struct named *n, const struct document *current,
-                                  bool allows_outage, struct err *err);
 
 /* Returns "expires at TIME" or "expired at TIME", or nothing if the version has no end. */
 struct description named_expiry(uint64_t expires_ms);

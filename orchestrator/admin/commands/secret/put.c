@@ -6,7 +6,6 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/warnings.h"
-#include "proto/level.h"
 #include <inttypes.h>
 
 #define PLAN_FRESH_MS 2000 /* after a longer wait for the value, the documents are fetched again */
@@ -38,8 +37,7 @@ static int require_new_name(struct put *p, struct err *err)
 
     if (held->count > 0)
         return put_version_check_set_aside(p, held, err);
-    if (shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
-        p->condition = PUT_IF_VERSION; /* with 0, so that only one of two such commands succeeds */
+    p->condition = PUT_IF_VERSION; /* with 0, so that only one of two such commands succeeds */
     return 0;
 }
 
@@ -376,8 +374,8 @@ static const char description[] =
     "A NAME such as shop/db has up to 128 of the characters a-z 0-9 . _ - and /. Names are not secret. The command "
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
-    "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, old "
-    "workloads or a pending removal of your key need --allow-outage, no workload could open it under its new rules, or "
+    "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, "
+    "a pending removal of your key needs --allow-outage, no workload could open it under its new rules, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
     "stored, but too few nodes are up to open it, a change removes nodes that it needs, or the earlier versions are "
     "not withdrawn. 7 unknown: too few nodes confirmed it, but it may take effect.";

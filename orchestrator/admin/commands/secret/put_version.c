@@ -19,8 +19,6 @@
 static int sync_and_plan(struct put *p, struct err *err)
 {
     TRY(remote_sync(p->remote, err));
-    if (p->condition != PUT_ALWAYS)
-        TRY(named_require_records(p->remote, p->condition == PUT_IF_ABSENT ? "--if-absent" : "--if-version", err));
     return put_plan_make(p->remote, p->name, &p->choices, &p->plan, err);
 }
 
@@ -92,7 +90,6 @@ int put_version_check_value(struct put *p, struct err *err)
     const struct bytes head = BYTES(secret_borrow(p->value.head).p, p->value.len);
     TRY(put_version_check_rules(p, err));
     TRY(access_subjects_check_name(&p->plan.policy->policy, p->name, err));
-    TRY(named_check_outage(p->remote, &p->plan.secret, p->plan.held.current, p->allows_outage, err));
     return bridge_keys_check_put(p->remote, p->name, &p->plan.held, head, &p->bridge_key, err);
 }
 

@@ -45,8 +45,7 @@ struct put {
     size_t copy_count; /* of a payload outside the envelope; otherwise 0 */
 };
 
-/* Syncs the remote and makes the plan, usually in one round trip. Errors: ERR_VERSION if the network's level allows no
- * condition, and those of remote_sync and put_plan_make. */
+/* Syncs the remote and makes the plan, usually in one round trip. Errors: those of remote_sync and put_plan_make. */
 MUST_CHECK int put_version_plan(struct put *p, struct err *err);
 /* ERR_STALE if the plan shows that the condition does not hold. */
 MUST_CHECK int put_version_check_condition(struct put *p, struct err *err);
@@ -55,8 +54,7 @@ MUST_CHECK int put_version_check_set_aside(struct put *p, const struct remote_se
 /* Makes the checks that need no value: own_removal_check, inherited_check and earlier_check. ERR_USAGE if
  * the plan is unclear. */
 MUST_CHECK int put_version_check_rules(struct put *p, struct err *err);
-/* Calls put_version_check_rules. Also ERR_USAGE if storing the value would lose a key of the bridge, and the errors of
- * remote_old_workloads_check. */
+/* Calls put_version_check_rules. Also ERR_USAGE if storing the value would lose a key of the bridge. */
 MUST_CHECK int put_version_check_value(struct put *p, struct err *err);
 /* Makes those checks, reserves a number, seals, publishes, and withdraws the earlier versions if the choices say so.
  * It tries again while other commands are in the way. */

@@ -33,7 +33,7 @@ static int check_rollback(const struct edit_job *j, struct err *err)
     int rc = check_opens(j, current, err);
     if (rc != 0)
         return err_wrap(err, rc, "nothing was rolled back");
-    return named_check_outage(j->remote, &j->secret, j->held.current, j->allows_outage, err);
+    return 0;
 }
 
 static int write_result(const struct edit_job *j, struct buf *out, struct err *err)

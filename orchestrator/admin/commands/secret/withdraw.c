@@ -2,7 +2,6 @@
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/key/terminal.h"
-#include "proto/level.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024)
@@ -20,11 +19,7 @@ static const char *bridge_warning(const struct edit_job *j)
 static int confirm(const struct edit_job *j, struct err *err)
 {
     const bool destroys = j->edit.kind == EDIT_DESTROY;
-    const char *consequence = "";
-    if (destroys)
-        consequence = " This cannot be undone.";
-    else if (shelf_level(j->remote->shelf) < LEVEL_OWNER_RECORDS)
-        consequence = " You cannot undo this.";
+    const char *consequence = destroys ? " This cannot be undone." : "";
 
     char question[SECRET_NAME_MAX + 256];
     (void)snprintf(question, sizeof(question), "%s %s?%s%s [y/N] ",
@@ -52,11 +47,6 @@ static void write_json(const struct edit_job *j, struct buf *out)
 static void write_how_to_undo(const struct edit_job *j, struct buf *out)
 {
     const struct document *latest = j->held.latest;
-    if (j->state.number == 0) {
-        buf_printf(out, " Owners can undo this only after the network is raised to level %u.\n", LEVEL_OWNER_RECORDS);
-        return;
-    }
-
     const bool is_kept = latest != NULL && secret_kind_is_kept(&latest->envelope);
     buf_printf(out, " `enfilade secret restore %s` undoes this until %s.\n", j->edit.name,
                is_kept ? "the versions are destroyed" : "the time that `enfilade secret history` shows");
@@ -114,11 +104,10 @@ static int close_versions(struct edit_job *j, struct err *err)
 
 #define UNDO_HELP                                                                                                      \
     "`enfilade secret restore NAME` undoes this for 30 days, or for the policy's `recovery_window_s`. Then the nodes " \
-    "delete the versions. In a network below level 4, the signer service enters a withdrawal into the status, and "    \
-    "only the administrators can lift it. A workload that has already read a value still knows it. After exit code 4 " \
+    "delete the versions. A workload that has already read a value still knows it. After exit code 4 "                 \
     "the command may still take effect, so repeat it."
-static const char exit_codes[] = "0 done, 1 internal, 2 usage or no such secret, 3 the secret is not yours, 4 the "
-                                 "signer service or too many nodes do not answer.";
+static const char exit_codes[] =
+    "0 done, 1 internal, 2 usage or no such secret, 3 the secret is not yours, 4 too many nodes do not answer.";
 static const struct command_option confirmed_options[] = {
     OPTION_FLAG(struct edit_job, is_confirmed, "yes",
                 "Do not ask for confirmation. It is required without a terminal."),

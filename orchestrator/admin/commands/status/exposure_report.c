@@ -147,7 +147,7 @@ static size_t print_keys(const struct exposure_report *x, const struct msg_expos
     return count;
 }
 
-/* A node that is down or runs an older release has been reported elsewhere. */
+/* A node that is down has been reported elsewhere. */
 static void print_gaps(const struct exposure_report *x, size_t node, const char *name, FILE *out)
 {
     int code = x->codes[node];
@@ -166,11 +166,10 @@ void exposure_report_print_envelopes(const struct exposure_report *x, FILE *out)
         envelopes += print_envelopes(x, answer_of(x, i), out);
     if (envelopes > 0)
         (void)fprintf(out,
-                      "the owner key alone can move an exposed envelope to a weaker template. At level %u, its owner "
+                      "the owner key alone can move an exposed envelope to a weaker template. Its owner "
                       "runs `enfilade reseal --owner-key KEY --out DIR` where the policy lets a workload open it, and "
                       "publishes the result. Then run `enfilade document status --withdraw-older` with a status key, "
-                      "which closes the earlier versions of all secrets\n",
-                      LEVEL_BOUND);
+                      "which closes the earlier versions of all secrets\n");
 }
 
 void exposure_report_print_keys(const struct exposure_report *x, FILE *out)

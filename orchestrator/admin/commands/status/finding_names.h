@@ -28,7 +28,7 @@
       "Read its journal. The next status merges statuses that differ.")                                                \
     X(NODE_DOCUMENTS_SKIPPED, WARNING, WARNING, "A node could not accept a document, and serves without it.",          \
       "Replace or remove that file, and reload the node.")                                                             \
-    X(NODE_RELEASE_OLD, DEGRADED, DEGRADED, "A node's release cannot verify what hardware keys sign.",                 \
+    X(NODE_RELEASE_OLD, DEGRADED, OUTAGE, "A node runs a release that is too old, so this one refuses it.",            \
       "Upgrade the node.")                                                                                             \
     X(NODE_LINK_MISSING, WARNING, WARNING, "Two nodes answer, but one has no connection to the other.",                \
       "Open the firewalls and routes to the port for nodes.")                                                          \
@@ -40,9 +40,6 @@
       "Revoke the node too, unless only the key was stolen.")                                                          \
     X(NODE_IDENTITY_EXPIRY, WARNING, WARNING, "A node's identity certificate expires soon, or has expired.",           \
       "Run `enfilade node rotate identity` there.")                                                                    \
-    X(NODE_IDENTITY_DATE_UNCHOSEN, OK, OK, "An earlier release gave an expiry date to a node's identity.",             \
-      "[Remove the date](earlier-releases.md#remove-the-dates-that-nobody-chose) if old programs will still run "      \
-      "then.")                                                                                                         \
     X(TOKEND_RECORD_FULL, WARNING, WARNING,                                                                            \
       "A tokend has no room left in [its record of uses](configuration.md#the-record-of-uses).",                       \
       "[Look for a break-in](../emergencies/break-in.md), and enlarge the file.")                                      \
@@ -98,8 +95,6 @@
       "Give the role to a host, as the finding says.")                                                                 \
     X(SIGNER_LINK_MISSING, WARNING, WARNING, "A signer has no connection to a serving node.",                          \
       "Check the firewalls, routes and name servers of its host.")                                                     \
-    X(SIGNER_RELEASE_OLD, WARNING, WARNING, "A signer runs an older release than all nodes.",                          \
-      "Upgrade its host, and restart the signer.")                                                                     \
     X(SIGNER_FAULT, WARNING, WARNING, "A signer cannot renew the status or write its cache.",                          \
       "Fix the fault that the finding gives.")                                                                         \
     X(STATUS_EXPIRY, WARNING, WARNING, "The status expires soon, or has expired.",                                     \
@@ -141,9 +136,6 @@
       "Run `enfilade repair --replace OLD=NEW` and remove the old node, or remove the new one.")                       \
     X(REPAIR_WAITING, WARNING, WARNING, "An operator has consented to a repair that is not finished.",                 \
       "Run `enfilade repair`, or withdraw the consent.")                                                               \
-    X(REPAIR_LEVEL_LOW, WARNING, WARNING,                                                                              \
-      "A repair waits, and below level 4 it can give one operator shares of two stages.",                              \
-      "[Raise the level](earlier-releases.md#raise-the-level) first.")                                                 \
     X(REPAIR_LIMIT_NEAR, WARNING, WARNING, "The repair records of secrets approach a limit.",                          \
       "Their owners put them again, or reseal them.")                                                                  \
     X(SECRET_CLOSED, OUTAGE, OUTAGE,                                                                                   \
@@ -200,7 +192,7 @@
     X(TOKEN_KEY_MISSING, DEGRADED, DEGRADED, "A node's HSM lacks a token key.",                                        \
       "[Restore the node](../nodes.md#restore-or-move-a-node) from a backup that has the key, or import the key "      \
       "again.")                                                                                                        \
-    X(TOKEN_KEY_UNKNOWN, OK, OK, "A node has not listed its token keys.", "Start or upgrade the node.")                \
+    X(TOKEN_KEY_UNKNOWN, OK, OK, "A node has not listed its token keys.", "Start the node and its tokend.")            \
     X(TOKEN_KEY_SINGLE_NODE, OK, OK, "A token key is in a single node's HSM, and works only while that node serves.",  \
       "If it must survive that node, import it at several.")                                                           \
     X(TOKEN_KEY_UNPROTECTED, WARNING, WARNING,                                                                         \
@@ -264,8 +256,9 @@
       "A workload is refused under every policy, because it is revoked or removed, or its CA is no longer listed.",    \
       "Stop it from asking, or enrol it again.")                                                                       \
     X(WORKLOAD_RELEASE_OLD, WARNING, WARNING,                                                                          \
-      "A workload's release cannot get a secret's current version, so it may use an older one.",                       \
-      "Upgrade the workload.")                                                                                         \
+      "A workload has used a release that the nodes refuse, because it could take an older value for the current "     \
+      "one.",                                                                                                          \
+      "Upgrade the workload, and rebuild each initramfs or image that has its own copy of the client.")                \
     X(WORKLOAD_EVIDENCE_UNVERIFIED, WARNING, WARNING,                                                                  \
       "Somebody has sent a token with an untrusted key, or evidence that lacks collateral. Anybody can cause this.",   \
       "If it is your workload, publish the issuer's keys or import the collateral.")                                   \

@@ -2,7 +2,6 @@
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
-#include "common/base/minmax.h"
 #include "common/documents/expiry.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,14 +16,12 @@ static int64_t margin_of(const struct msg_health *h)
 
 void health_report_init(struct health_report *sum)
 {
-    *sum = (struct health_report){.least_level = UINT64_MAX};
-    buf_init(&sum->older, NAMES_MAX);
+    *sum = (struct health_report){.margin = 0};
     buf_init(&sum->in_host, NAMES_MAX);
 }
 
 void health_report_done(struct health_report *sum)
 {
-    buf_done(&sum->older);
     buf_done(&sum->in_host);
 }
 
@@ -36,31 +33,13 @@ static void add_name(struct buf *names, struct bytes node)
         buf_str(names, word);
 }
 
-static void add_level(struct health_report *sum, struct bytes node, uint64_t level, uint64_t newest)
-{
-    if (level >= newest)
-        return;
-
-    sum->least_level = min_u64(sum->least_level, level);
-    add_name(&sum->older, node);
-}
-
 void health_report_add(struct health_report *sum, const struct msg_status *s, const struct msg_health *h)
 {
-    const struct bytes node = s->node;
-    if (h == NULL) {
-        add_level(sum, node, LEVEL_FIRST, LEVEL_NEWEST);
+    if (h == NULL)
         return;
-    }
 
-    add_level(sum, node, h->level, h->network_level > LEVEL_NEWEST ? h->network_level : LEVEL_NEWEST);
-    /* A connection's level is the peer's only where it is below the node's. */
-    for (size_t i = 0; i < h->peers.count; i++)
-        add_level(sum, h->peers.at[i].node, h->peers.at[i].level, h->level);
     for (size_t i = 0; i < h->in_host.count; i++)
         add_name(&sum->in_host, h->in_host.at[i].text);
-    if (h->network_level > sum->network_level)
-        sum->network_level = h->network_level;
 
     /* A node counts itself as serving, so one that refuses overstates what the network still tolerates. */
     const bool is_overstated = obstacle_find(s, h).refuses == OBSTACLE_ALL && margin_of(h) >= 0;
@@ -69,11 +48,6 @@ void health_report_add(struct health_report *sum, const struct msg_status *s, co
         sum->margin = margin_of(h);
         WORDS_COPY_BYTES(sum->margin_why, h->bears_why);
     }
-}
-
-bool health_report_is_ok(const struct health_report *sum)
-{
-    return sum->least_level >= sum->network_level;
 }
 
 void health_report_print(const struct health_report *sum)
@@ -87,13 +61,6 @@ void health_report_print(const struct health_report *sum)
     else if (sum->margin_why[0] != '\0')
         printf("the network tolerates %" PRId64 " more node failure%s: %s\n", sum->margin, sum->margin == 1 ? "" : "s",
                sum->margin_why);
-
-    if (sum->network_level > 0)
-        printf("the network is at level %" PRIu64 "; this release supports up to %u\n", sum->network_level,
-               sum->network_level >= LEVEL_SSHSIG ? LEVEL_SSHSIG : LEVEL_NEWEST);
-    if (sum->older.len > 0)
-        printf("an older release runs on%.*s %s\n", PRINTF_BYTES(sum->older),
-               health_report_is_ok(sum) ? "so the level cannot be raised" : "below the network's level: upgrade now");
 }
 
 uint64_t health_report_counter(const struct msg_status *s, const char *name)
@@ -164,7 +131,7 @@ void health_report_print_node(const struct msg_status *s, const struct msg_healt
 
 static void put_health(struct json *j, const struct msg_health *h)
 {
-    json_number(j, "level", h != NULL ? h->level : LEVEL_FIRST);
+    json_number(j, "level", h != NULL ? h->level : 0);
     if (h == NULL)
         return;
 

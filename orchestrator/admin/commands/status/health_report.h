@@ -1,5 +1,4 @@
-/* health_report: for `network status`, summarises what the nodes report about levels, failures and skipped
- * documents. */
+/* health_report: for `network status`, summarises what the nodes report about failures and skipped documents. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_HEALTH_REPORT_H
 
@@ -8,18 +7,15 @@
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 
-struct health_report {         /* of all nodes that answered */
-    uint64_t network_level;    /* 0 if no node reported it */
-    struct buf older, in_host; /* nodes with an older release, and with shares in host memory: " n2, n5," */
-    uint64_t least_level;
-    int64_t margin; /* further node failures that the network tolerates, by the worst report */
+struct health_report {  /* of all nodes that answered */
+    struct buf in_host; /* nodes with shares in host memory: " n2, n5," */
+    int64_t margin;     /* further node failures that the network tolerates, by the worst report */
     char margin_why[ERR_TEXT_MAX];
 };
 
 void health_report_init(struct health_report *sum);
-/* h is NULL for a node of release 0.1, which does not support the request. */
+/* h is NULL if that request has failed. */
 void health_report_add(struct health_report *sum, const struct msg_status *s, const struct msg_health *h);
-bool health_report_is_ok(const struct health_report *sum); /* no node is below the network's level */
 void health_report_print(const struct health_report *sum);
 void health_report_done(struct health_report *sum);
 

@@ -63,7 +63,7 @@ static void margins_done(struct margin_list *s)
     s->at = NULL;
 }
 
-/* A node that runs an older release, or whose socket belongs to another user, is not down. */
+/* A node that refuses only this request, or whose socket belongs to another user, is not down. */
 static bool is_down(const char *socket)
 {
     struct message *status = control_get(socket, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
@@ -124,7 +124,7 @@ static int collect(const struct client_config *c, const struct cli_list *lost, s
     }
 
     if (s->answer_count == 0)
-        return err_set(err, ERR_UNAVAILABLE, "no node of release 0.2 or later answers here: %s", last.text);
+        return err_set(err, ERR_UNAVAILABLE, "no node answers here: %s", last.text);
     return merge(s, err);
 }
 

@@ -132,8 +132,6 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
         exposure_report_print(&exposed, stdout);
         health_report_print(&sum);
     }
-    if (!health_report_is_ok(&sum))
-        exit_code = EXIT_UNAVAILABLE;
 
     health_report_done(&sum);
     exposure_report_done(&exposed);
@@ -220,18 +218,18 @@ const struct command command_network_status = {
     .description = "With a connected client.yaml, the command reports on the whole network. With any other, it reports "
                    "on the nodes of this host, whose control sockets the file lists under `nodes`. If it lists none, "
                    "as on a workload, the exit code is 4.",
-    .notes = "The report on the whole network needs level 3. A node counts as serving if its port for workloads "
+    .notes = "In the report on the whole network, a node counts as serving if its port for workloads "
              "answers this machine and the node reports no obstacle. The report shows nodes that lag or disagree, the "
-             "status signer, pending changes, near expiries, and the secrets at risk with their owners. In the JSON, "
-             "each finding has a name, which enfilade-metrics(7) explains. The exit code is 0 if "
-             "its last line begins with `ok` or `warning`, and 4 for `degraded` or `outage`.\n"
+             "status signer, pending changes, near expiries, workloads that are refused or too old, and the secrets at "
+             "risk with their owners. In the JSON, each finding has a name, which enfilade-metrics(7) explains. The "
+             "exit code is 0 if its last line begins with `ok` or `warning`, and 4 for `degraded` or `outage`.\n"
              "\n"
              "In the report on this host, the exit code is 4 if a node does not answer, has no token, lacks mirrors, "
-             "refuses all workloads, holds a secret that the current documents do not open, or runs a release below "
-             "the network's level. Below each node are the documents that it skipped, and everything that expires "
+             "refuses all workloads, or holds a secret that the current documents do not open. "
+             "Below each node are the documents that it skipped, and everything that expires "
              "within 14 days (or soon, for a short lifetime) with the command that renews it. Then come the envelopes "
-             "and keys that their owner alone could move to a weaker template. The last lines show how many more node "
-             "failures the network tolerates, and its level.",
+             "and keys that their owner alone could move to a weaker template. The last line shows how many more node "
+             "failures the network tolerates.",
     .example = "enfilade network status\n"
                "enfilade network status --envelopes --without n2",
     .run = run,

@@ -6,7 +6,6 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_keys.h"
-#include "proto/level.h"
 
 #define NAMES_SHOWN 12u
 #define LINE_MAX_LEN 2048u
@@ -111,15 +110,14 @@ static bool has_single_data_backup(const struct survey *s)
     size_t count = 0;
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         count += n->status == NULL || health_report_backup_ms(&n->status->status) + DAY_MS > s->now_ms;
-    return count == 1 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE;
+    return count == 1;
 }
 
-/* Below that level, the node with the timer may be of a release that reports no backups. */
 static void find_data_backups(struct survey *s)
 {
     const char *node = NULL;
     const uint64_t time_ms = survey_backups_newest(s, &node);
-    if (time_ms == 0 && shelf_level(s->remote->shelf) >= LEVEL_RESTORE)
+    if (time_ms == 0)
         findings_add(s, FINDING_DATA_BACKUP_MISSING, NULL,
                      "no node that answers has backed up the data; " START_TIMER " on two hosts");
     else if (time_ms > 0 && time_ms + DAY_MS < s->now_ms)

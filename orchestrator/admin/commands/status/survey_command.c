@@ -132,10 +132,10 @@ static int print_report(const struct survey *s, const struct survey_options *o)
     return exit_code == EXIT_DONE && s->state >= SURVEY_DEGRADED ? EXIT_UNAVAILABLE : exit_code;
 }
 
-static int report(struct remote *r, const struct survey_options *o, struct err *err)
+static int report(struct remote *r, const struct survey_options *o, struct old_workloads *old, struct err *err)
 {
     CLEANUP(survey_take_done) struct survey s = {.remote = r};
-    TRY(survey_take(r, &o->without, &s, err));
+    TRY(survey_take(r, &o->without, old, &s, err));
     if (o->html != NULL)
         TRY(write_page(&s, o->html, err));
 
@@ -145,14 +145,14 @@ static int report(struct remote *r, const struct survey_options *o, struct err *
 }
 
 /* A watch outlasts an unavailable network, so it prints that error itself. */
-static int watch(struct remote *r, const struct survey_options *o)
+static int watch(struct remote *r, const struct survey_options *o, struct old_workloads *old)
 {
     if (r->key != NULL)
         hardware_key_warn_unattended(&r->key->signer, "twice every hour");
 
     for (;; (void)sleep(WATCH_PAUSE_S)) {
         struct err err = {0};
-        int result = report(r, o, &err);
+        int result = report(r, o, old, &err);
         if (result < 0)
             result = cli_fail(&err, false);
         if (result != EXIT_DONE && result != EXIT_UNAVAILABLE)
@@ -162,12 +162,13 @@ static int watch(struct remote *r, const struct survey_options *o)
 
 static int survey(const char *config, const struct survey_options *o, struct err *err)
 {
+    CLEANUP(survey_old_workloads_done) struct old_workloads old = {.listed_ms = 0};
     struct remote *r = NULL;
     int result = remote_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err);
     if (result == 0 && o->watch)
-        result = watch(r, o);
+        result = watch(r, o, &old);
     else if (result == 0)
-        result = report(r, o, err);
+        result = report(r, o, &old, err);
     remote_close(r);
     return result;
 }

@@ -1,7 +1,7 @@
 /* survey_copies: compares what the nodes report about their copies of each log.
  *
  * A copy counts unless another node has something that it lacks. So names that are lost everywhere, erased or kept
- * local cause no warning, because nobody could act on it. A node of an earlier release reports nothing. */
+ * local cause no warning, because nobody could act on it. */
 #include "orchestrator/admin/commands/status/survey_copies.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"

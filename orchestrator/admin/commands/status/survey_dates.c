@@ -2,7 +2,6 @@
 #include "orchestrator/admin/commands/status/survey_dates.h"
 #include "common/base/clock.h"
 #include "common/documents/lifetime.h"
-#include "common/net/certificate.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include <stdio.h>
 #include <string.h>
@@ -77,25 +76,9 @@ static void find_resealed(struct survey *s)
            "unless its owner chose that date, they put the secret again to remove it");
 }
 
-static void find_identities(struct survey *s)
-{
-    struct dated list = {.count = 0};
-    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
-        uint64_t from_ms, to_ms;
-        if (certificate_times(BYTES(n->entry->identity.der, n->entry->identity.len), &from_ms, &to_ms) == 0 &&
-            to_ms < LIFETIME_ENDLESS)
-            add(&list, "the identity of ", n->entry->name, to_ms);
-    }
-    report(s, (struct finding){.name = FINDING_NODE_IDENTITY_DATE_UNCHOSEN}, &list,
-           "only programs of release 0.6 or earlier check it, so nothing needs to be done unless one will still run "
-           "then. In that case, `enfilade node rotate identity` removes it. Rotate and admit one node at a time "
-           "(manual: Remove the dates that nobody chose)");
-}
-
 void survey_dates_find(struct survey *s)
 {
     find_documents(s);
     find_secrets(s);
     find_resealed(s);
-    find_identities(s);
 }

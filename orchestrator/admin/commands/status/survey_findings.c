@@ -29,6 +29,7 @@
 #include "orchestrator/admin/commands/status/survey_keys.h"
 #include "orchestrator/admin/commands/status/survey_losses.h"
 #include "orchestrator/admin/commands/status/survey_members.h"
+#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/commands/status/survey_prefixes.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/commands/status/survey_teams.h"
@@ -44,7 +45,6 @@
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "proto/counts_state.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,29 +105,11 @@ static void find_counts_fault(struct survey *s, const struct survey_node *n)
                      "the tokend of %s has no room to count further secrets by their ids; look for a break-in as "
                      "emergencies.md says, and enlarge its file `" COUNTS_FILE "`",
                      n->entry->name);
-    else if (state != COUNTS_OK && s->remote->nodes[n - s->nodes]->level < LEVEL_TPM_CHECK)
-        findings_add(
-            s, FINDING_TOKEND_RECORD_FAILING, n,
-            "the tokend of %s cannot count its releases, or it enforces the TPM check and refuses the requests of that "
-            "older node. Run `enfilade node stop` and `enfilade node start` there, which may leave secrets without a "
-            "spare node for a moment. If the finding stays, give tokend a place for its file `" COUNTS_FILE
-            "` as its log says",
-            n->entry->name);
     else if (state != COUNTS_OK)
-        findings_add(
-            s, FINDING_TOKEND_RECORD_FAILING, n,
-            "the tokend of %s cannot count its releases; give it a place for its file `" COUNTS_FILE
-            "` as `journalctl -u enfilade-tokend` there says, and restart it, also if it is of an older release",
-            n->entry->name);
-}
-
-static void find_older_release(struct survey *s, const struct survey_node *n)
-{
-    const unsigned level = s->remote->nodes[n - s->nodes]->level;
-    if (shelf_root(s->remote->shelf)->root.forms == SIGNATURE_ANY_FORM && level > 0 && level < LEVEL_SSHSIG)
-        findings_add(s, FINDING_NODE_RELEASE_OLD, n,
-                     "%s runs release 0.%u, which cannot verify what hardware keys sign; upgrade it now",
-                     n->entry->name, level);
+        findings_add(s, FINDING_TOKEND_RECORD_FAILING, n,
+                     "the tokend of %s cannot count its releases; give it a place for its file `" COUNTS_FILE
+                     "` as `journalctl -u enfilade-tokend` there says, and restart it",
+                     n->entry->name);
 }
 
 /* Continues the reason for which a node does not serve. A replacement comes first, because it keeps the redundancy. */
@@ -165,6 +147,13 @@ static void find_state_fault(struct survey *s, const struct survey_node *n)
     if (n->state == SURVEY_SERVING)
         return;
 
+    if (n->state == SURVEY_UNREACHABLE && n->is_too_old) {
+        findings_add_with(s,
+                          (struct finding){.name = FINDING_NODE_RELEASE_OLD, .state = state_of_cause(s, n), .node = n},
+                          "%s is refused: %s", n->entry->name, n->why);
+        return;
+    }
+
     struct finding f = {.name = faults[n->state].name, .node = n};
     if (n->state == SURVEY_UNREACHABLE || (n->state == SURVEY_REFUSING && !lacks_only_mirrors(s, n)))
         f.state = state_of_cause(s, n);
@@ -187,7 +176,6 @@ static void find_node_faults(struct survey *s, const struct survey_node *n)
     survey_clock_find(s, n);
     find_filling_store(s, n);
     find_counts_fault(s, n);
-    find_older_release(s, n);
 
     const struct msg_health *h = n->health != NULL ? &n->health->health : NULL;
     if (h != NULL && h->left_out.count > 0)
@@ -444,7 +432,6 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
 static void find_waiting_repairs(struct survey *s)
 {
     struct remote_rosters rosters = {.first = NULL};
-    bool is_any_shown = false;
     for (size_t i = 0; i < s->consents.count; i++) {
         const struct remote_consent *c = &s->consents.at[i];
         bool is_shown = s->secret_total > s->secret_count;
@@ -459,14 +446,8 @@ static void find_waiting_repairs(struct survey *s)
                          "intended, `enfilade repair` continues it, and with --dry-run shows what is left. Otherwise "
                          "run `enfilade node consent --withdraw %s` on the host of %s",
                          c->node, c->pair.replaced, c->pair.successor, given, c->pair.replaced, c->node);
-        is_any_shown = is_any_shown || is_shown;
     }
 
-    if (is_any_shown && s->status->status.level < LEVEL_SUCCESSORS)
-        findings_add(
-            s, FINDING_REPAIR_LEVEL_LOW, NULL,
-            "below level 4, whoever runs a repair can give one node or operator shares of two stages; raise the level "
-            "first");
     remote_rosters_done(&rosters);
 }
 
@@ -698,6 +679,7 @@ void survey_findings_take(struct survey *s)
     for (size_t i = 0; i < s->node_count; i++)
         find_node_faults(s, &s->nodes[i]);
     survey_workloads_find(s);
+    survey_old_workloads_find(s);
     survey_unadmitted_find(s);
     survey_unchecked_find(s);
     survey_prefixes_find(s);

@@ -148,7 +148,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
     json_text(&j, "network", s->remote->network);
     json_text(&j, "state", findings_state_name(s->state));
     json_number(&j, "time_ms", s->now_ms);
-    json_number(&j, "network_level", shelf_level(s->remote->shelf));
+    json_number(&j, "network_level", shelf_written_level(s->remote->shelf));
     json_flag(&j, "has_majority", s->sync_error.code == 0);
     json_text(&j, "signer", s->signer);
     survey_signer_write_json(s, &j);

@@ -32,9 +32,9 @@ void survey_keys_find(struct survey *s)
 
         const struct access_names unknown = list_keys(s, n, SURVEY_KEY_UNKNOWN);
         if (unknown.count > 0)
-            findings_add(s, FINDING_TOKEN_KEY_UNKNOWN, n,
-                         "it is unknown whether the HSM of %s has the key of %s, because that node has not listed its "
-                         "keys. An earlier release never does",
-                         n->entry->name, access_names_describe(&unknown).text);
+            findings_add(
+                s, FINDING_TOKEN_KEY_UNKNOWN, n,
+                "it is unknown whether the HSM of %s has the key of %s, because that node has not listed its keys",
+                n->entry->name, access_names_describe(&unknown).text);
     }
 }

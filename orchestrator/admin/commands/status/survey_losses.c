@@ -12,7 +12,6 @@
 #include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_withdrawn.h"
-#include "proto/level.h"
 #include <inttypes.h>
 
 #define WITHDRAWN_SHOWN 32u /* each costs the download of its envelope */
@@ -116,14 +115,11 @@ static void find_removed_operators(struct survey *s)
 
 /* ---- withdrawals */
 
-/* A withdrawal is only a note if no owner could end the warning by removing the secret: below level 4, that removal is
- * itself a withdrawal, and an owner may have left. */
+/* A withdrawal is only a note if no owner could end the warning by removing the secret, as after that owner has left.
+ */
 static enum survey_state state_of_withdrawal(const struct survey *s, const uint8_t owner[ED25519_PUBLIC_LEN])
 {
     const struct root *root = &shelf_root(s->remote->shelf)->root;
-    if (shelf_level(s->remote->shelf) < LEVEL_OWNER_RECORDS)
-        return SURVEY_OK;
-
     for (size_t i = 0; i < root->owner_count; i++)
         if (change_keys_include(&root->owners[i].key, 1, owner))
             return SURVEY_WARNING;

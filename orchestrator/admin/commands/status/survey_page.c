@@ -26,9 +26,9 @@ static void put_verdict(const struct survey *s, struct buf *out)
     buf_str(out, "<p class=\"dim\">Generated ");
     html_time(out, HTML_DATE_TIME, s->now_ms);
     buf_printf(out,
-               " from the nodes' own reports and a probe of their ports for workloads. The network is at level %u. All "
+               " from the nodes' own reports and a probe of their ports for workloads. All "
                "times are UTC.</p>\n<div class=\"verdict %s\"><p><b>%s</b> ",
-               shelf_level(s->remote->shelf), state_class(s->state), titles[s->state]);
+               state_class(s->state), titles[s->state]);
     survey_text_verdict(s, out);
     buf_str(out, " This holds for connections from the machine that wrote this page.");
 

@@ -1,10 +1,8 @@
 /* survey_signer: collects the signers from the nodes' Views. A host names its status key NETWORK/NODE. */
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "common/base/macros.h"
-#include "common/base/minmax.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/commands/status/findings.h"
-#include "orchestrator/admin/publish/level_check.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include <inttypes.h>
 #include <string.h>
@@ -17,17 +15,11 @@ struct signers {
     size_t count;
 };
 
-/* A node of release 0.6 sees level 6 for every later signer, so the higher report replaces that one. */
 static void add_once(struct signers *l, const struct msg_signer *signer)
 {
-    for (size_t i = 0; i < l->count; i++) {
-        const bool is_alike = min_u64(l->at[i]->level, LEVEL_SIGNERS) == min_u64(signer->level, LEVEL_SIGNERS);
-        if (!is_alike || !bytes_equal(l->at[i]->name, signer->name))
-            continue;
-        if (signer->level > l->at[i]->level)
-            l->at[i] = signer;
-        return;
-    }
+    for (size_t i = 0; i < l->count; i++)
+        if (bytes_equal(l->at[i]->name, signer->name))
+            return;
     if (l->count < SIGNERS_MAX)
         l->at[l->count++] = signer;
 }
@@ -64,8 +56,8 @@ static bool is_listed(const struct signers *l, const char *key_name)
     return false;
 }
 
-/* Older nodes list no signers, and one that lags behind may not know the signer's key yet. */
-static bool lacks_signer(const struct survey *s, const struct survey_node *n, struct bytes key_name)
+/* A node that lags behind may not know the signer's key yet. */
+static bool lacks_signer(const struct survey_node *n, struct bytes key_name)
 {
     if (n->state != SURVEY_SERVING || n->documents != SURVEY_CURRENT || n->status->status.uptime_ms < CONNECT_MS)
         return false;
@@ -73,7 +65,7 @@ static bool lacks_signer(const struct survey *s, const struct survey_node *n, st
     for (size_t i = 0; i < n->view->view.signers.count; i++)
         if (bytes_equal(n->view->view.signers.at[i].name, key_name))
             return false;
-    return s->remote->nodes[n - s->nodes]->level >= LEVEL_SIGNERS;
+    return true;
 }
 
 /* It cannot reach a majority, even if it reaches all nodes that are down now. */
@@ -81,7 +73,7 @@ static bool is_cut_off(const struct survey *s, struct bytes key_name)
 {
     size_t count = 0;
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        count += !lacks_signer(s, n, key_name);
+        count += !lacks_signer(n, key_name);
     return count < s->remote->majority;
 }
 
@@ -89,7 +81,7 @@ static void find_missing_links(struct survey *s, struct bytes key_name)
 {
     struct description missing = {""};
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        if (lacks_signer(s, n, key_name))
+        if (lacks_signer(n, key_name))
             description_add(&missing, ", ", "%s (%s)", n->entry->name, n->entry->addresses[0]);
 
     if (missing.text[0] != '\0')
@@ -99,7 +91,7 @@ static void find_missing_links(struct survey *s, struct bytes key_name)
                      PRINTF_BYTES(key_name), missing.text, is_cut_off(s, key_name) ? ", so it cannot sign" : "");
 }
 
-/* Older nodes list no signers. A host that is down, and the absence of all signers, have findings of their own. */
+/* A host that is down, and the absence of all signers, have findings of their own. */
 static void find_dead_standbys(struct survey *s, const struct signers *l)
 {
     if (!is_listed(l, s->signer))
@@ -116,20 +108,13 @@ static void find_dead_standbys(struct survey *s, const struct signers *l)
     }
 }
 
-/* While some node still waits for its upgrade, the signer's host may be that one. */
 void survey_signer_find(struct survey *s)
 {
-    uint64_t level = UINT64_MAX;
-    for (size_t i = 0; i < s->remote->count; i++)
-        if (s->remote->nodes[i]->level > 0)
-            level = min_u64(level, s->remote->nodes[i]->level);
-
     const struct signers l = list_signers(s);
     for (size_t i = 0; i < l.count; i++) {
-        struct err why = {.code = 0};
-        const bool is_old = level_check_is_signer_old(l.at[i], level);
-        if (level_check_signer(l.at[i], level, &why) != 0)
-            findings_add(s, is_old ? FINDING_SIGNER_RELEASE_OLD : FINDING_SIGNER_FAULT, NULL, "%s", why.text);
+        if (l.at[i]->fault.len > 0)
+            findings_add(s, FINDING_SIGNER_FAULT, NULL, "the signer %.*s reports a fault: %.*s",
+                         PRINTF_BYTES(l.at[i]->name), PRINTF_BYTES(l.at[i]->fault));
         find_missing_links(s, l.at[i]->name);
     }
     find_dead_standbys(s, &l);
@@ -187,7 +172,7 @@ void survey_signer_write_verdict(const struct survey *s, struct buf *out)
     buf_printf(out, " Without a signer, all secrets stop opening at %s.", end);
 }
 
-/* Older nodes list no signers, so the keys decide then. */
+/* A node that has just started lists no signers yet, so the keys decide then. */
 static bool is_only_signer(const struct survey *s, const struct signers *l)
 {
     for (size_t i = 0; i < l->count; i++)
@@ -196,10 +181,10 @@ static bool is_only_signer(const struct survey *s, const struct signers *l)
     return l->count > 0 || shelf_root(s->remote->shelf)->root.role[ROLE_STATUS].count == 1;
 }
 
-/* Nodes know only the level of a signer's connection, which their own release may limit. */
-static void write_release(uint64_t level, struct buf *out)
+/* Nodes know a signer's release only from its connection, so they never report one after their own. */
+static void write_release(uint64_t release, struct buf *out)
 {
-    buf_printf(out, " (release 0.%" PRIu64 "%s)", level, level == LEVEL_SIGNERS ? " or later" : "");
+    buf_printf(out, " (release 0.%" PRIu64 ")", release);
 }
 
 void survey_signer_write(const struct survey *s, struct buf *out)
@@ -245,7 +230,7 @@ void survey_signer_write_json(const struct survey *s, struct json *j)
 
 /* ---- without the active signer's host */
 
-/* Older nodes list no standby, so this goes by the keys. */
+/* A standby that is restarting is not listed, so this goes by the keys. */
 static bool may_have_standby(const struct survey *s)
 {
     const struct role_keys *role = &shelf_root(s->remote->shelf)->root.role[ROLE_STATUS];

@@ -5,9 +5,9 @@
 #include "orchestrator/admin/change/change_record.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_findings.h"
+#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -97,9 +97,10 @@ static int count_if_waiting(void *count, struct change_record *c, struct err *er
     return 0;
 }
 
-int survey_take(struct remote *r, const struct cli_list *without, struct survey *ret, struct err *err)
+int survey_take(struct remote *r, const struct cli_list *without, struct old_workloads *old, struct survey *ret,
+                struct err *err)
 {
-    *ret = (struct survey){.remote = r};
+    *ret = (struct survey){.remote = r, .old_workloads = old};
     TRY(survey_nodes_take(ret, without, err));
     ret->is_development = spec_is_development(r->network, &ret->roster->roster);
     for (size_t i = 0; i < ret->node_count; i++)
@@ -109,13 +110,14 @@ int survey_take(struct remote *r, const struct cli_list *without, struct survey 
         survey_secrets_take(ret);
         remote_consents_list(r, &ret->consents);
         (void)!change_pending_read(r, r->shelf, &ret->changes, &ret->changes_error);
-        if (ret->changes_error.code == 0 && shelf_level(r->shelf) >= LEVEL_OWNER_RECORDS)
+        if (ret->changes_error.code == 0 && ret->status != NULL)
             (void)!change_record_each(r, NULL, NULL, count_if_waiting, &ret->waiting_record_count, &ret->changes_error);
     } else {
         (void)err_set(&ret->secrets_error, ERR_UNAVAILABLE, "no node answers");
         ret->changes_error = ret->secrets_error;
     }
 
+    survey_old_workloads_take(ret, old);
     TRY(survey_access_take(ret, err));
     take_expiries(ret);
     survey_findings_take(ret);

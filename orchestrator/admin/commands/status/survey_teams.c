@@ -8,7 +8,6 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
-#include "proto/level.h"
 #include <string.h>
 
 #define WEEK_MS (7 * DAY_MS)
@@ -201,10 +200,10 @@ static int find_all(struct survey *s, struct err *err)
 
 void survey_teams_find(struct survey *s)
 {
-    if (s->sync_error.code != 0 || s->secrets_error.code != 0 || shelf_level(s->remote->shelf) < LEVEL_OWNER_RECORDS)
+    if (s->sync_error.code != 0 || s->secrets_error.code != 0 || s->status == NULL)
         return;
 
-    if (!s->is_development && shelf_level(s->remote->shelf) >= LEVEL_TEAMS)
+    if (!s->is_development)
         find_sole_owners(s);
 
     struct err why = {.code = 0};

@@ -9,11 +9,11 @@
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_backups.h"
 #include "orchestrator/admin/commands/status/survey_changes.h"
+#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -276,10 +276,7 @@ void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, 
 {
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(s->now_ms, time);
-    buf_printf(out, "%s at %s", s->remote->network, time);
-    if (shelf_level(s->remote->shelf) != LEVEL_NEWEST) /* It matters only before an upgrade, or for going back. */
-        buf_printf(out, ", level %u", shelf_level(s->remote->shelf));
-    buf_str(out, "\n\n");
+    buf_printf(out, "%s at %s\n\n", s->remote->network, time);
 
     put_nodes(s, out);
 
@@ -298,6 +295,7 @@ void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, 
     put_approvals(s, out);
     put_changes(s, is_full, out);
     if (is_full) {
+        survey_old_workloads_write(s, out);
         put_expiries(s, out);
         survey_access_write(s, true, out);
     }

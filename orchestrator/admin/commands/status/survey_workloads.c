@@ -5,6 +5,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "proto/refusal_cause.h"
 #include <string.h>
@@ -142,10 +143,6 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
         findings_add(s, FINDING_WORKLOAD_CERTIFICATE_REFUSED, NULL,
                      "unverified, because anybody can send a copy: the certificate of %s is refused: %.*s", who.text,
                      TEXT(r->cause));
-    else if (r->policy.len == 0 && bytes_start_with(r->cause, REFUSAL_CAUSE_OLDER))
-        findings_add(s, FINDING_WORKLOAD_RELEASE_OLD, NULL,
-                     "%s cannot get a secret's current version, and may use an older one: %.*s", who.text,
-                     TEXT(r->cause));
     else if (r->policy.len == 0)
         findings_add(s, FINDING_WORKLOAD_REFUSED_EVERYWHERE, NULL, "%s %s refused under every policy: %.*s", who.text,
                      verb, TEXT(r->cause));
@@ -179,7 +176,7 @@ static void find_refusals(struct survey *s)
     }
 
     for (size_t i = 0; i < l.count; i++)
-        if (is_first(&l, i, false))
+        if (is_first(&l, i, false) && !survey_old_workloads_is_refusal(l.at[i]))
             add_refusal(s, &l, i);
 }
 

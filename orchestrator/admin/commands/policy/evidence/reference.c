@@ -48,7 +48,7 @@ static void announce_warning(void *factor, const char *code, const char *subject
 {
     struct factor_text *t = factor;
     if (str_equal(code, "intel-checks")) {
-        buf_str(&t->text, "  # `policy new` enables the next line in a connected network of level 5\n"
+        buf_str(&t->text, "  # `policy new` enables the next line in a connected network\n"
                           "  # " TCB_CHECKS "\n");
         return;
     }

@@ -7,7 +7,6 @@
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
 #include "orchestrator/cli/diagnostics.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -101,21 +100,6 @@ static int find_signer(struct publication *p, struct err *err)
     return collateral_issuers_check_issuer(p->remote->shelf, &p->keys, err);
 }
 
-/* Nodes of release 0.3 would refuse a note with the line `alg`. */
-static void drop_algorithms(struct issuer_keys *k)
-{
-    bool has_any = false;
-    for (size_t i = 0; i < k->count; i++) {
-        has_any |= k->keys[i].alg.len > 0;
-        k->keys[i].alg = BYTES_NONE;
-    }
-    if (has_any)
-        (void)fprintf(stderr,
-                      "enfilade: warning: nodes will accept every RSA algorithm with these keys, not only their `alg`: "
-                      "raise the network to level %u, and publish them again\n",
-                      LEVEL_ISSUER_ALG);
-}
-
 static int sign(struct publication *p, struct err *err)
 {
     p->keys.issued_ms = clock_system_now_ms();
@@ -145,9 +129,6 @@ static int publish(struct publication *p, struct err *err)
     if (p->token != NULL)
         TRY(check_token(p, err));
     TRY(find_signer(p, err));
-
-    if (shelf_level(p->remote->shelf) < LEVEL_ISSUER_ALG)
-        drop_algorithms(&p->keys);
     TRY(sign(p, err));
 
     piece_add(&item, ISSUER_KEYS_PART, buf_view(&p->note));

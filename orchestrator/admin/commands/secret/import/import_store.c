@@ -7,7 +7,6 @@
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_publish.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -308,7 +307,7 @@ static int put_alone(struct import *im, struct import_item *item, struct put *p,
 
     if (item->action == IMPORT_KEEP)
         item->action = IMPORT_CREATE;
-    if (!im->replaces && shelf_level(p->remote->shelf) >= LEVEL_OWNER_RECORDS)
+    if (!im->replaces)
         p->condition = PUT_IF_ABSENT;
 
     int rc = put_version_store(p, err);
@@ -350,20 +349,14 @@ struct group {
     uint64_t version;
 };
 
-/* Below level 4, a request reserves a number for only one secret. */
 static int reserve(const struct import *im, struct group *g, struct err *err)
 {
-    struct remote *r = im->settings.remote;
-    const size_t step = shelf_level(r->shelf) >= LEVEL_RESERVE_MANY ? g->count : 1;
     uint8_t ids[GROUP_MAX][ENVELOPE_ID_LEN];
     for (size_t i = 0; i < g->count; i++)
         memcpy(ids[i], g->items[i]->id, ENVELOPE_ID_LEN);
 
-    for (size_t i = 0; i < g->count; i += step) {
-        const struct bytes some = BYTES(ids + i, step * ENVELOPE_ID_LEN);
-        TRY(fence_retry_if_stale(remote_reserve_first(r, im->owner, some, &g->version, err), err));
-    }
-    return 0;
+    const struct bytes all = BYTES(ids, g->count * ENVELOPE_ID_LEN);
+    return fence_retry_if_stale(remote_reserve_first(im->settings.remote, im->owner, all, &g->version, err), err);
 }
 
 /* Seals the group's next items with a new plan, and publishes them. The notes are kept in `texts`. */

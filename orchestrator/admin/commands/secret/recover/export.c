@@ -195,8 +195,7 @@ static int copy_all(struct exporting *x, struct err *err)
     struct team_saving teams = {.exporting = x, .err = err};
     shelf_each(x->remote->shelf, save_if_about_teams, &teams);
     TRY(teams.rc);
-    if (shelf_level(x->remote->shelf) >= LEVEL_OWNER_RECORDS)
-        TRY(save_records(x, err));
+    TRY(save_records(x, err));
 
     TRY(remote_envelopes_list(x->remote, NULL, NULL, &x->list, err));
     x->detached = alloc_zeroed(x->list.count + 1, sizeof(struct document *));

@@ -302,7 +302,8 @@ static const char description[] =
     "It sees only envelopes that the nodes hold, including removed and withdrawn versions. While workloads use a "
     "token, a repair takes about a tenth of its time.\n"
     "\n"
-    "--json prints `dry_run`, `needs_level`, `envelopes`, and the number of shares for each outcome: `repaired`, "
+    "--json prints `dry_run`, `needs_level` (always false), `envelopes`, and the number of shares for each outcome: "
+    "`repaired`, "
     "`waiting`, `failed`, `impossible` and `needs_consent`. The list `consents` has `node`, `operator`, `replaced`, "
     "`successor` and `command`. The list `shares` has the waiting, failed and impossible ones, with `outcome`, `id`, "
     "`secret`, `generation`, `owner`, `owner_name`, `stage`, `node`, `code` and `reason`.";

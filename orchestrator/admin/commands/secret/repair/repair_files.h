@@ -1,6 +1,7 @@
 /* repair_files: copies the nodes' repair records into a directory of envelope files.
  *
- * Commands that work with files, such as `node remove`, would otherwise see the members that the owner chose. */
+ * Commands that work with files, such as `reseal` and `document status`, would otherwise see the members that the owner
+ * chose. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_FILES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_FILES_H
 

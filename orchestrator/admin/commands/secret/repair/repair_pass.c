@@ -10,7 +10,6 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +17,7 @@
 #define PORTION_MAX 2048u /* envelopes in memory */
 #define PROGRESS_MS 2000u
 
-/* The newest versions come last, because a change does not wait for removed ones, nor before 0.10 for older ones. */
+/* The newest versions come last, because a change does not wait for removed ones. */
 enum versions { VERSIONS_OLDER, VERSIONS_REMOVED, VERSIONS_NEWEST, VERSIONS_COUNT };
 
 struct pass {
@@ -177,29 +176,6 @@ static int run_all(struct pass *p, const struct remote_envelope *wanted, size_t 
 
 /* ---- the lists */
 
-static bool has_old_node(const struct remote *r)
-{
-    for (size_t i = 0; i < r->count; i++)
-        if (r->nodes[i]->level != 0 && r->nodes[i]->level < LEVEL_OWNER_RECORDS)
-            return true;
-    return false;
-}
-
-/* Nodes of release 0.3 list older generations only when they are asked for one secret. */
-static int list_older(const struct pass *p, const struct remote_envelope *oldest, struct buf *out, struct err *err)
-{
-    if (oldest->generation < 2 || revoked_is_withdrawn(p->status, oldest->owner, oldest->id, oldest->generation - 1))
-        return 0;
-
-    struct remote_envelopes all;
-    int rc = remote_envelopes_list(p->remote, oldest->owner, oldest->id, &all, err);
-    for (size_t i = 0; i < all.count; i++)
-        if (all.at[i].generation < oldest->generation)
-            buf_put(out, BYTES_OF_VALUE(all.at[i]));
-    remote_envelopes_done(&all);
-    return rc;
-}
-
 static enum versions versions_of(const struct remote_envelopes *all, size_t i)
 {
     const struct remote_envelope *e = &all->at[i];
@@ -211,17 +187,11 @@ static enum versions versions_of(const struct remote_envelopes *all, size_t i)
 
 static int run_list(struct pass *p, const struct remote_envelopes *all, struct err *err)
 {
-    const bool asks_for_older = p->versions == VERSIONS_OLDER && has_old_node(p->remote);
     CLEANUP(buf_done) struct buf list;
     buf_init(&list, (size_t)REMOTE_ENVELOPES_PER_NODE_MAX * sizeof(struct remote_envelope));
-    for (size_t i = 0; i < all->count; i++) {
+    for (size_t i = 0; i < all->count; i++)
         if (versions_of(all, i) == p->versions)
             buf_put(&list, BYTES_OF_VALUE(all->at[i]));
-
-        const bool is_oldest = i + 1 == all->count || !remote_batches_is_same_secret(&all->at[i], &all->at[i + 1]);
-        if (asks_for_older && is_oldest)
-            TRY(list_older(p, &all->at[i], &list, err));
-    }
 
     if (!buf_ok(&list))
         return err_set(err, ERR_NOMEM, "the list of versions is too long");

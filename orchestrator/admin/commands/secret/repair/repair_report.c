@@ -106,12 +106,10 @@ void repair_report_add_unnamed(struct repair_report *r, const char *replaced, co
 void repair_report_clear(struct repair_report *r)
 {
     const size_t repaired_count = r->counts[REPAIR_DONE];
-    const bool needs_level = r->needs_level;
     consent_list_done(&r->consents);
     arena_done(&r->memory);
     memset(r, 0, sizeof(*r));
     r->counts[REPAIR_DONE] = repaired_count;
-    r->needs_level = needs_level;
 }
 
 /* ---- JSON */
@@ -155,7 +153,7 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     json_start(&j, out);
     json_open(&j, NULL, '{');
     json_flag(&j, "dry_run", is_dry_run);
-    json_flag(&j, "needs_level", r->needs_level);
+    json_flag(&j, "needs_level", false);
     json_number(&j, "envelopes", r->envelope_count);
     for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
         json_number(&j, outcomes[i].key, r->counts[i]);
@@ -283,10 +281,6 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
     if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
     buf_str(out, ".\n");
-
-    if (r->needs_level)
-        buf_str(out, "Below level 4, whoever runs a repair can give one node or operator shares of two stages; raise "
-                     "the level first.\n");
 
     write_consents(&r->consents, out);
     write_leftovers(r, REPAIR_WAITING, out);

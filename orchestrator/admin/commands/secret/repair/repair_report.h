@@ -21,7 +21,6 @@ struct repair_report { /* a zeroed one is empty */
     size_t envelope_count;
     size_t counts[REPAIR_OUTCOMES]; /* of slots */
     bool may_be_outdated;           /* a node had other documents than this program, so another pass may get further */
-    bool needs_level;               /* only a line in the roster would make a repair safe, and the level has none */
     struct consent_list consents;
     struct successor_pair unnamed[REPAIR_UNNAMED_MAX]; /* the first lines that the roster lacks */
     size_t unnamed_count;
@@ -34,7 +33,7 @@ struct repair_report { /* a zeroed one is empty */
 void repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
                        const struct err *why);
 void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor);
-/* Frees and forgets everything except the number of repaired slots, and needs_level. */
+/* Frees and forgets everything except the number of repaired slots. */
 void repair_report_clear(struct repair_report *r);
 /* Prints the report, and returns the command's exit code. */
 int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json);

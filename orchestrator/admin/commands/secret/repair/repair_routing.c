@@ -5,7 +5,6 @@
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -185,8 +184,6 @@ static size_t select_tasks(struct batch *b, const char *successor, uint32_t memb
         }
 
         ret[count++] = t;
-        if (t->world.status->status.level < LEVEL_SUCCESSORS && successor_needs_line(&t->world, &request))
-            b->routing->report->needs_level = true;
     }
     return count;
 }

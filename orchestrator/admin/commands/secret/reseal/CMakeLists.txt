@@ -3,5 +3,4 @@ target_sources(enfilade-admin PRIVATE
   next_members.c
   next_policy.c
   reseal.c
-  reseal_number.c
 )

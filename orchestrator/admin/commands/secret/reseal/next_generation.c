@@ -7,14 +7,11 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/reseal/next_policy.h"
-#include "orchestrator/admin/commands/secret/reseal/reseal_number.h"
-#include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/transfer_progress.h"
 #include "orchestrator/documents/secret_version.h"
 #include "orchestrator/walk/payload_download.h"
-#include "proto/level.h"
 #include <errno.h>
 #include <limits.h>
 #include <unistd.h>
@@ -65,12 +62,6 @@ static int read_present(const struct making *m, struct document **ret, struct er
     return document_open(buf_view(&note), trust, m->path, ret, err);
 }
 
-/* Is the envelope exposed, and would resealing fix that? */
-static bool can_bind(const struct making *m, const struct envelope *e)
-{
-    return envelope_is_exposed(e, &m->world.policy->policy) && seal_binds(m->world.status);
-}
-
 static int check_present(const struct making *m, const struct document *present, struct err *err)
 {
     const struct envelope *old = &m->world.envelope->envelope, *there = &present->envelope;
@@ -79,7 +70,8 @@ static int check_present(const struct making *m, const struct document *present,
     bool is_old = is_ours && hash_equal(there->dek_commitment, old->dek_commitment);
     bool has_policy = is_ours && str_equal(there->policy_name, next_policy_of(m)->name);
     bool fits = has_policy && next_members_match(&m->result->members, present, m->world.roster) &&
-                !can_bind(m, there) && !recovery_is_due(there, &next_policy_of(m)->policy);
+                !envelope_is_exposed(there, &m->world.policy->policy) &&
+                !recovery_is_due(there, &next_policy_of(m)->policy);
     bool is_next =
         old->secret_name[0] != '\0' ? there->generation > old->generation : there->generation == old->generation + 1;
     bool has_other_value = is_ours && there->origin != there->generation && there->origin != old->origin;
@@ -137,13 +129,10 @@ static int plan(struct making *m, struct err *err)
 
     TRY(choose_members(m, err));
 
-    struct envelope next = m->world.envelope->envelope;
-    r->binds = can_bind(m, &next);
+    const struct envelope *old = &m->world.envelope->envelope;
+    r->binds = envelope_is_exposed(old, &m->world.policy->policy);
     bool is_due =
-        r->members.changes[0] != '\0' || m->terms->all || r->binds || recovery_is_due(&next, &m->world.policy->policy);
-    if (is_due)
-        next.is_bound = seal_binds(m->world.status);
-    r->stays_exposed = envelope_is_exposed(&next, &m->world.policy->policy);
+        r->members.changes[0] != '\0' || m->terms->all || r->binds || recovery_is_due(old, &m->world.policy->policy);
     r->outcome = is_due ? NEXT_GENERATION_DUE : NEXT_GENERATION_UNCHANGED;
     r->generation = m->world.envelope->version + is_due;
 
@@ -235,38 +224,16 @@ static int check_signer(const struct making *m, struct err *err)
     if (!team_is_holder(root_of(m), old->envelope.owner, old->envelope.secret_name, key))
         return err_set(err, ERR_POLICY, "your key is not a holder of this secret");
 
-    if (!m->terms->publishes || shelf_level(depot_shelf(m->e->depot)) < LEVEL_TEAMS)
+    if (!m->terms->publishes)
         return 0;
     TRY(open_remote(m, err));
     struct remote *r = *m->terms->remote;
     TRY(remote_sync(r, err));
-    TRY(own_removal_check_name(r, old->envelope.owner, old->envelope.secret_name, m->terms->allows_outage, err));
-
-    const bool is_first_key = memcmp(key, old->envelope.owner, ED25519_PUBLIC_LEN) == 0;
-    if (is_first_key || old->signed_by.role != TEAM_FIRST_KEY)
-        return 0;
-    return remote_old_workloads_check(r, old->envelope.policy_name, m->terms->allows_outage, err);
+    return own_removal_check_name(r, old->envelope.owner, old->envelope.secret_name, m->terms->allows_outage, err);
 }
 
-static bool has_origins(const struct making *m)
-{
-    return shelf_level(depot_shelf(m->e->depot)) >= LEVEL_OWNER_RECORDS;
-}
-
-/* Without an origin, the new generation would replace a value, or undo a withdrawal, that has come since the walk. */
-static int check_still_current(struct making *m, struct err *err)
-{
-    struct gather_result now = {0};
-    int rc = open_gather_documents(m->e, m->wanted.name, NULL, &now, err);
-    if (rc == 0 && now.envelope->version != m->papers.envelope->version)
-        rc = err_set(err, ERR_BUSY, "a new version was stored while it was opened");
-    gather_result_done(&now);
-    TRY(rc);
-
-    return plan(m, err); /* the shelf may have other documents now */
-}
-
-/* `secret put` may number a new value at any time, also before this generation is published. */
+/* `secret put` may number a new value at any time, also before this generation is published. Any free number is safe,
+ * because the new envelope names its origin. */
 static int reserve_generation(struct making *m, struct err *err)
 {
     const struct envelope *old = &m->papers.envelope->envelope;
@@ -274,17 +241,16 @@ static int reserve_generation(struct making *m, struct err *err)
     if (old->secret_name[0] == '\0' && !m->terms->publishes)
         return 0;
 
+    const struct remote_reservation wanted = {.owner = old->owner, .id = old->id, .least = old->generation + 1};
     uint64_t number = 0;
     TRY(open_remote(m, err));
-    int rc = reseal_number_reserve(*remote, old, has_origins(m), &number, err);
+    int rc = remote_reserve(*remote, &wanted, &number, err);
     if (rc != 0) { /* the next attempt starts from the newest roster */
         remote_close(*remote);
         *remote = NULL;
         return rc;
     }
 
-    if (!has_origins(m) && old->secret_name[0] != '\0')
-        TRY(check_still_current(m, err));
     m->result->generation = number;
     return 0;
 }
@@ -320,7 +286,7 @@ static int seal_again(struct making *m, struct err *err)
                            .roster = m->world.roster,
                            .status = m->world.status,
                            .generation = m->result->generation,
-                           .origin = has_origins(m) ? old->envelope.origin : 0,
+                           .origin = old->envelope.origin,
                            .bridge_key = old->envelope.bridge_key,
                            .issued_ms = issued_ms,
                            .expires_ms = span_ms > 0 ? lifetime_end_ms(issued_ms, span_ms) : old->expires_ms,

@@ -34,8 +34,7 @@ struct next_generation {
     uint64_t generation; /* the newest, afterwards */
     struct next_members members;
     bool is_published;
-    bool binds;         /* the old generation is exposed (exposure_report.h), and the new one is not */
-    bool stays_exposed; /* the network's level is too low to bind the shares */
+    bool binds; /* the old generation is exposed (exposure_report.h), and the new one is not */
 };
 
 /* `given` is parsed but not verified. The configuration servers are asked, and a newer generation replaces it.

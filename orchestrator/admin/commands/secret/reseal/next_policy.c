@@ -25,6 +25,5 @@ int next_policy_plan(struct put *p, const struct document *envelope, struct err 
 
     TRY(put_version_check_rules(p, err));
     TRY(access_subjects_check_name(&p->plan.policy->policy, p->name, err));
-    TRY(named_check_outage(p->remote, &p->plan.secret, current, p->allows_outage, err));
     return inherited_confirm(&p->notice.needs_answer, err);
 }

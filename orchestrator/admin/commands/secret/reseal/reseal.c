@@ -43,7 +43,7 @@ struct batch {
     struct envelope_index envelopes;
     bool is_member[MEMBER_OVERRIDES_MAX]; /* for each override: is its node a member of any envelope? */
     size_t count, done, others, failed, outcome_counts[NEXT_GENERATION_CREATED + 1];
-    size_t bound, exposed, published;
+    size_t bound, published;
     struct enf *e;
     int exit_code;
 };
@@ -212,19 +212,12 @@ static void put_line(const struct document *d, const struct next_generation *s, 
     if (failure == NULL) {
         json_flag(&j, "published", s->is_published);
         json_flag(&j, "was_exposed", s->binds);
-        json_flag(&j, "exposed", s->stays_exposed);
+        json_flag(&j, "exposed", false);
     }
 
     json_close(&j, '}');
     buf_str(&line, "\n");
     (void)cli_print(&line);
-}
-
-static const char *exposure_text(const struct next_generation *s)
-{
-    if (s->binds)
-        return "; the previous version is exposed";
-    return s->stays_exposed ? "; it is exposed" : "";
 }
 
 static void report(const struct batch *b, const struct document *d, const struct next_generation *s,
@@ -241,7 +234,8 @@ static void report(const struct batch *b, const struct document *d, const struct
         printf("failed: %s\n", failure->text);
     else
         printf("%s, version %" PRIu64 "%s%s%s\n", outcomes[s->outcome], s->generation,
-               s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_text(s));
+               s->members.changes[0] != '\0' ? ": " : "", s->members.changes,
+               s->binds ? "; the previous version is exposed" : "");
 }
 
 static void run_job(struct batch *b, const struct indexed_envelope *job)
@@ -263,7 +257,6 @@ static void run_job(struct batch *b, const struct indexed_envelope *job)
     if (why.code == 0) {
         b->outcome_counts[s.outcome]++;
         b->bound += s.binds && s.outcome != NEXT_GENERATION_DUE;
-        b->exposed += s.stays_exposed;
         b->published += s.is_published;
         b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
         return;
@@ -314,11 +307,6 @@ static int reseal_all(struct batch *b, struct err *err)
                       "enfilade: %zu stay exposed until the old versions are withdrawn: after "
                       "publishing, run `enfilade document status --withdraw-older`\n",
                       b->bound);
-    if (b->exposed > 0)
-        (void)fprintf(stderr,
-                      "enfilade: warning: the owner key alone can move %zu of them to a weaker "
-                      "template. Raise the network to level %u, and run this again\n",
-                      b->exposed, LEVEL_BOUND);
     return 0;
 }
 
@@ -351,7 +339,7 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct batch, terms.directory, "out", "DIR",
                 "Where to write the new envelopes and payloads. Publish them from there."),
     OPTION_FLAG(struct batch, terms.publishes, "publish",
-                "Also send them to the nodes, which needs level 3. An envelope that draws a warning about its "
+                "Also send them to the nodes. An envelope that draws a warning about its "
                 "templates, or has a payload file but no name, is left for you to publish."),
     OPTION_LIST(struct batch, replace, "replace", "OLD[=NEW]",
                 "Also replace this node, with NEW or with any suitable node. Can be repeated."),

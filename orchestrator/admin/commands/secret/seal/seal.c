@@ -16,7 +16,6 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/seal/payload_file.h"
-#include "proto/level.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -170,9 +169,6 @@ static int take_key(const struct given *g, struct seal_order *o, struct work *w,
     if (rc == 0 && w->key.type != KEY_TYPE_P256 && w->key.use == KEY_USE_DECRYPT)
         return err_set(err, ERR_USAGE, "--public-key: this key has the type %s, and only a p256 key can decrypt",
                        key_type_name(w->key.type));
-    if (rc == 0 && w->key.type != KEY_TYPE_P256 && o->status != NULL)
-        TRY(level_require(o->status->status.level, LEVEL_KEY_TYPES, err, ERR_POLICY, "a key of type %s",
-                          key_type_name(w->key.type)));
 
     o->key = w->key;
     o->read = read_public_half;
@@ -256,10 +252,7 @@ static int make_envelope(const struct given *g, struct loader *shelf, struct sea
         TRY(open_files(g, o, w, err));
 
     o->write = w->payload != NULL ? write_chunk : NULL;
-    TRY(seal(o, note, err));
-    if (seal_warning(o) != NULL)
-        (void)fprintf(stderr, "enfilade: warning: %s\n", seal_warning(o));
-    return 0;
+    return seal(o, note, err);
 }
 
 static int seal_given(const struct given *g, struct loader *shelf, struct work *w, struct buf *note, struct err *err)
