@@ -171,6 +171,14 @@ static void name_file(const struct remote_state *s, const struct document *d, ch
         (void)snprintf(ret, FILE_NAME_MAX, UNMERGED_PREFIX "%s.note", hex);
 }
 
+struct path remote_cache_path(const struct remote *r, const struct document *d)
+{
+    const struct remote_state state = remote_cache_state(r);
+    char name[FILE_NAME_MAX];
+    name_file(&state, d, name);
+    return path_in(r->config != NULL ? r->config->documents : ".", name);
+}
+
 static int write_if_changed(const char *directory, const char *name, const struct document *d, struct err *err)
 {
     const struct path path = path_in(directory, name);

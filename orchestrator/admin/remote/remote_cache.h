@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CACHE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CACHE_H
 
+#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_state.h"
 
 /* Reads the cache when the remote is opened. */
@@ -22,6 +23,8 @@ void remote_cache_each(const struct remote *r, void (*visit)(void *arg, struct d
 /* Makes the directory hold exactly this state, apart from envelopes and chains. */
 MUST_CHECK int remote_cache_write(const char *directory, const struct remote_state *state, struct err *err);
 
+/* Returns where the cache has this document of the remote's shelf. Without a cache, it is only the file's name. */
+struct path remote_cache_path(const struct remote *r, const struct document *d);
 struct remote_state remote_cache_state(const struct remote *r); /* borrowed */
 bool remote_view_lists(const struct remote_node *n, const uint8_t hash[HASH_LEN]);
 /* Returns the first entry of this type in the node's View, or for roots the newest. NULL if there is none. */

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/remote/own_address.h"
@@ -31,7 +32,9 @@
 #define TURNED_AWAY_PAUSE_MS 400u
 #define NODE_TEXT_MAX 300u /* of a reason that a node gives */
 
-/* A node without a status answers ERR_VERSION. So does one of release 0.10 if its status is too old for the request. */
+/* A node refuses logins with ERR_VERSION while it has no status. One of release 0.10 also does if its status is too
+ * old, and refuses a document for that reason with these words. */
+#define STATUS_TOO_OLD ", but the network is at level "
 #define RENEW_STATUS                                                                                                   \
     "it needs a status that this release has signed: upgrade the signer's host, or run `enfilade document status` "    \
     "with a status key"
@@ -59,7 +62,7 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
     struct buf text;
     if (code == 0)
         return 0;
-    if (code == ERR_VERSION)
+    if (bytes_contain(posted->text, STATUS_TOO_OLD))
         return err_set(&n->err, code, RENEW_STATUS);
 
     buf_init(&text, 4 * NODE_TEXT_MAX + 1);
@@ -159,6 +162,7 @@ static void on_close(void *arg, const struct err *reason)
 
     c->remote->private->is_waiting = false;
     c->may_redial = false;
+    c->node->was_reached |= why.code == ERR_VERSION;
     disconnect(c);
 
     if (tries_again)
@@ -195,7 +199,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
         return;
     }
 
-    c->is_ready = true;
+    c->is_ready = c->node->was_reached = true;
     c->silent_until_ms = 0;
 }
 

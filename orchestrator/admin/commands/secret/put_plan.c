@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/join/attestation_source.h"
+#include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/cli/shell_word.h"
 #include "proto/status_get.h"
@@ -96,8 +97,9 @@ static int choose_policy(const struct remote *r, const char *name, struct put_pl
     if (consent == CONSENT_MISSING)
         return err_set(err, ERR_POLICY,
                        "you have not signed version %llu of policy %s, so nothing is put under it. Review it with "
-                       "`enfilade document show`, and sign it if you agree",
-                       (unsigned long long)policy->version, name);
+                       "`enfilade document show FILE`, and if you agree, run `enfilade document sign FILE "
+                       "policy.note`. FILE is %.400s",
+                       (unsigned long long)policy->version, name, shell_word(remote_cache_path(r, policy).text).text);
 
     plan->policy = document_ref(policy);
     return 0;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
@@ -36,7 +37,7 @@ static void add_opening(void *openings, const struct document *policy, const str
     struct opening o = {.release = release};
     WORDS_COPY(o.workload, d != NULL ? d->id : "");
     WORDS_COPY(o.policy, policy->name);
-    buf_put(openings, BYTES((const uint8_t *)&o, sizeof(o)));
+    buf_put(openings, BYTES_OF_VALUE(o));
 }
 
 void survey_old_workloads_take(const struct survey *s, struct old_workloads *old)

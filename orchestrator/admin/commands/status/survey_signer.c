@@ -145,11 +145,10 @@ void survey_signer_find_absence(struct survey *s)
     if (is_status_valid(s)) {
         char end[CLOCK_TEXT_LEN + 1];
         clock_text(s->status->expires_ms, end);
-        findings_add(
-            s, FINDING_SIGNER_ABSENT, NULL,
-            "no status signer is active, so changes and withdrawals wait, and all secrets stop opening when the "
-            "status expires at %s; %s",
-            end, remedy);
+        findings_add(s, FINDING_SIGNER_ABSENT, NULL,
+                     "no status signer is active, so changes wait, and all secrets stop opening when the "
+                     "status expires at %s; %s",
+                     end, remedy);
     } else if (s->status != NULL) {
         findings_add_with(s, (struct finding){.name = FINDING_SIGNER_ABSENT, .state = SURVEY_OUTAGE},
                           "no status signer is active, so %s; %s",
@@ -157,8 +156,7 @@ void survey_signer_find_absence(struct survey *s)
                                                                  : "the new status keys have signed no status",
                           remedy);
     } else {
-        findings_add(s, FINDING_SIGNER_ABSENT, NULL, "no status signer is active, so changes and withdrawals wait; %s",
-                     remedy);
+        findings_add(s, FINDING_SIGNER_ABSENT, NULL, "no status signer is active, so changes wait; %s", remedy);
     }
 }
 
