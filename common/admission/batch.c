@@ -1,13 +1,10 @@
 /* batch: the rules for a chain with several envelopes. */
 #include "common/admission/batch.h"
 #include "common/factors/approvals.h"
-#include "proto/level.h"
 #include <string.h>
 
-int batch_check_template(const struct policy_template *t, unsigned level, struct err *err)
+int batch_check_template(const struct policy_template *t, struct err *err)
 {
-    TRY(level_require(level, LEVEL_BATCH, err, ERR_CHAIN, "a chain with several envelopes"));
-
     /* A standing approval names one secret, and must not release the others of the chain. */
     for (size_t i = 0; i < t->stage_count; i++) {
         const struct approvals_terms *terms = approvals_in(&t->stages[i].factors);

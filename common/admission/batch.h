@@ -7,9 +7,9 @@
 
 #include "common/documents/document.h"
 
-/* Checks that a chain of this template may list several envelopes. The network's level must allow it, and no stage may
- * take standing approvals. A standing approval names one secret, and must not release the others. */
-MUST_CHECK int batch_check_template(const struct policy_template *t, unsigned level, struct err *err);
+/* Checks that a chain of this template may list several envelopes. No stage may take standing approvals. A standing
+ * approval names one secret, and must not release the others. */
+MUST_CHECK int batch_check_template(const struct policy_template *t, struct err *err);
 
 /* Checks that this envelope may follow the `count` earlier ones. It must be bound to its template, have no key and no
  * pin, and belong to another secret of the same owner. Either all envelopes are hybrid, or none is. */

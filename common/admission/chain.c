@@ -11,7 +11,6 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
-#include "proto/level.h"
 #include <assert.h>
 #include <string.h>
 
@@ -128,9 +127,6 @@ static int check_template(const struct judged *j)
         return err_set(j->err, ERR_CHAIN, "policy %s has no class %s", j->policy->name, c->class);
     if (class != NULL && (class->templates & 1u << (j->template - j->policy->templates)) == 0)
         return err_set(j->err, ERR_CHAIN, "class %s may not use template %s", c->class, c->template);
-
-    if (c->lineup == LINEUP_JUDGED)
-        TRY(level_require(j->status->level, LEVEL_TEMPLATES, j->err, ERR_CHAIN, "`lineup: judged`"));
     return 0;
 }
 
@@ -248,15 +244,10 @@ static int check_stages(const struct judged *j)
 static int check_input(const struct judged *j)
 {
     enum key_use has = j->envelope->key.use, asked = j->chain->input.use;
-    if (has != KEY_USE_NONE)
-        TRY(level_require(j->status->level, LEVEL_KEYS, j->err, ERR_POLICY, "an envelope with a key"));
     if (asked != KEY_USE_NONE && asked != has)
         return err_set(j->err, ERR_CHAIN, "the envelope has no key to %s with", context_use_name(asked));
 
     const enum key_type type = j->envelope->key.type;
-    if (type != KEY_TYPE_P256)
-        TRY(level_require(j->status->level, LEVEL_KEY_TYPES, j->err, ERR_POLICY, "a key of type %s",
-                          key_type_name(type)));
     if (asked == KEY_USE_SIGN && !sign_scheme_fits(j->chain->input.scheme, type))
         return err_set(j->err, ERR_CHAIN, "the chain's scheme does not fit a key of type %s", key_type_name(type));
     return 0;
@@ -267,8 +258,6 @@ static int check_pins(const struct judged *j)
 {
     for (size_t s = 0; s < j->sharing->stage_count; s++) {
         const struct envelope_stage *e = &j->sharing->stages[s];
-        if (e->pin.count > 0)
-            TRY(level_require(j->status->level, LEVEL_KEYS, j->err, ERR_POLICY, "an envelope with a pin"));
         if (e->pin.count > 0 && !measurement_pin_is_enforceable(&j->template->stages[s].factors))
             return err_set(j->err, ERR_POLICY,
                            "stage %s is pinned to a measurement, and policy %s lets it be passed without one", e->name,
@@ -279,7 +268,7 @@ static int check_pins(const struct judged *j)
 
 static int check_sealing(const struct judged *j)
 {
-    return post_quantum_check_envelope(j->w->policy, j->envelope, j->status->level, j->err);
+    return post_quantum_check_envelope(j->w->policy, j->envelope, j->err);
 }
 
 static struct judged gather(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err)
@@ -334,7 +323,7 @@ static int check_position(const struct judged *all, struct document *const *enve
     if (j.chain->other_count == 0 || mutant("BATCH_RULES"))
         return 0;
 
-    TRY(batch_check_template(j.template, j.status->level, err));
+    TRY(batch_check_template(j.template, err));
     return batch_check_envelope(w.envelope, envelopes, position, err);
 }
 

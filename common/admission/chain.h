@@ -41,7 +41,7 @@ MUST_CHECK int chain_check_all(const struct chain_world *w, struct document *con
                                const struct document *chain, uint64_t now_ms, size_t *ret_secret, struct err *err);
 
 /* The same for a node. It lets the chain list a member of the owner's envelope that a repair has replaced, because
- * older workloads know no repair records. The node must not count that member. */
+ * a workload may not have the repair record yet. The node must not count that member. */
 MUST_CHECK int chain_check_at_node(const struct chain_world *w, struct document *const *envelopes,
                                    const struct document *chain, uint64_t now_ms, size_t *ret_secret, struct err *err);
 

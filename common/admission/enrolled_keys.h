@@ -4,11 +4,8 @@
 
 #include "common/documents/shelf.h"
 
-/* Returns true if the root has that rule, and the network's level makes sure that every node knows it. */
+/* Returns true if the root has that rule. */
 bool enrolled_keys_are_admitted(const struct shelf *s);
-
-/* Returns ERR_CONFIG if d is a root with that rule, and the level of `status` is too low. `status` may be NULL. */
-MUST_CHECK int enrolled_keys_check_level(const struct document *d, const struct document *status, struct err *err);
 
 /* Returns true if the policy has a factor that only a CA's certificate meets: `device_ca`, or SPIFFE ids. */
 bool enrolled_keys_policy_reads_certificate(const struct document *policy);

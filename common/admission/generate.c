@@ -267,7 +267,7 @@ static int render(const struct chain_world *w, const struct chain_request *reque
     /* Use `lineup: judged` only if it lets the chain list more alternates. */
     struct member_pool listed, wider;
     unsigned more = list_all(c, request->needs, LINEUP_ANY, &listed);
-    if (w->status->status.level >= LEVEL_TEMPLATES && list_all(c, request->needs, LINEUP_JUDGED, &wider) > more) {
+    if (list_all(c, request->needs, LINEUP_JUDGED, &wider) > more) {
         listed = wider;
         d.chain.lineup = LINEUP_JUDGED;
     }

@@ -78,9 +78,6 @@ static bool current_version_admits(const struct shelf *s, const char *policy)
 
 bool guest_is_expected(const struct shelf *s)
 {
-    if (shelf_level(s) < LEVEL_EVIDENCE)
-        return false;
-
     const struct document *status = shelf_status(s);
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];

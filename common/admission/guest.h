@@ -10,8 +10,7 @@
  * device could drop its identity between two stages. Errors: ERR_DEVICE, with a message that names the stage. */
 MUST_CHECK int guest_check_policy(const struct document *policy, struct err *err);
 
-/* Returns whether any current policy admits guests. It is always false at level 1, so that an upgrade alone never opens
- * a network to guests. */
+/* Returns whether any current policy admits guests. */
 bool guest_is_expected(const struct shelf *s);
 
 /* Guests may read the roots, the roster and the status, and the policies that admit guests with their envelopes and

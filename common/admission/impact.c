@@ -209,7 +209,7 @@ static bool risks_unverified(const struct impact_state states[2], const struct d
         return false;
     (void)err_set(ret_why, ERR_COMMITMENT,
                   "no walk has verified the share that was rebuilt for %s, so %s is still needed; open the secret "
-                  "once with a workload of release 0.3 or later",
+                  "once",
                   unverified->node, node);
     return true;
 }

@@ -17,7 +17,7 @@ struct impact_node {
 
 struct impact_state {                /* the network before or after a change; all borrowed */
     const struct document *roster;   /* NULL: not known, and assumed to list every member of an envelope */
-    const struct document *status;   /* for its level and revoked nodes; usually the next one, in both states */
+    const struct document *status;   /* for its revoked nodes; usually the next one, in both states */
     const struct impact_node *nodes; /* as the roster lists them; NULL: all serve */
 };
 

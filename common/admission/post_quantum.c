@@ -1,14 +1,10 @@
 /* post_quantum: the rules for hybrid sealing, which nodes, workloads and sealers share. */
 #include "common/admission/post_quantum.h"
-#include "proto/level.h"
 #include <string.h>
 
-int post_quantum_check_envelope(const struct document *policy, const struct envelope *e, unsigned level,
-                                struct err *err)
+int post_quantum_check_envelope(const struct document *policy, const struct envelope *e, struct err *err)
 {
     enum post_quantum rule = policy->policy.post_quantum;
-    if (e->is_hybrid)
-        TRY(level_require(level, LEVEL_POST_QUANTUM, err, ERR_POLICY, "a hybrid envelope"));
 
     /* During a transition, only envelopes that were sealed for another version of the policy may be classical. */
     bool is_sealed_for_it = hash_equal(e->policy_hash, policy->hash);

@@ -4,9 +4,8 @@
 
 #include "common/documents/types.h"
 
-/* Checks that this policy may open the envelope in a network of this level. Errors: ERR_POLICY. */
-MUST_CHECK int post_quantum_check_envelope(const struct document *policy, const struct envelope *e, unsigned level,
-                                           struct err *err);
+/* Checks that this policy may open the envelope. Errors: ERR_POLICY. */
+MUST_CHECK int post_quantum_check_envelope(const struct document *policy, const struct envelope *e, struct err *err);
 
 /* Checks that the node can hold a hybrid share. Errors: ERR_POLICY, with a message that says how its operator adds the
  * key. */

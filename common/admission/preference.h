@@ -12,8 +12,9 @@
 #define PREFERENCE_SAME_MS 5 /* latencies are equal up to a factor of 1.5 plus this margin */
 
 /* The last line of a chain whose members may be asked in any order. It is a YAML comment, because the order does not
- * matter to nodes. So it works at every level, and a workload that does not know it asks in the listed order. */
-#define PREFERENCE_SPREAD_LINE "# spread: workloads ask these members in any order; without this line, as listed\n"
+ * matter to nodes. */
+#define PREFERENCE_SPREAD_LINE                                                                                         \
+    CHAIN_SPREAD_LINE "workloads ask these members in any order; without this line, as listed\n"
 
 struct chain_hint preference_hint(const struct chain_request *request, const struct roster_node *node);
 /* Writes the s->count members to ret, best first. It uses the request's needs (which must not be NULL), hints and

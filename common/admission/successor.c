@@ -11,7 +11,6 @@
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/roster_successors.h"
-#include "proto/level.h"
 #include <string.h>
 
 /* Returns owner_count if the envelope's owner is not one of the policy's. */
@@ -49,7 +48,6 @@ int successor_check_envelope(const struct chain_world *w, uint64_t now_ms, struc
 {
     const struct document *current[] = {w->policy, w->roster, w->status};
     TRY(check_owner_allows(w, err));
-    TRY(level_require(w->status->status.level, LEVEL_ONLINE, err, ERR_POLICY, "repair"));
 
     for (size_t i = 0; i < COUNT_OF(current); i++)
         if (current[i]->expires_ms <= now_ms)
@@ -446,14 +444,12 @@ bool successor_needs_line(const struct chain_world *w, const struct successor_re
 static int check_named(const struct candidate *c, struct err *err)
 {
     const char *replaced = c->holder->node, *successor = c->node->name;
-    if (c->w->status->status.level < LEVEL_SUCCESSORS ||
-        roster_successors_has(&c->w->roster->roster, replaced, successor) || !needs_line(c))
+    if (roster_successors_has(&c->w->roster->roster, replaced, successor) || !needs_line(c))
         return 0;
     return err_set(err, ERR_CONFIG,
                    "the roster must name %s as a successor of %s, so that no repair joins two stages: in the network "
-                   "file, add `succeeds: [%s]` to node %s and run `enfilade plan`; without that file, run `enfilade "
-                   "node admit %s --succeeds %s`",
-                   successor, replaced, replaced, successor, successor, replaced);
+                   "file, add `succeeds: [%s]` to node %s and run `enfilade plan`",
+                   successor, replaced, replaced, successor);
 }
 
 /* ---- all rules */

@@ -20,7 +20,7 @@ struct successor_request {
     size_t planned_count;
 };
 
-/* Checks that the envelope may be repaired at all: the network has level 3, the policy is the active one and has
+/* Checks that the envelope may be repaired at all: the policy is the active one and has
  * `repair: allowed`, the envelope's owner has signed this version, and nothing is halted. An expired, removed or
  * withdrawn envelope may be repaired, because it can be renewed or restored.
  * Errors: ERR_POLICY, ERR_STALE, ERR_EXPIRED, ERR_HALTED. */
@@ -38,7 +38,7 @@ MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t no
  *   - A successor that is named for another slot, or planned for another stage, and could take that slot, counts as
  *     its holder. Of two such pairs that conflict, the first one counts. A line of the roster for another stage also
  *     counts after its successor is revoked, and after another node has taken the slot.
- *   - At level 4, the roster names the successor if successor_needs_line says so.
+ *   - The roster names the successor if successor_needs_line says so.
  *   - The waiting time has passed. This is checked last.
  *
  * For `hsm_keys: attested` it only checks that the roster names an attestation, as chain_check does.

@@ -7,5 +7,5 @@ add_library(enf_documents STATIC approval.c approvers.c audit_levels.c diagnose.
                                  secret_kind.c secret_name.c shelf.c shelf_archive.c shelf_bundle.c shelf_offer.c shelf_parts.c shelf_records.c shelf_revision.c shelf_roots.c stages.c status.c status_order.c succession.c user_text.c voucher.c withdrawal_request.c write.c
                                  former_nodes.c past_nodes.c roster_successors.c objection.c owner_record.c record.c secret_state.c repair.c repair_holders.c repair_record.c shelf_repair.c
                                  offer_in_force.c offer_policy.c offer_root.c offer_secret.c offer_steps.c shelf_judges.c
-                                 delta.c entry_row.c removal.c shelf_sibling.c shelf_team.c team.c team_lines.c)
+                                 delta.c entry_row.c removal.c signed_lines.c shelf_sibling.c shelf_team.c team.c team_lines.c)
 target_link_libraries(enf_documents PUBLIC enf_chain_parse enf_factors enf_ledger enf_walk)

@@ -1,6 +1,5 @@
 /* approvers: reads a policy's sets of approvers, and resolves the factors that refer to them. */
 #include "common/documents/approvers.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -113,8 +112,5 @@ int approvers_read(struct reader *r, const struct raw_approver_set *raw, size_t 
 
     for (size_t i = 0; i < p->stage_count; i++)
         TRY(resolve_tree(r, p, &p->stages[i].factors, &p->stages[i].factors));
-
-    if (count > 0 && p->level < LEVEL_APPROVALS)
-        p->level = LEVEL_APPROVALS;
     return 0;
 }

@@ -15,9 +15,9 @@ struct raw_approver_set {
 };
 extern const cyaml_schema_value_t approver_set_schema;
 
-/* Call it after p's stages and chain_lifetime_ms have been read. It reads the sets, connects each `approvals` factor to
- * its set, and raises p->level. It refuses an unknown set, a count larger than the set, a waiting time longer than a
- * chain can live, and a second such factor in one stage. Errors: those of the reader. */
+/* Call it after p's stages and chain_lifetime_ms have been read. It reads the sets, and connects each `approvals`
+ * factor to its set. It refuses an unknown set, a count larger than the set, a waiting time longer than a chain can
+ * live, and a second such factor in one stage. Errors: those of the reader. */
 MUST_CHECK int approvers_read(struct reader *r, const struct raw_approver_set *raw, size_t count, struct policy *p);
 
 #endif

@@ -217,7 +217,8 @@ enum signature_forms document_text_forms(struct bytes text)
     return document_type_of(text) == DOCUMENT_ROOT ? root_text_forms(text) : SIGNATURE_PLAIN_ONLY;
 }
 
-/* The keys of the root before it sign the root that raises the level, and a card among them may need the form. */
+/* The keys of the root before it sign the first root that accepts the SSHSIG form, and a card among them may need the
+ * form. */
 static enum signature_forms forms_of_role(struct bytes note, const struct root *root, enum role role)
 {
     if (role == ROLE_STATUS && !mutant("SSHSIG_STATUS"))

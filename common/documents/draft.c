@@ -5,7 +5,6 @@
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
-#include "common/documents/parts.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,41 +48,15 @@ static int check_characters(struct bytes text, struct err *err)
     return 0;
 }
 
-/* Dropping such a line would change the document, and keeping it would let a comment take effect. */
-static int check_comments(struct bytes text, struct bytes type, struct err *err)
+int draft_check_comments(struct bytes text, struct bytes type, struct err *err)
 {
-    static const struct {
-        const char *type, *prefix;
-    } meaningful[] = {{"status/v1", "# network-level: "},
-                      {"status/v1", "# revoked-"},
-                      {"status/v1", PARTS_LINE},
-                      {"inventory/v1", PARTS_LINE},
-                      {"chain/v1", "# spread: "},
-                      {"envelope/v1", "#"},
-                      {"root/v1", "# auditor-key: "},
-                      {"root/v1", "# owner-key: "},
-                      {"root/v1", "# founding-root: "},
-                      {"roster/v1", "# key-attestation: "},
-                      {"roster/v1", "# former-node: "},
-                      {"roster/v1", "# mlkem: "},
-                      {"roster/v1", "# next-keys: "},
-                      {"roster/v1", "# successor: "},
-                      {"root/v1", "# admit-enrolled-keys"},
-                      {"root/v1", "# team: "},
-                      {"root/v1", "# clock-resets: "},
-                      {"status/v1", "# clock-resets: "},
-                      {"record/v1", "# signed-by: "}};
-
-    struct cursor c = {text};
-    struct bytes line;
-    for (size_t number = 1; cursor_line(&c, &line) == 0; number++)
-        for (size_t i = 0; i < COUNT_OF(meaningful); i++)
-            if (bytes_is(type, meaningful[i].type) && bytes_start_with(line, meaningful[i].prefix))
-                return err_set(err, ERR_CONFIG,
-                               "line %zu: this comment has a meaning in a signed text, but a draft loses its comments: "
-                               "delete the line, or keep the whole text in the form that enfilade wrote",
-                               number);
-    return 0;
+    const size_t line = signed_lines_find(text, type);
+    if (line == 0)
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "line %zu: this comment has a meaning in a signed text, but a draft loses its comments: "
+                   "delete the line, or keep the whole text in the form that enfilade wrote",
+                   line);
 }
 
 /* PyYAML tags a time that it has to quote. */
@@ -412,7 +385,9 @@ static int put_document(struct writer *w)
     if (type.len == 0)
         return ERR_NOT_FOUND;
 
-    TRY(check_comments(w->source, type, w->err));
+    /* `plan` reads a policy's comments from the draft, and writes them again. */
+    if (!bytes_is(type, "policy/v1"))
+        TRY(draft_check_comments(w->source, type, w->err));
     TRY(put_mapping(w, top, 0));
     return buf_ok(&w->out->text) ? 0 : fail(w->err, top->end_mark, "the document is too long");
 }

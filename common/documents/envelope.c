@@ -4,7 +4,9 @@
  * names that owner. Otherwise another owner could sign the same text first, and the true note,
  * which has the same hash, would be taken as already known. Any held policy of the right name
  * admits it to the shelf; chain_check decides whether the policy in force opens it. */
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/recovery.h"
 #include "common/documents/schema.h"
@@ -17,9 +19,6 @@
 #include <string.h>
 
 #define PAYLOAD_LENGTH_MAX (1ull << 48)
-#define IMPORTED_LINE "# key: imported"
-#define WAS_CLASSICAL_LINE "# value: once-classical"
-#define SHARED_SALTS_LINE "# salts: shared" /* a comment, because older workloads refuse unknown keys */
 
 struct raw_member {
     char *slot, *node, *profile, *seal, *point, *sealed, *mlkem, *commitment;
@@ -257,7 +256,7 @@ static int read_payload(struct reader *r, const struct raw_envelope *raw, struct
     return 0;
 }
 
-/* A P-256 key has no `type`, so that its envelope has one spelling, which level 2 can read. */
+/* A P-256 key has no `type`, so that its envelope has one spelling. */
 static int read_public_key(struct reader *r, const struct raw_key *raw, struct envelope_key *key)
 {
     if (raw->type == NULL)
@@ -301,20 +300,18 @@ static bool has_line(struct bytes text, const char *wanted)
     return false;
 }
 
-/* Copies the rest of the comment line that begins with "# KEY: ", and sets *ret_is_there. */
-static int read_comment(struct reader *r, const char *key, char ret[SCALAR_MAX + 1], bool *ret_is_there)
+/* Copies the rest of the comment line that begins with `head`, and sets *ret_is_there. */
+static int read_comment(struct reader *r, const char *head, char ret[SCALAR_MAX + 1], bool *ret_is_there)
 {
-    char head[32];
-    const size_t head_len = (size_t)snprintf(head, sizeof(head), "# %s: ", key);
     struct cursor c = {r->text};
     struct bytes line;
     *ret_is_there = false;
     while (cursor_line(&c, &line) == 0) {
-        if (line.len < head_len || memcmp(line.p, head, head_len) != 0)
+        if (!bytes_take_prefix(&line, head))
             continue;
         if (*ret_is_there)
-            return read_fail(r, ERR_FORMAT, key, "an envelope has only one such line");
-        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", (int)(line.len - head_len), (const char *)line.p + head_len);
+            return read_fail(r, ERR_FORMAT, NULL, "an envelope has only one line that begins with `%s`", head);
+        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", PRINTF_BYTES(line));
         *ret_is_there = true;
     }
     return 0;
@@ -334,21 +331,20 @@ static int read_secret_name(struct reader *r, const char *name, struct document 
     return 0;
 }
 
-/* These values are comments, because older workloads refuse unknown keys. */
 static int read_comments(struct reader *r, struct document *d)
 {
     struct envelope *e = &d->envelope;
     char value[SCALAR_MAX + 1];
     bool is_there = false;
-    TRY(read_comment(r, "secret-name", value, &is_there));
+    TRY(read_comment(r, SECRET_NAME_LINE, value, &is_there));
     if (is_there)
         TRY(read_secret_name(r, value, d));
     TRY(team_lines_read_signed_by(r, &d->signed_by));
     e->origin = e->generation;
-    TRY(read_comment(r, "value-of", value, &is_there));
+    TRY(read_comment(r, ENVELOPE_ORIGIN_LINE, value, &is_there));
     if (is_there)
         TRY(read_u64(r, "value-of", value, 1, e->generation, &e->origin));
-    TRY(read_comment(r, "bridge-key", value, &is_there));
+    TRY(read_comment(r, BRIDGE_KEY_LINE, value, &is_there));
     if (!is_there)
         return 0;
     if (strcmp(value, SECRET_KIND_NO_KEY) == 0) {
@@ -443,7 +439,7 @@ static void write_envelope(const struct document *d, struct buf *out)
     if (e->origin != 0 && e->origin != e->generation)
         buf_printf(out, ENVELOPE_ORIGIN_LINE "%llu\n", (unsigned long long)e->origin);
     if (e->bridge_key[0] != '\0')
-        buf_printf(out, "# bridge-key: %s\n", e->bridge_key);
+        buf_printf(out, BRIDGE_KEY_LINE "%s\n", e->bridge_key);
     team_lines_write_signed_by(&d->signed_by, out);
     recovery_write_lines(e, out);
     write_time(out, "issued: ", d->issued_ms);

@@ -4,14 +4,12 @@
 #include "common/documents/schema.h"
 #include <string.h>
 
-#define LINE "# former-node: "
-
 static bool next_line(struct cursor *c, struct bytes *ret_value)
 {
-    const size_t head = strlen(LINE);
+    const size_t head = strlen(ROSTER_FORMER_LINE);
     struct bytes line;
     while (cursor_line(c, &line) == 0)
-        if (bytes_start_with(line, LINE)) {
+        if (bytes_start_with(line, ROSTER_FORMER_LINE)) {
             *ret_value = BYTES(line.p + head, line.len - head);
             return true;
         }
@@ -49,7 +47,7 @@ int former_nodes_read(struct reader *r, struct roster *roster)
 void former_nodes_write(const struct roster *roster, struct buf *out)
 {
     for (size_t i = 0; i < roster->former_count; i++) {
-        buf_printf(out, LINE "%s ", roster->former[i].name);
+        buf_printf(out, ROSTER_FORMER_LINE "%s ", roster->former[i].name);
         buf_hex(out, BYTES_OF(roster->former[i].log_key));
         buf_str(out, "\n");
     }

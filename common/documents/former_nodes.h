@@ -3,8 +3,7 @@
  *   # former-node: NAME LOG-KEY        the Ed25519 public key in hex
  *
  * Repair records carry receipts of nodes that may have left long ago. With these lines the current roster is all that
- * a workload needs to verify them, so it trusts no earlier signers. They are YAML comments, because older workloads
- * refuse unknown keys. */
+ * a workload needs to verify them, so it trusts no earlier signers. */
 #ifndef ENFILADE_DOCUMENTS_FORMER_NODES_H
 #define ENFILADE_DOCUMENTS_FORMER_NODES_H
 

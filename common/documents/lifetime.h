@@ -1,7 +1,7 @@
 /* lifetime: says how long a document is valid, and recognises the lifetimes that nobody chose.
  *
  * Only the status expires, unless somebody chose a date. A document without an end states the last second of the year
- * 9999, which every release reads. Releases up to 0.6 gave each document a date without being asked. Nothing marks
+ * 9999. Documents that releases up to 0.6 stored have a date that nobody chose. Nothing marks
  * such a date, so it is recognised by its distance from the time of issue. */
 #ifndef ENFILADE_COMMON_DOCUMENTS_LIFETIME_H
 #define ENFILADE_COMMON_DOCUMENTS_LIFETIME_H

@@ -6,8 +6,7 @@
  *                                  HASH  ───────────────────▶ devices: 1/256 …
  *
  * This keeps a document short however much it lists. The index and one part prove one row, and a new version shares all
- * unchanged parts with the previous one. The line is a YAML comment because workloads of release 0.1 refuse unknown
- * keys.
+ * unchanged parts with the previous one.
  *
  * Parts are loaded but never unloaded. Use a struct parts from one thread at a time. At a node it is complete and has
  * no directories, so it never changes and any thread may read it. */
@@ -17,7 +16,6 @@
 #include "common/base/cleanup.h"
 #include "common/documents/part.h"
 
-#define PARTS_LINE "# more-in-parts: "
 #define PARTS_FIRST_LINE "enfilade: parts/v1\n"
 #define PARTS_ROWS_MAX 1048576u /* of one list */
 #define PARTS_DIR "parts"       /* next to the document: parts/HASH.part */

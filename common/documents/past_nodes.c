@@ -122,7 +122,7 @@ static bool has_other_log_key(const struct roster *roster, const char *node, con
     return has_other;
 }
 
-/* A key that counts in `last` always passes, because earlier releases have accepted changed keys. */
+/* A key that counts in `last` always passes, because a stored roster may have changed it. */
 static int check_log_key(const struct roster *last, const struct roster *next, const struct past_nodes *past,
                          const char *node, const uint8_t key[ED25519_PUBLIC_LEN], struct err *err)
 {

@@ -1,7 +1,7 @@
 /* past_nodes: looks up what earlier rosters have said about a node.
  *
  * The current roster has only the name and the log key of a node that has left, and a roster that was edited by hand
- * may lack even those. Nodes keep and replicate their past rosters, so this works at every level of the network. */
+ * may lack even those. Nodes keep and replicate their past rosters. */
 #ifndef ENFILADE_DOCUMENTS_PAST_NODES_H
 #define ENFILADE_DOCUMENTS_PAST_NODES_H
 

@@ -4,7 +4,6 @@
 #include "common/documents/schema.h"
 #include "common/factors/tree.h"
 #include "common/factors/zone.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -167,20 +166,18 @@ static int read_trait(struct reader *r, const char *key, const char *text, enum 
     return read_fail(r, ERR_FORMAT, key, "must be region, operator or vendor");
 }
 
-static int read_order(struct reader *r, const char *text, struct policy *p, enum stage_order *ret)
+static int read_order(struct reader *r, const char *text, enum stage_order *ret)
 {
     if (text == NULL)
         return 0;
     if (strcmp(text, "at_once") != 0 && strcmp(text, "in_turn") != 0)
         return read_fail(r, ERR_FORMAT, "order", "must be at_once or in_turn");
     *ret = strcmp(text, "in_turn") == 0 ? ORDER_IN_TURN : ORDER_AT_ONCE;
-    p->level = LEVEL_TEMPLATES;
     return 0;
 }
 
 /* The next stage of t. place: "templates[1]." or "". */
-static int read_stage(struct reader *r, const char *place, const struct raw_stage *raw, struct policy *p,
-                      struct policy_template *t)
+static int read_stage(struct reader *r, const char *place, const struct raw_stage *raw, struct policy_template *t)
 {
     size_t i = t->stage_count;
     struct policy_stage *s = &t->stages[i];
@@ -196,7 +193,7 @@ static int read_stage(struct reader *r, const char *place, const struct raw_stag
     TRY(read_minimum(r, "min_regions", raw->min_regions, &s->min_regions));
     TRY(read_minimum(r, "min_operators", raw->min_operators, &s->min_operators));
     TRY(read_minimum(r, "min_vendors", raw->min_vendors, &s->min_vendors));
-    TRY(read_order(r, raw->order, p, &s->order));
+    TRY(read_order(r, raw->order, &s->order));
     s->audit = raw->audit;
     s->shares = raw->shares;
     s->hsm_keys = raw->hsm_keys;
@@ -231,14 +228,12 @@ static int read_template(struct reader *r, const char *place, const struct raw_t
     }
     t->stages = p->stages + p->stage_count;
     for (; t->stage_count < raw->stages_count; t->stage_count++, p->stage_count++)
-        TRY(read_stage(r, place, &raw->stages[t->stage_count], p, t));
+        TRY(read_stage(r, place, &raw->stages[t->stage_count], t));
     TRY(read_array(r, raw->apart_count, sizeof(*t->apart), &t->apart));
     for (; t->apart_count < raw->apart_count; t->apart_count++) {
         reader_at(r, "%sapart[%zu]", place, t->apart_count);
         TRY(read_apart(r, &raw->apart[t->apart_count], t, &t->apart[t->apart_count]));
     }
-    if (t->distinct != 0 || t->apart_count > 0)
-        p->level = LEVEL_TEMPLATES;
     return 0;
 }
 
@@ -300,26 +295,20 @@ static int read_templates(struct reader *r, const struct raw_policy *raw, struct
         reader_at(r, "classes[%zu]", i);
         TRY(read_class(r, &raw->classes[i], p, &p->classes[i]));
     }
-    p->level = LEVEL_TEMPLATES;
     return 0;
 }
 
 static int read_hsm_keys(struct reader *r, const struct raw_policy *raw, struct policy *p)
 {
     uint8_t(*roots)[HASH_LEN] = NULL;
-    bool is_used = raw->hsm_roots_count > 0;
     reader_at(r, "%s", "");
     TRY(read_array(r, raw->hsm_roots_count, HASH_LEN, &roots));
     for (size_t i = 0; i < raw->hsm_roots_count; i++)
         TRY(read_hex(r, "hsm_roots", raw->hsm_roots[i], roots[i], HASH_LEN));
     p->hsm_roots = BYTES(roots, (size_t)raw->hsm_roots_count * HASH_LEN);
-    for (struct policy_stage *s = p->stages; s < p->stages + p->stage_count; s++) {
+    for (struct policy_stage *s = p->stages; s < p->stages + p->stage_count; s++)
         if (raw->hsm_keys == HSM_KEYS_ATTESTED)
             s->hsm_keys = HSM_KEYS_ATTESTED;
-        is_used |= s->hsm_keys == HSM_KEYS_ATTESTED;
-    }
-    if (is_used)
-        p->level = LEVEL_HSM_KEYS;
     return 0;
 }
 
@@ -341,7 +330,6 @@ static int read_repair(struct reader *r, const struct raw_policy *raw, struct po
         TRY(read_u64(r, "repair_wait_s", raw->repair_wait_s, 1, REPAIR_WAIT_MAX_S, &wait_s));
     p->repair.is_allowed = true;
     p->repair.wait_ms = wait_s * 1000;
-    p->level = LEVEL_ONLINE; /* repairs go through the requests of that level */
     return 0;
 }
 
@@ -354,7 +342,6 @@ static int read_recovery_window(struct reader *r, const struct raw_policy *raw, 
     reader_at(r, "%s", "");
     TRY(read_u64(r, "recovery_window_s", raw->recovery_window_s, 1, RECOVERY_WINDOW_MAX_S, &window_s));
     p->recovery_window_ms = window_s * 1000;
-    p->level = LEVEL_OWNER_RECORDS;
     return 0;
 }
 
@@ -371,21 +358,13 @@ static int read_policy(struct reader *r, const void *raw_, struct document *d)
     TRY(read_array(r, p->owner_count, sizeof(*p->owner_signed), &p->owner_signed));
     TRY(read_u64(r, "chain_lifetime_s", raw->chain_lifetime_s, 1, CHAIN_LIFETIME_MAX_S, &lifetime_s));
     p->chain_lifetime_ms = lifetime_s * 1000;
-    p->level = raw->zones_count > 0 ? LEVEL_TEMPLATES : LEVEL_FIRST;
     TRY(zones_read(r, raw->zones, raw->zones_count));
     reader_at(r, "%s", "");
     TRY(raw->templates_count > 0 ? read_templates(r, raw, p) : read_plain(r, raw, p));
     for (size_t i = 0; raw->shares == SHARES_IN_TOKEN && i < p->stage_count; i++)
         p->stages[i].shares = SHARES_IN_TOKEN;
-    for (size_t i = 0; i < p->stage_count; i++)
-        if (p->stages[i].audit == AUDIT_MAJORITY && p->level < LEVEL_MAJORITY)
-            p->level = LEVEL_MAJORITY;
     p->quotes = raw->quotes;
-    if (p->quotes != QUOTES_UNSET)
-        p->level = LEVEL_QUOTES;
     p->post_quantum = raw->post_quantum;
-    if (p->post_quantum != POST_QUANTUM_UNSET)
-        p->level = LEVEL_POST_QUANTUM;
     TRY(approvers_read(r, raw->approvers, raw->approvers_count, p));
     TRY(read_repair(r, raw, p));
     TRY(recovery_read_policy(r, raw->recovery, p));

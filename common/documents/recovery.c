@@ -6,8 +6,6 @@
 #include "common/documents/schema.h"
 #include <string.h>
 
-#define NEED_LINE "# recovery-need: "
-#define SHARE_LINE "# recovery-share: "
 #define LINE_LEN_MAX 2048u
 
 /* ---- comparing */
@@ -117,8 +115,6 @@ int recovery_read_policy(struct reader *r, const struct raw_recovery *raw, struc
             if (repeated_field(&all->keys[i], key) != NULL)
                 return read_fail(r, ERR_FORMAT, repeated_field(&all->keys[i], key), "the same as that of keys[%zu]", i);
     }
-
-    p->level = LEVEL_ONLINE;
     return 0;
 }
 
@@ -164,7 +160,7 @@ static size_t count_shares(struct bytes text)
     struct bytes line;
     size_t count = 0;
     for (struct cursor c = {text}; cursor_line(&c, &line) == 0;)
-        count += take_value(line, SHARE_LINE, value);
+        count += take_value(line, RECOVERY_SHARE_LINE, value);
     return count;
 }
 
@@ -184,10 +180,10 @@ int recovery_read_lines(struct reader *r, struct envelope *e)
     struct bytes line;
     size_t need_count = 0;
     for (struct cursor c = {r->text}; cursor_line(&c, &line) == 0;) {
-        if (take_value(line, NEED_LINE, value)) {
+        if (take_value(line, RECOVERY_NEED_LINE, value)) {
             TRY(read_unsigned(r, "recovery-need", value, 1, (unsigned)count, &all->need));
             need_count++;
-        } else if (take_value(line, SHARE_LINE, value)) {
+        } else if (take_value(line, RECOVERY_SHARE_LINE, value)) {
             TRY(read_share(r, value, e->is_hybrid, &all->shares[all->count]));
             if (recovery_find_share(e, all->shares[all->count].key) >= 0)
                 return read_fail(r, ERR_FORMAT, "recovery-share", "two shares have the same key");
@@ -201,13 +197,13 @@ int recovery_read_lines(struct reader *r, struct envelope *e)
 void recovery_write_lines(const struct envelope *e, struct buf *out)
 {
     if (e->recovery.count > 0)
-        buf_printf(out, NEED_LINE "%u\n", e->recovery.need);
+        buf_printf(out, RECOVERY_NEED_LINE "%u\n", e->recovery.need);
     for (size_t i = 0; i < e->recovery.count; i++) {
         const struct recovery_share *s = &e->recovery.shares[i];
         const struct bytes words[] = {BYTES_OF(s->key), BYTES_OF(s->point), BYTES_OF(s->sealed),
                                       BYTES_OF(s->commitment), s->mlkem_ciphertext};
 
-        buf_printf(out, SHARE_LINE "%s", s->name);
+        buf_printf(out, RECOVERY_SHARE_LINE "%s", s->name);
         for (size_t k = 0; k < COUNT_OF(words) && words[k].len > 0; k++) {
             buf_str(out, " ");
             buf_base64(out, words[k]);

@@ -1,6 +1,6 @@
 /* recovery: the recovery keys that a policy names, and an envelope's shares for them.
  *
- * The shares are signed comment lines, because older workloads refuse unknown keys:
+ * The shares are signed comment lines:
  *
  *   # recovery-need: NEED
  *   # recovery-share: NAME KEY POINT SEALED COMMITMENT [ML-KEM CIPHERTEXT]       in base64; the slots count from 1

@@ -8,7 +8,6 @@
 #define ENFILADE_DOCUMENTS_RESTORE_FLOOR_H
 
 #include "common/documents/shelf.h"
-#include "proto/level.h"
 
 #define RESTORE_FLOOR_STEP UINT64_C(1000000)
 
@@ -22,7 +21,7 @@ static inline uint64_t restore_floor_of(uint64_t version)
 static inline uint64_t restore_floor(const struct shelf *s)
 {
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
-    return root != NULL && shelf_level(s) >= LEVEL_RESTORE ? restore_floor_of(root->version) : 0;
+    return root != NULL ? restore_floor_of(root->version) : 0;
 }
 
 /* Returns the version of a policy that follows `version`, which is 0 for a new policy. */

@@ -5,7 +5,6 @@
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
-#include "proto/level.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -146,7 +145,7 @@ bool revoked_is_policy_id(const char *id)
 
 int revoked_check_policy(const struct document *status, struct bytes policy)
 {
-    if (status == NULL || status->status.level < LEVEL_MANY_POLICIES || policy.len == 0)
+    if (status == NULL || policy.len == 0)
         return 0;
 
     name_text id;
@@ -172,7 +171,7 @@ bool revoked_is_member_id(const char *id)
 
 int revoked_check_member(const struct document *status, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    if (status == NULL || status->status.level < LEVEL_REVOKED_MEMBERS)
+    if (status == NULL)
         return 0;
 
     name_text id;
@@ -206,8 +205,8 @@ bool status_revokes(const struct document *status, enum revoked_kind kind, struc
     if (revoked_is_listed(&status->status, kind, id_or_hash))
         return true;
 
-    /* From level 4 on, a hash may be revoked under a device's id instead. */
-    if (kind < REVOKED_CHAIN || id_or_hash.len != HASH_LEN || status->status.level < LEVEL_REVOKED_ROWS)
+    /* A hash may be revoked under a device's id instead. */
+    if (kind < REVOKED_CHAIN || id_or_hash.len != HASH_LEN)
         return false;
 
     name_text id;

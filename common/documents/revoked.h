@@ -1,7 +1,7 @@
 /* revoked: looks up the devices that a status revokes and the envelopes that it withdraws, in its text and in its
  * parts.
  *
- * Nodes are revoked only in the text, because every workload must see that. From level 4 on, a revocation by hash may
+ * Nodes are revoked only in the text, because every workload must see that. A revocation by hash may
  * be stored like that of a device, under the id that revoked_hash_id gives, so that it can go into a part. A NULL
  * status revokes nothing. ERR_DOCUMENTS always means that a part which is needed for the answer is not available
  * (parts.h). That never happens at a node, which has all parts. */
@@ -15,7 +15,6 @@
 /* Beyond this many revocations, the rest of the text is reserved for those that cannot go into a part. */
 #define STATUS_ROUTINE_MAX 2048
 #define HALTS_MAX 1024
-#define STATUS_POLICIES_EARLIER_MAX 509 /* releases before 0.5 cannot read a status that names more */
 
 /* Every status revokes the ids that have this prefix and the greatest length (device_drop in devices.h). */
 #define REVOKED_DROPPED_PREFIX "dropped."
@@ -39,7 +38,7 @@ void revoked_hash_id(enum revoked_kind kind, const uint8_t hash[HASH_LEN], name_
 bool revoked_is_hash_id(const char *id);
 uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN]); /* part_shard_key */
 
-/* From level 5 on, the halt of a policy may be stored in the same way. Its id is "revoked.removed." and the first 48
+/* The halt of a policy may be stored in the same way. Its id is "revoked.removed." and the first 48
  * hex digits of the SHA-256 of the policy's name. */
 void revoked_policy_id(struct bytes policy, name_text ret);
 bool revoked_is_policy_id(const char *id);
@@ -48,7 +47,7 @@ MUST_CHECK int revoked_check_policy(const struct document *status,
 /* Returns whether the status has such a row and no longer names the policy. */
 bool revoked_is_removed_policy(const struct document *status, struct bytes policy);
 
-/* From level 6 on, so is the revocation of a team's member. Its id is "revoked.key." and the first 52 hex digits of the
+/* So is the revocation of a team's member. Its id is "revoked.key." and the first 52 hex digits of the
  * SHA-256 of the key. */
 void revoked_member_id(const uint8_t key[ED25519_PUBLIC_LEN], name_text ret);
 bool revoked_is_member_id(const char *id);

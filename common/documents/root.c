@@ -5,20 +5,12 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/team_lines.h"
 #include "common/walk/derive.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define ROLE_KEYS_MAX 16
 #define DEVICE_CAS_MAX 16
-#define AUDITOR_LINE "# auditor-key: "
-#define OWNER_LINE "# owner-key: "
-#define SSHSIG_LINE "# accept-sshsig: level 9"
-#define FOUNDING_LINE "# founding-root: yes"
-#define ENROLLED_KEYS_LINE "# admit-enrolled-keys"
-#define RESETS_LINE "# clock-resets: "
-#define HARDWARE_LINE "# hardware-key: "
 
 static const char *const role_names[ROLE_COUNT] = {"root", "roster", "inventory", "policy", "status"};
 
@@ -271,7 +263,7 @@ enum signature_forms document_forms(const struct document *d)
 {
     if (d != NULL && d->type == DOCUMENT_ROOT)
         return d->root.forms;
-    return d == NULL || d->status.level >= LEVEL_SSHSIG ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
+    return d == NULL || d->status.written_level >= STATUS_LEVEL_SSHSIG ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
 }
 
 unsigned status_level_under(const struct root *root)

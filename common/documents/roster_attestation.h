@@ -3,14 +3,13 @@
  *   roster                                        a directory of documents
  *   # key-attestation: NODE DEVICE HASH  ───────▶ attestations/HASH.attestation
  *
- * The line is a YAML comment, because older workloads refuse unknown keys. By itself it proves nothing, and only states
+ * By itself the line proves nothing, and only states
  * what the roster's signers claim. common/key_attestation verifies the file, which nodes serve without parsing it. */
 #ifndef ENFILADE_DOCUMENTS_ROSTER_ATTESTATION_H
 #define ENFILADE_DOCUMENTS_ROSTER_ATTESTATION_H
 
 #include "common/documents/types.h"
 
-#define ROSTER_ATTESTATION_LINE "# key-attestation: "
 #define ROSTER_ATTESTATION_MAX (32u * 1024u) /* bytes of the file */
 #define ROSTER_ATTESTATION_DIR "attestations"
 #define ROSTER_ATTESTATION_WANT "key-attestation" /* the type that requests it in GetDocuments, with its hash */

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #define KEY "next-keys"
-#define LINE "# " KEY ": "
 #define WORDS_MAX 512 /* a name and three points in base64 */
 
 static bool is(const uint8_t a[EC_POINT_LEN], const uint8_t b[EC_POINT_LEN])
@@ -92,7 +91,7 @@ int roster_keys_read(struct reader *r, struct roster *roster)
     struct bytes line;
     reader_at(r, "%s", "");
     while (cursor_line(&c, &line) == 0)
-        if (bytes_take_prefix(&line, LINE))
+        if (bytes_take_prefix(&line, ROSTER_NEXT_KEYS_LINE))
             TRY(read_line(r, line, roster));
     return 0;
 }
@@ -102,7 +101,7 @@ void roster_keys_write(const struct roster_node *node, struct buf *out)
     if (!roster_keys_has_next(node))
         return;
 
-    buf_printf(out, LINE "%s ", node->name);
+    buf_printf(out, ROSTER_NEXT_KEYS_LINE "%s ", node->name);
     buf_base64(out, BYTES_OF(node->next.kem));
     buf_str(out, " ");
     buf_base64(out, BYTES_OF(node->next.seal));

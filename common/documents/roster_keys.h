@@ -1,8 +1,7 @@
 /* roster_keys: gives access to a node's keys `kem`, `seal` and `peer`. During a rotation, the roster lists two sets of
  * them.
  *
- * The fields `kem`, `seal` and `peer` are the current set. The next set is in a signed comment line, which releases 0.1
- * and 0.2 ignore:
+ * The fields `kem`, `seal` and `peer` are the current set. The next set is in a signed comment line:
  *
  *   # next-keys: NODE KEM SEAL PEER
  *

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #define KEY "mlkem"
-#define LINE "# " KEY ": "
 
 static struct roster_node *find_node(const struct roster *roster, struct bytes name)
 {
@@ -45,7 +44,7 @@ int roster_mlkem_read(struct reader *r, struct roster *roster)
     struct bytes line;
     reader_at(r, "%s", "");
     while (cursor_line(&c, &line) == 0)
-        if (bytes_take_prefix(&line, LINE))
+        if (bytes_take_prefix(&line, ROSTER_MLKEM_LINE))
             TRY(read_line(r, line, roster));
     return 0;
 }
@@ -54,6 +53,6 @@ void roster_mlkem_write(const struct roster_node *node, struct buf *out)
 {
     if (node->mlkem.len == 0)
         return;
-    buf_printf(out, LINE "%s", node->name);
+    buf_printf(out, ROSTER_MLKEM_LINE "%s", node->name);
     write_base64(out, " ", node->mlkem);
 }

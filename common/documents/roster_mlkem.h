@@ -2,7 +2,7 @@
  *
  *   # mlkem: NODE BASE64
  *
- * The line is a YAML comment, because older workloads refuse unknown keys. It holds the whole key, so that sealing
+ * The line holds the whole key, so that sealing
  * needs nothing but the roster. */
 #ifndef ENFILADE_DOCUMENTS_ROSTER_MLKEM_H
 #define ENFILADE_DOCUMENTS_ROSTER_MLKEM_H

@@ -1,7 +1,6 @@
 /* roster_successors: reads, writes, chooses and carries over the roster's successors. */
 #include "common/documents/roster_successors.h"
 #include "common/documents/former_nodes.h"
-#include "proto/level.h"
 #include <string.h>
 
 static const struct successor_pair *find_pair(const struct successor_pair *pairs, size_t count, const char *replaced,
@@ -92,8 +91,6 @@ static bool has_had_node(const struct roster *roster, const char *name)
 int roster_successors_check(const struct roster *last, const struct roster *next, const struct document *status,
                             const char *replaced, const char *successor, struct err *err)
 {
-    const unsigned level = status != NULL ? status->status.level : LEVEL_FIRST;
-    TRY(level_require(level, LEVEL_SUCCESSORS, err, ERR_CONFIG, "naming a successor"));
     if (!has_had_node(last, replaced) && !status_revokes(status, REVOKED_NODE, bytes_str(replaced)))
         return err_set(err, ERR_CONFIG, "the network has no HSM node %s, and has not removed one", replaced);
     if (former_nodes_find_hsm(next, successor) == NULL || str_equal(replaced, successor))

@@ -1,6 +1,6 @@
 /* roster_successors: the roster's lines that name the nodes which may take over the shares of another node.
  *
- *   # successor: REPLACED SUCCESSOR        level 4
+ *   # successor: REPLACED SUCCESSOR
  *
  * A line does not oblige anybody to repair. It keeps the successor from getting a share of another stage of the same
  * envelope (common/admission/successor.h). A node may be in several lines, and their order matters. */
@@ -9,16 +9,15 @@
 
 #include "common/documents/document.h"
 
-#define ROSTER_SUCCESSOR_LINE "# successor: "
 #define ROSTER_SUCCESSORS_PER_NODE 8u /* a roster has at most this many lines for each of its nodes, on average */
 
-/* The roster's parser and writer call these. Earlier releases allowed any comment, so a line that has another form is
+/* The roster's parser and writer call these. A stored roster may have any comment, so a line that has another form is
  * skipped. */
 MUST_CHECK int roster_successors_read(struct reader *r, struct roster *roster);
 void roster_successors_write(const struct roster *roster, struct buf *out);
 
 bool roster_successors_has(const struct roster *roster, const char *replaced, const char *successor);
-/* Checks a line that somebody asks for: the level allows it, `last` knows the replaced node, and the successor is
+/* Checks a line that somebody asks for: `last` knows the replaced node, and the successor is
  * another HSM node of `next`. ERR_CONFIG. */
 MUST_CHECK int roster_successors_check(const struct roster *last, const struct roster *next,
                                        const struct document *status, const char *replaced, const char *successor,

@@ -7,9 +7,9 @@
  *     NAME/ID
  *     32 bytes in hex
  *
- * NAME/ID is recognised by the form of its name and the length of its value. From level 4 on, the envelope of NAME
- * has a line with the id, and an ordinary secret that happens to have a key's length has that line with `none`. Without
- * the line, only its length suggests that NAME holds a key. */
+ * NAME/ID is recognised by the form of its name and the length of its value. The envelope of NAME
+ * has a line with the id, and an ordinary secret that happens to have a key's length has that line with `none`. In an
+ * envelope that was stored without the line, only its length suggests that NAME holds a key. */
 #ifndef ENFILADE_DOCUMENTS_SECRET_KIND_H
 #define ENFILADE_DOCUMENTS_SECRET_KIND_H
 

@@ -7,8 +7,6 @@
 
 #include "common/documents/types.h"
 
-/* A signed comment line of the envelope, because older workloads refuse unknown keys. */
-#define SECRET_NAME_LINE "# secret-name: "
 #define SECRET_NAME_RULE                                                                                               \
     "a name has up to 128 of the characters a-z 0-9 . _ - and /, and each part begins with a letter or digit"
 
@@ -32,7 +30,7 @@ const struct root_owner *root_owner_of(const struct root *root, const char *name
 const struct root_owner *root_find_prefix(const struct root *root, const char *prefix);
 bool root_owner_has_key(const struct root_owner *o, const uint8_t key[ED25519_PUBLIC_LEN]); /* false for NULL */
 
-/* In GetDocuments, an envelope's name is ID for the newest generation. From level 3 on it may be ID-GENERATION. */
+/* In GetDocuments, an envelope's name is ID for the newest generation. It may also be ID-GENERATION. */
 void secret_name_want(const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation /* 0: the newest */, name_text ret);
 /* Returns false unless the name has the form ID-GENERATION. */
 bool secret_name_parse_want(struct bytes name, uint8_t ret_id[ENVELOPE_ID_LEN], uint64_t *ret_generation);

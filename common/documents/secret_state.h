@@ -11,8 +11,6 @@
 
 #include "common/documents/types.h"
 
-#define ENVELOPE_ORIGIN_LINE "# value-of: "
-
 struct secret_version {
     uint64_t generation, origin;
 };
@@ -49,7 +47,7 @@ bool secret_state_prefers(const struct secret_state *s, struct secret_version v,
 /* Returns the latest renewal of the current version among these envelopes of one secret, or NULL. */
 struct document *secret_state_current(const struct secret_state *s, struct document *const *envelopes, size_t count);
 
-/* From level 4 on, nodes refuse a generation or record number above 2^62 plus the time in milliseconds. Somebody who
+/* Nodes refuse a generation or record number above 2^62 plus the time in milliseconds. Somebody who
  * has stolen an owner's key therefore cannot use up the numbers, because a higher one is allowed a moment later.
  * Errors: ERR_FULL. */
 MUST_CHECK int secret_state_check_number(uint64_t number, uint64_t now_ms, struct err *err);

@@ -3,7 +3,6 @@
 #include "common/documents/payload_holders.h"
 #include "common/documents/shelf_inside.h"
 #include "common/documents/succession.h"
-#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -356,12 +355,6 @@ const struct document *shelf_last_status(const struct shelf *s)
 const struct document *shelf_last_inventory(const struct shelf *s)
 {
     return s->last[IN_FORCE_INVENTORY];
-}
-
-unsigned shelf_level(const struct shelf *s)
-{
-    const struct document *status = shelf_last_status(s);
-    return status != NULL ? status->status.level : LEVEL_FIRST;
 }
 
 unsigned shelf_written_level(const struct shelf *s)

@@ -13,9 +13,8 @@
 #include "common/documents/shelf_user.h"
 
 #define SHELF_ROOTS_MAX 2048    /* of those that it keeps; see shelf_roots.h */
-#define SHELF_ROOTS_UNPAGED 64u /* releases before 0.4 hold no more roots than this, and do not ask for pages */
+#define SHELF_ROOTS_UNPAGED 64u /* up to this many roots are kept and sent together */
 #define SHELF_POLICIES_MAX 1024
-#define SHELF_POLICIES_EARLIER_MAX 256 /* below LEVEL_MANY_POLICIES */
 #define SHELF_RECORDS_MAX 1024
 #define SHELF_ENVELOPES_MAX 1024
 #define SHELF_CHAINS_MAX 256
@@ -100,9 +99,7 @@ void shelf_drop_large_envelopes(struct shelf *s);
  * back what it says. */
 const struct document *shelf_last_status(const struct shelf *s);
 const struct document *shelf_last_inventory(const struct shelf *s); /* likewise */
-/* The network's level, by that status. Ask it before writing what a lower level cannot read. */
-unsigned shelf_level(const struct shelf *s);
-/* The level that this status has written, or 1. It tells only the age of stored data, and no rule depends on it. */
+/* The level that the last status states, or 1. It tells only the age of stored data, and no rule depends on it. */
 unsigned shelf_written_level(const struct shelf *s);
 /* Must the next status name at least the version that the last one names, of documents of this type? */
 bool shelf_binds(const struct shelf *s, enum document_type type);

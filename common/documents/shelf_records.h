@@ -1,7 +1,7 @@
 /* shelf_records: the owners' records on a shelf, and the current version of a secret that follows from them.
  *
  * shelf_offer accepts a record that is newer than the one held. shelf_each does not visit records, so that they are
- * never saved where an older release reads. A full shelf evicts the record that came first. */
+ * never saved in a workload's cache. A full shelf evicts the record that came first. */
 #ifndef ENFILADE_DOCUMENTS_SHELF_RECORDS_H
 #define ENFILADE_DOCUMENTS_SHELF_RECORDS_H
 

@@ -3,9 +3,9 @@
 #define ENFILADE_DOCUMENTS_STAGES_H
 
 #include "common/crypto/sign_scheme.h"
+#include "common/documents/signed_lines.h"
 #include "common/factors/factor.h"
 #include "common/walk/committee.h"
-#include "proto/level.h"
 
 #define TEMPLATES_MAX 8
 #define STAGES_ALL_MAX 32 /* of all templates together */
@@ -113,7 +113,6 @@ struct policy {
     enum quote_scope quotes;
     enum post_quantum post_quantum;
     struct bytes hsm_roots; /* the SHA-256 of each root of key attestations, besides the vendors' own */
-    unsigned level;         /* the level that its keys need (proto/level.h); its factors may need a higher one */
 };
 
 /* ---- envelope: one sealed secret */
@@ -212,10 +211,6 @@ struct envelope {
     char secret_name[SECRET_NAME_MAX + 1];  /* from which the id is derived (secret_name.h), or "" */
     char bridge_key[BRIDGE_KEY_ID_LEN + 1]; /* the id of the bridge's key in the value (secret_kind.h), or "" */
 };
-
-/* This line is a YAML comment, so that older workloads, which refuse unknown keys, can still open the envelope. It is
- * signed like the rest, and the shares do not open without it. */
-#define ENVELOPE_BOUND_LINE "# shares-bound: template"
 
 /* ---- chain: the nodes to visit, stage by stage; it is not signed */
 

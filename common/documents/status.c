@@ -3,15 +3,11 @@
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_LINE "# network-level: "
-#define RESETS_LINE "# clock-resets: "
-#define REVOKED_LINE "# revoked-"
-#define LEVEL_MAX 9999
+#define WRITTEN_LEVEL_MAX 9999
 #define RESETS_MAX 9999
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
 #define REVOCATIONS_MAX STATUS_LISTED_MAX
@@ -164,8 +160,6 @@ static int check_entries(struct reader *r, const struct status *s)
             return read_fail(r, ERR_FORMAT, NULL, "holds %zu entries of type %s, must be one", count,
                              document_type_name(once[t]));
     }
-    if (s->document_count > STATUS_POLICIES_EARLIER_MAX + 3 && s->level < LEVEL_MANY_POLICIES)
-        return read_fail(r, ERR_FORMAT, NULL, "so many policies need level %u", LEVEL_MANY_POLICIES);
 
     size_t ascending = 1; /* these differ from each other */
     while (ascending < s->document_count && compare_entries(&s->documents[ascending - 1], &s->documents[ascending]) < 0)
@@ -205,7 +199,7 @@ static int read_revocation(struct reader *r, const struct raw_revocation *raw, s
     return read_name(r, "id", raw->id, v->id);
 }
 
-/* The next line "# revoked-KIND: HEX". Kinds that release 0.1 does not know are comments to YAML, as the level is. */
+/* The next line "# revoked-KIND: HEX". */
 static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct bytes *ret_hex)
 {
     struct bytes line;
@@ -308,8 +302,6 @@ static int read_withdrawn(struct reader *r, const struct raw_status *raw, struct
     return check_withdrawn(r, s);
 }
 
-/* To YAML the level is a comment: every workload reads the status, and those of release 0.1 refuse
- * keys that they do not know. It is signed like the rest. */
 static int read_number_line(struct reader *r, const char *head, const char *key, uint64_t max, uint64_t *io_number)
 {
     const size_t len = strlen(head);
@@ -325,13 +317,11 @@ static int read_number_line(struct reader *r, const char *head, const char *key,
     return 0;
 }
 
-static int read_level(struct reader *r, struct status *s)
+static int read_numbers(struct reader *r, struct status *s)
 {
-    uint64_t level = LEVEL_FIRST;
-    TRY(read_number_line(r, LEVEL_LINE, "network-level", LEVEL_MAX, &level));
-    s->level = (unsigned)level;
-    if (level < LEVEL_CLOCK_RESET) /* older nodes take the line for a comment, so all must */
-        return 0;
+    uint64_t level = 1;
+    TRY(read_number_line(r, STATUS_LEVEL_LINE, "network-level", WRITTEN_LEVEL_MAX, &level));
+    s->written_level = (unsigned)level;
     return read_number_line(r, RESETS_LINE, "clock-resets", RESETS_MAX, &s->clock_resets);
 }
 
@@ -340,9 +330,7 @@ static int read_status(struct reader *r, const void *raw_, struct document *d)
     const struct raw_status *raw = raw_;
     struct status *s = &d->status;
     TRY(read_head(r, &raw->head, d));
-    TRY(read_level(r, s));
-    if (d->parts != NULL && s->level < LEVEL_PARTS) /* a node of release 0.1 would pass over what they revoke */
-        return read_fail(r, ERR_FORMAT, NULL, "a status has parts only in a network of level %u", LEVEL_PARTS);
+    TRY(read_numbers(r, s));
     TRY(read_entries(r, raw, s));
     TRY(read_revocations(r, raw, s));
     TRY(read_halts(r, raw, s));
@@ -412,8 +400,8 @@ static void write_status(const struct document *d, struct buf *out)
     write_head(d, true, out);
     write_time(out, "issued: ", d->issued_ms);
     write_time(out, "expires: ", d->expires_ms);
-    if (d->status.level > LEVEL_FIRST)
-        buf_printf(out, LEVEL_LINE "%u\n", d->status.level);
+    if (d->status.written_level > 1)
+        buf_printf(out, STATUS_LEVEL_LINE "%u\n", d->status.written_level);
     if (d->status.clock_resets > 0)
         buf_printf(out, RESETS_LINE "%llu\n", (unsigned long long)d->status.clock_resets);
     write_parts(d, out);

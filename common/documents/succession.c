@@ -146,7 +146,9 @@ static int check_lists(const struct document *last, const struct document *next,
 int succession_status(const struct document *last, const struct document *next, const struct root *then,
                       const struct root *now, struct err *err)
 {
-    if (last->status.level >= LEVEL_FLOOR && next->status.level < last->status.level)
+    /* A lower level would switch off rules in the programs of release 0.10. Stored histories may lower one below 5. */
+    const unsigned level = last->status.written_level;
+    if (level >= 5 && next->status.written_level < level)
         return err_set(err, ERR_THRESHOLD, "lowers the level: " ONLY_ROOT);
 
     for (size_t i = 0; i < last->status.document_count; i++)

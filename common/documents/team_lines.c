@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define GRANT_FIELD_MAX (ED25519_PUBLIC_LEN + SIGNATURE_MAX_LEN)
-#define GRANTS_PER_LINE 80u /* release 0.1 reads signature lines of up to 12288 bytes */
+#define GRANTS_PER_LINE 80u /* keeps a signature line within 12288 bytes */
 #define EMPTY_PREFIX "/"
 
 static const struct grant_form {

@@ -1,6 +1,6 @@
 /* team_lines: reads and writes the lines about teams in a root, an envelope and a record. team.h says what they mean.
  *
- * They are signed comments, because older workloads refuse unknown keys. "/" stands for the empty prefix.
+ * They are signed comments. "/" stands for the empty prefix.
  *
  *   # team: TEAM PREFIX holder|writer VKEY [base64(granter ‖ signature)]      in a root
  *   # team: TEAM PREFIX removed VKEY HASH                                     in a root
@@ -16,9 +16,6 @@
 #define ENFILADE_DOCUMENTS_TEAM_LINES_H
 
 #include "common/documents/types.h"
-
-#define TEAM_LINE "# team: "
-#define SIGNED_BY_LINE "# signed-by: "
 
 /* Reads the lines of a root's text, and the grants in its note. It verifies no signature. */
 MUST_CHECK int team_lines_read(struct reader *r, struct document *root);

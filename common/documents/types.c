@@ -5,31 +5,31 @@
 static const struct document_type_info types[] = {
     [DOCUMENT_NONE] = {.name = "none"},
     [DOCUMENT_ROOT] = {
-        .name = "root", .version_key = "version", .text_max = DOCUMENT_MAX, .level = LEVEL_FIRST,
+        .name = "root", .version_key = "version", .text_max = DOCUMENT_MAX,
         .role = ROLE_ROOT, .is_of_network = true, .has_history = true, .is_cached = true},
     [DOCUMENT_ROSTER] = {
-        .name = "roster", .version_key = "version", .text_max = DOCUMENT_MAX, .level = LEVEL_FIRST,
+        .name = "roster", .version_key = "version", .text_max = DOCUMENT_MAX,
         .role = ROLE_ROSTER, .is_of_network = true, .has_history = true, .is_cached = true},
     [DOCUMENT_INVENTORY] = {
-        .name = "inventory", .version_key = "version", .text_max = DOCUMENT_MAX, .level = LEVEL_FIRST,
+        .name = "inventory", .version_key = "version", .text_max = DOCUMENT_MAX,
         .role = ROLE_INVENTORY, .is_of_network = true, .is_cached = true},
     [DOCUMENT_POLICY] = {
-        .name = "policy", .name_key = "name", .version_key = "version", .text_max = DOCUMENT_MAX, .level = LEVEL_FIRST,
+        .name = "policy", .name_key = "name", .version_key = "version", .text_max = DOCUMENT_MAX,
         .role = ROLE_POLICY, .is_of_network = true, .has_history = true, .is_cached = true},
     [DOCUMENT_ENVELOPE] = {
         .name = "envelope", .name_key = "id", .version_key = "generation", .text_max = DOCUMENT_MAX,
-        .level = LEVEL_FIRST, .role = ROLE_COUNT, .is_of_secret = true, .is_cached = true},
+        .role = ROLE_COUNT, .is_of_secret = true, .is_cached = true},
     [DOCUMENT_STATUS] = {
-        .name = "status", .version_key = "version", .text_max = DOCUMENT_MAX, .level = LEVEL_FIRST,
+        .name = "status", .version_key = "version", .text_max = DOCUMENT_MAX,
         .role = ROLE_STATUS, .is_of_network = true, .is_cached = true},
     [DOCUMENT_APPROVAL] = {.name = "approval"},
     [DOCUMENT_CHAIN] = {
-        .name = "chain", .name_key = "operation", .text_max = CHAIN_MAX, .level = LEVEL_FIRST, .role = ROLE_COUNT},
+        .name = "chain", .name_key = "operation", .text_max = CHAIN_MAX, .role = ROLE_COUNT},
     [DOCUMENT_RECORD] = {
         .name = "record", .name_key = "id", .version_key = "number", .text_max = DOCUMENT_MAX,
-        .level = LEVEL_OWNER_RECORDS, .role = ROLE_COUNT, .is_of_secret = true},
+        .role = ROLE_COUNT, .is_of_secret = true},
     [DOCUMENT_REMOVAL] = {
-        .name = "removal", .name_key = "id", .version_key = "version", .text_max = DOCUMENT_MAX, .level = LEVEL_TEAMS,
+        .name = "removal", .name_key = "id", .version_key = "version", .text_max = DOCUMENT_MAX,
         .role = ROLE_COUNT, .is_of_network = true, .has_history = true},
 };
 /* clang-format on */

@@ -39,7 +39,6 @@ struct document_type_info {
     const char *name_key;    /* the YAML key of the document's name; NULL if a network has only one such document */
     const char *version_key; /* the YAML key of its version; NULL only for a chain */
     size_t text_max;         /* in bytes */
-    unsigned level;          /* the first level that has this type (proto/level.h) */
     enum role role;          /* whose threshold must sign it; ROLE_COUNT if document.c has another rule for it */
 
     /* Commands publish only the types that have one of these two. */
@@ -47,7 +46,7 @@ struct document_type_info {
     bool is_of_secret;  /* it belongs to one secret, and nodes list it by owner and id */
 
     bool has_history; /* nodes list each version in their feed, by its hash, and fetch those that they lack */
-    bool is_cached;   /* workloads save it in their state directory, which an older release may read too */
+    bool is_cached;   /* workloads save it in their state directory */
 };
 const struct document_type_info *document_type_info(enum document_type type); /* never NULL */
 const char *document_type_name(enum document_type type);                      /* such as "root" */
@@ -116,7 +115,7 @@ struct root {
     struct certificate *device_cas;
     size_t device_ca_count; /* at most 16 */
 
-    /* These are signed comment lines, because older workloads refuse unknown keys. */
+    /* These are signed comment lines (signed_lines.h). */
     struct note_key *auditors; /* may read from the nodes, but not publish */
     size_t auditor_count;
     struct root_owner *owners; /* the prefixes are distinct */
@@ -127,7 +126,7 @@ struct root {
     bool admits_enrolled_keys; /* a workload in the inventory needs no certificate from a device CA */
     unsigned clock_resets;     /* the number of the last reset of the clock, for those who verify proofs */
 
-    enum signature_forms forms;         /* in which people may sign; any form means level 9 */
+    enum signature_forms forms;         /* in which people may sign */
     struct hardware_key *hardware_keys; /* they tell commands which form to sign in, and no verifier reads them */
     size_t hardware_key_count;
 };
@@ -228,12 +227,9 @@ struct withdrawal {
     uint64_t least_generation;
 };
 
-struct status {            /* only what the text itself lists; revoked.h also searches the parts */
-    union {
-        unsigned level;
-        unsigned written_level; /* tells the age of the network's data; no rule depends on it */
-    };
-    uint64_t clock_resets; /* how often the root role has lowered the floor of the nodes' time */
+struct status {             /* only what the text itself lists; revoked.h also searches the parts */
+    unsigned written_level; /* tells the age of the network's data; see status_level_under */
+    uint64_t clock_resets;  /* how often the root role has lowered the floor of the nodes' time */
 
     struct status_entry *documents;
     size_t document_count;

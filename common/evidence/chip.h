@@ -9,7 +9,7 @@
 bool chip_take(const struct evidence_format *f, const struct claims *c, struct device *to);
 /* Returns whether one of the ids in the claims is the device's chip. */
 bool chip_is_named(const struct evidence_format *f, const struct claims *c, const struct device *d);
-/* Returns whether any format has ids of this length. Release 0.2 accepted any value and never compared it. */
+/* Returns whether any format has ids of this length. An inventory of release 0.2 may have any value. */
 bool chip_is_possible(size_t len);
 /* For formats whose id is a string: writes its SHA-256 as the claim `machine_id`. */
 void chip_describe_text(struct verification *q, struct bytes text);

@@ -22,7 +22,6 @@ struct collateral { /* a source of items; a zeroed struct has none */
     /* NULL, or evidence_verify calls it if the item `name` was missing or stale for this evidence. */
     void (*note_missing)(void *notes, const char *name, const struct piece *evidence);
     void *notes;
-    bool is_before_level_3; /* items that release 0.2 did not fetch may be missing */
 };
 
 #endif

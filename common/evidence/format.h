@@ -20,23 +20,20 @@ enum rule_kind {
 };
 
 enum {
-    RULE_REQUIRED = 1,      /* a policy must set this key */
-    RULE_IDENTIFIES = 2,    /* it identifies the workload; a policy must set at least one such key */
-    RULE_SUGGESTED = 4,     /* `policy reference` writes it */
-    RULE_DEFAULT = 8,       /* if a policy omits it, it applies with `number` or `text` */
-    RULE_ALWAYS = 16,       /* like RULE_DEFAULT, and it applies even without a policy */
-    RULE_IF_PRESENT = 32,   /* it is met if the claim is absent */
-    RULE_FIRST_LEVEL = 64,  /* release 0.1 reads it */
-    RULE_THIRD_LEVEL = 128, /* a policy that sets it needs level 3 */
-    RULE_LOOKED_UP = 256,   /* for RULE_EACH: the verifier gets the values in anchors.names, to find their collateral */
-    RULE_FIFTH_LEVEL = 512, /* a policy that sets it needs level 5 */
-    RULE_ANCHOR = 1024,     /* it says whose signature counts; a policy must set exactly one such key */
-    RULE_GRACE = 2048,      /* for RULE_MOST: it refuses nothing, and grants a grace period while it is met */
-    RULE_GRACED = 4096,     /* in a grace period, the claim of the same name below TCB_GRACE_CLAIMS may meet it */
+    RULE_REQUIRED = 1,    /* a policy must set this key */
+    RULE_IDENTIFIES = 2,  /* it identifies the workload; a policy must set at least one such key */
+    RULE_SUGGESTED = 4,   /* `policy reference` writes it */
+    RULE_DEFAULT = 8,     /* if a policy omits it, it applies with `number` or `text` */
+    RULE_ALWAYS = 16,     /* like RULE_DEFAULT, and it applies even without a policy */
+    RULE_IF_PRESENT = 32, /* it is met if the claim is absent */
+    RULE_ANY_FORMAT = 64, /* a policy of release 0.1 may have it under any format's name */
+    RULE_LOOKED_UP = 256, /* for RULE_EACH: the verifier gets the values in anchors.names, to find their collateral */
+    RULE_ANCHOR = 1024,   /* it says whose signature counts; a policy must set exactly one such key */
+    RULE_GRACE = 2048,    /* for RULE_MOST: it refuses nothing, and grants a grace period while it is met */
+    RULE_GRACED = 4096,   /* in a grace period, the claim of the same name below TCB_GRACE_CLAIMS may meet it */
 };
 #define TCB_GRACE_CLAIMS "tcb_grace"
 
-/* `policy reference` does not know the network's level, so it writes this line as a comment. */
 #define TCB_CHECKS "checks: [current-tcb, td-attributes]"
 
 /* A table of rules ends with RULES_END. Formats may share a key if they give it the same kind. */
@@ -101,7 +98,6 @@ struct evidence_format { /* Each format defines <name>_format in the directory <
     const char *const *parts; /* the names of its parts, the evidence itself first */
     const char *bare_part;    /* NULL, or the part that may be sent without a Pieces message around it */
 
-    unsigned level; /* 0, or the level that every policy needs which names this format */
     const struct claim_rule *rules;
     const struct caveat *const *allowable;
     bool is_enrolled;         /* the inventory must list its key, unless the policy names roots */

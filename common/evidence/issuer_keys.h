@@ -8,7 +8,7 @@
  *   issued_ms: 1798363200000
  *   expires: TIME
  *   key: BASE64 KID        one line for each key, a SubjectPublicKeyInfo; the key id may be empty
- *   alg: RS256             from level 4 on, it may follow a key, which then verifies only this algorithm
+ *   alg: RS256             it may follow a key, which then verifies only this algorithm
  *
  * Nodes hold the note as an item of collateral, and keep the newest of each name and signer. It has a name besides the
  * issuer, because different Kubernetes clusters often call themselves by the same URL. */

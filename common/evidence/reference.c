@@ -1,9 +1,8 @@
-/* reference: answers what a reference requires of attesters, verifiers and the network's level. */
+/* reference: answers what a reference requires of attesters and verifiers. */
 #include "common/evidence/reference.h"
 #include "common/base/minmax.h"
 #include "common/base/word_list.h"
 #include "common/evidence/issuer_signers.h"
-#include "proto/level.h"
 #include <string.h>
 
 /* Returns the next value of this kind that the policy sets, starting at *at, and moves *at past it. Returns NULL if
@@ -118,27 +117,4 @@ uint64_t reference_devices(const struct reference *want)
 {
     const struct rule_value *t = next_given(want, RULE_COUNT, &(size_t){0});
     return t != NULL ? t->number : 1;
-}
-
-static unsigned level_of_rule(const struct claim_rule *rule)
-{
-    if ((rule->flags & RULE_FIFTH_LEVEL) != 0)
-        return LEVEL_TCB;
-    if ((rule->flags & RULE_THIRD_LEVEL) != 0)
-        return LEVEL_DEVICES;
-    return (rule->flags & RULE_FIRST_LEVEL) != 0 ? LEVEL_FIRST : LEVEL_EVIDENCE;
-}
-
-unsigned reference_level(const struct reference *want)
-{
-    if (want->known == NULL)
-        return LEVEL_FIRST;
-
-    uint64_t level = max_u64(want->known->level, want->builds != NULL ? LEVEL_BUILDS : LEVEL_FIRST);
-    if (reference_allows(want, &caveat_unmarked_ak))
-        level = max_u64(level, LEVEL_DEVICES);
-    for (size_t i = 0; want->known->rules[i].key != NULL; i++)
-        if (want->terms[i].is_given)
-            level = max_u64(level, level_of_rule(&want->known->rules[i]));
-    return (unsigned)level;
 }

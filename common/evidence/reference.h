@@ -31,6 +31,5 @@ void reference_registers(const struct reference *want, struct registers *to); /*
 bool reference_needs_enrolment(const struct reference *want);
 bool reference_allows(const struct reference *want, const struct caveat *caveat);
 uint64_t reference_devices(const struct reference *want); /* how many devices must meet it */
-unsigned reference_level(const struct reference *want);   /* the lowest level that can read it */
 
 #endif

@@ -298,7 +298,7 @@ int reference_read(struct reader *r, const struct raw_reference *raw, struct ref
     TRY(read_name(r, "evidence.format", raw->format, ret->format));
     const struct evidence_format *f = evidence_find(bytes_str(ret->format));
     if (f == NULL)
-        return read_as(r, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused);
+        return read_as(r, raw, evidence_formats[0], RULE_ANY_FORMAT, &unused);
 
     struct err why = {.code = 0};
     struct reader quiet = *r;
@@ -312,7 +312,7 @@ int reference_read(struct reader *r, const struct raw_reference *raw, struct ref
     /* Release 0.1 accepted the keys of tpm2 under any format's name. Such a policy stays readable, but `known` stays
      * NULL, so no evidence meets the factor. */
     quiet.err = NULL;
-    if (rc == ERR_FORMAT && read_as(&quiet, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused) == 0)
+    if (rc == ERR_FORMAT && read_as(&quiet, raw, evidence_formats[0], RULE_ANY_FORMAT, &unused) == 0)
         return copy_text(r, why.text, &ret->why_unknown);
     return err_set(r->err, rc, "%s", why.text);
 }

@@ -1,7 +1,7 @@
 /* tcb_recovery: tells from Intel's early collateral whether a coming TCB recovery affects a machine.
  *
- * An early item is an ordinary one with two more parts, so a node of release 0.4 takes it for the ordinary one and
- * ignores them. Its name has a prefix that no verifier looks up, so it decides no release. dcap/ implements this. */
+ * An early item is an ordinary one with two more parts. Its name has a prefix that no verifier looks up, so it decides
+ * no release. dcap/ implements this. */
 #ifndef ENFILADE_EVIDENCE_TCB_RECOVERY_H
 #define ENFILADE_EVIDENCE_TCB_RECOVERY_H
 

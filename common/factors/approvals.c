@@ -127,7 +127,6 @@ const struct factor_type approvals_factor = {
     .read = read_approvals,
     .terms_len = sizeof(struct approvals_terms),
     .evaluate = evaluate_approvals,
-    .level = factors_second_level,
     .strength = strength_of,
     .is_checked_in_dry_run = true,
     .lead_in = "approval by ",

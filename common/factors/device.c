@@ -35,7 +35,6 @@ const struct factor_type device_factor = {
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_device,
     .evaluate = evaluate_device,
-    .level = factors_first_level,
     .strength = strength_of,
     .is_checked_in_dry_run = true,
 };

@@ -71,7 +71,6 @@ const struct factor_type device_ca_factor = {
     .read = read_cas,
     .terms_len = sizeof(struct device_ca_terms),
     .evaluate = evaluate_ca,
-    .level = factors_second_level,
     .strength = strength_of,
     .is_checked_in_dry_run = true,
 };

@@ -4,7 +4,6 @@
  * any name there. A SPIFFE id comes from the certificate, so it relies on the device CAs. A pattern has at most one
  * star, so that tools can compare two policies exactly. */
 #include "common/factors/device.h"
-#include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -118,12 +117,6 @@ static int evaluate_name(const void *terms, const struct appraise_facts *facts, 
     return facts->device != NULL && device_name_holds(f, facts->device->id) ? 0 : ERR_DEVICE;
 }
 
-static unsigned level_of(const void *terms)
-{
-    const struct device_name_terms *f = terms;
-    return f->spiffe_count > 0 ? LEVEL_TOKENS : LEVEL_SECOND;
-}
-
 static struct factor_strength strength_of(const void *terms)
 {
     const struct device_name_terms *f = terms;
@@ -141,7 +134,6 @@ const struct factor_type device_name_factor = {
     .read = read_patterns,
     .terms_len = sizeof(struct device_name_terms),
     .evaluate = evaluate_name,
-    .level = level_of,
     .strength = strength_of,
     .admits_id = admits_id,
     .is_checked_in_dry_run = true,

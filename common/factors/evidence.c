@@ -75,8 +75,6 @@ static bool is_of_another_chip(const struct appraise_evidence *e, const struct a
     const struct device *d = facts->device;
     if (d == NULL || d->chip_id_len == 0 || e->format->chips == NULL)
         return false;
-    if (!facts->compares_any_chip && !chip_is_possible(d->chip_id_len))
-        return false;
 
     if (e->format->is_enrolled)
         return !is_enrolled_key(&e->claims, d) && !has_chip_attested(facts);
@@ -191,11 +189,6 @@ static int evaluate_evidence(const void *terms, const struct appraise_facts *fac
     return code;
 }
 
-static unsigned level_of(const void *terms)
-{
-    return reference_level(terms);
-}
-
 static struct factor_strength strength_of(const void *terms)
 {
     const struct reference *want = terms;
@@ -216,7 +209,6 @@ const struct factor_type evidence_factor = {
     .read = read_evidence,
     .terms_len = sizeof(struct reference),
     .evaluate = evaluate_evidence,
-    .level = level_of,
     .strength = strength_of,
     .is_checked_in_dry_run = true,
 };

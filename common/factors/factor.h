@@ -30,7 +30,6 @@ struct appraise_facts {
     const uint8_t *device_key;       /* [32] SHA-256 of its key, for messages */
     const uint8_t *device_ca;        /* [32] SHA-256 of its CA's certificate; NULL for a guest */
     const char *spiffe_id;           /* NULL, or the id in a certificate from a device CA */
-    bool compares_any_chip;          /* also compare a chip id for which chip_is_possible is false */
     const struct vouchers *vouchers; /* may be NULL */
 
     const char *const *secret_names; /* from the verified envelopes of the walk; "" for one without a name */
@@ -75,7 +74,6 @@ struct factor_type {          /* defined as <name>_factor in <name>.c */
     size_t terms_len;
     /* Returns 0 if the factor is met, or else the error code. It writes an explanation in both cases. */
     int (*evaluate)(const void *terms, const struct appraise_facts *facts, struct explanation *ret);
-    unsigned (*level)(const void *terms); /* the lowest level that can read the terms; NULL means the newest */
 
     /* The remaining members describe the factor to code that reasons about a policy without a request. Each may be left
      * zero, which gives the cautious answer. */

@@ -1,6 +1,5 @@
 /* leaves: traverses a factor tree. */
 #include "common/factors/leaves.h"
-#include "proto/level.h"
 #include <assert.h>
 
 size_t factors_need(const struct factor *branch)
@@ -53,32 +52,6 @@ bool factors_have_type(const struct factor *tree, const struct factor_type *type
         if (factors_have_type(&tree->children[i], type))
             return true;
     return tree->type == type;
-}
-
-unsigned factors_level(const struct factor *tree)
-{
-    if (tree->kind == FACTOR_LEAF)
-        return tree->type->level != NULL ? tree->type->level(tree->terms) : LEVEL_NEWEST;
-
-    unsigned level = LEVEL_FIRST;
-    for (size_t i = 0; i < tree->child_count; i++) {
-        unsigned below = factors_level(&tree->children[i]);
-        if (below > level)
-            level = below;
-    }
-    return level;
-}
-
-unsigned factors_first_level(const void *terms)
-{
-    (void)terms;
-    return LEVEL_FIRST;
-}
-
-unsigned factors_second_level(const void *terms)
-{
-    (void)terms;
-    return LEVEL_SECOND;
 }
 
 struct factor_strength factors_strength(const struct factor *leaf)

@@ -11,10 +11,6 @@ size_t factors_leaves(const struct factor *tree, const struct factor *ret[FACTOR
 bool factors_hold(const struct factor *tree, uint64_t met);
 bool factors_have_type(const struct factor *tree, const struct factor_type *type); /* in any leaf */
 
-unsigned factors_level(const struct factor *tree); /* the lowest level that can read the tree */
-unsigned factors_first_level(const void *terms);   /* factor_type.level for types of release 0.1 */
-unsigned factors_second_level(const void *terms);  /* factor_type.level for types of release 0.2 */
-
 struct factor_strength factors_strength(const struct factor *leaf);
 /* Returns false if the workload with this id can never meet the leaf. `id` is NULL for one that is not enrolled. */
 bool factors_may_admit(const struct factor *leaf, const char *id);

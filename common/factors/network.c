@@ -140,7 +140,6 @@ const struct factor_type network_factor = {
     .read = read_network,
     .terms_len = sizeof(struct network_terms),
     .evaluate = evaluate_network,
-    .level = factors_first_level,
     .strength = strength_of,
     .lead_in = "an address in ",
 };

@@ -8,7 +8,6 @@
 #include "common/evidence/token_rules.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "proto/level.h"
 #include <string.h>
 
 /* ---- reading */
@@ -164,12 +163,6 @@ static int evaluate(const void *terms, const struct appraise_facts *facts, struc
     return 0;
 }
 
-static unsigned level_of(const void *terms)
-{
-    (void)terms;
-    return LEVEL_OWN_SECRETS;
-}
-
 /* The effort for a token is counted with its own factor. */
 static struct factor_strength strength_of(const void *terms)
 {
@@ -185,7 +178,6 @@ const struct factor_type own_secrets_factor = {
     .read = read_terms,
     .terms_len = sizeof(struct own_secrets_terms),
     .evaluate = evaluate,
-    .level = level_of,
     .strength = strength_of,
 };
 

@@ -52,7 +52,6 @@ const struct factor_type quota_factor = {
     .read = read_quota,
     .terms_len = sizeof(struct quota_terms),
     .evaluate = evaluate_quota,
-    .level = factors_first_level,
     .strength = strength_of,
 };
 

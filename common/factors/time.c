@@ -3,7 +3,6 @@
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
-#include "proto/level.h"
 #include <string.h>
 
 #define DAY_MINUTES 1440u
@@ -131,12 +130,6 @@ static int evaluate_time(const void *terms, const struct appraise_facts *facts, 
     return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;
 }
 
-static unsigned level_of(const void *terms)
-{
-    const struct time_terms *f = terms;
-    return f->zone_name[0] != '\0' ? LEVEL_EVIDENCE : LEVEL_FIRST;
-}
-
 static struct factor_strength strength_of(const void *terms)
 {
     (void)terms;
@@ -149,7 +142,6 @@ const struct factor_type time_factor = {
     .read = read_window,
     .terms_len = sizeof(struct time_terms),
     .evaluate = evaluate_time,
-    .level = level_of,
     .strength = strength_of,
     .is_checked_in_dry_run = true,
     .lead_in = "the time ",

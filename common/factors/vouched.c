@@ -2,7 +2,6 @@
 #include "common/factors/vouched.h"
 #include "common/base/mutant.h"
 #include "common/factors/leaves.h"
-#include "proto/level.h"
 #include <string.h>
 
 struct raw_vouched {
@@ -74,12 +73,6 @@ static int evaluate_vouched(const void *terms, const struct appraise_facts *fact
     return ERR_DEVICE;
 }
 
-static unsigned level_of(const void *terms)
-{
-    (void)terms;
-    return LEVEL_DEVICES;
-}
-
 static struct factor_strength strength_of(const void *terms)
 {
     (void)terms;
@@ -92,7 +85,6 @@ const struct factor_type vouched_factor = {
     .read = read_vouched,
     .terms_len = sizeof(struct vouched_terms),
     .evaluate = evaluate_vouched,
-    .level = level_of,
     .strength = strength_of,
     .is_checked_in_dry_run = true,
 };

@@ -72,7 +72,7 @@ MUST_CHECK int dcap_authenticate(struct verification *q, const struct dcap_quote
     RULE("tcb_status", TEXT, "tcb_status", RULE_ALWAYS | RULE_IF_PRESENT | RULE_GRACED, .check = CHECK_TCB, \
          .text = "UpToDate", .words = dcap_statuses, .or_claim = "tcb_launch_status"), \
     RULE("advisories", TEXT, "advisories", RULE_DEFAULT | RULE_IF_PRESENT | RULE_GRACED, .check = CHECK_TCB), \
-    RULE("tcb_grace_days", MOST, TCB_GRACE_CLAIMS ".age_days", RULE_GRACE | RULE_FIFTH_LEVEL), \
+    RULE("tcb_grace_days", MOST, TCB_GRACE_CLAIMS ".age_days", RULE_GRACE), \
     RULE("max_tcb_age_days", MOST, "tcb_age_days", 0, .check = CHECK_TCB), \
     RULE("min_tcb_evaluation", LEAST, "tcb_eval_number", RULE_SUGGESTED, .check = CHECK_TCB), \
     RULE("fmspc", HEX, at "pck.fmspc", 0, .len = 6), \

@@ -12,7 +12,6 @@
 #include "common/evidence/kit/jws.h"
 #include "common/evidence/kit/x509.h"
 #include "common/evidence/token_rules.h"
-#include "proto/level.h"
 #include <string.h>
 
 #define TOKEN_MAX ((size_t)32 * 1024)
@@ -340,7 +339,6 @@ const struct evidence_format jwt_format = {
     .title = "signed token",
     .subject = OF_CALLER,
     .binding = BY_SHA256,
-    .level = LEVEL_TOKENS,
     .parts = LIST_OF("token.jwt"),
     .rules = rules,
     .items = LIST_OF(ISSUER_KEYS_PREFIX),

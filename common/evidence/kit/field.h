@@ -19,8 +19,7 @@ void field_age(struct verification *q, uint64_t made_ms); /* writes `age_s`, the
 /* Names something in the evidence that this release cannot interpret, such as "version-7". A format that calls it must
  * have UNKNOWN_RULE, which refuses the evidence unless the policy lists that name. */
 void field_unknown(struct verification *q, const char *format, ...) __attribute__((format(printf, 2, 3)));
-#define UNKNOWN_RULE                                                                                                   \
-    RULE("accept_unknown", TEXT, "unknown", RULE_ALWAYS | RULE_IF_PRESENT | RULE_THIRD_LEVEL, .check = CHECK_FORMAT)
+#define UNKNOWN_RULE RULE("accept_unknown", TEXT, "unknown", RULE_ALWAYS | RULE_IF_PRESENT, .check = CHECK_FORMAT)
 
 struct field { /* a table ends with an entry whose name is NULL */
     const char *name;

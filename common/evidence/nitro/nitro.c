@@ -10,7 +10,6 @@
 #include "common/evidence/format.h"
 #include "common/evidence/kit/cose.h"
 #include "common/evidence/kit/x509.h"
-#include "proto/level.h"
 #include <string.h>
 
 #define FIELD_MAX 1024
@@ -188,7 +187,6 @@ const struct evidence_format nitrotpm_format = {
     .title = "AWS NitroTPM attestation document",
     .subject = OF_DEVICE,
     .parts = LIST_OF("attestation.cbor"),
-    .level = LEVEL_NITROTPM,
     .rules = tpm_rules,
     .chips = LIST_OF("machine_id"),
 };

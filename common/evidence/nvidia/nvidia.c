@@ -243,7 +243,7 @@ static const struct claim_rule rules[] = {
     RULE("count", COUNT, NULL, 0),
     RULE("measurements", REGISTERS, "blocks", RULE_IDENTIFIES | RULE_SUGGESTED, .number = 255, .text = "measurement",
          .or_claim = "skipped"),
-    RULE("manifest_signers", EACH, "manifest_signers", RULE_LOOKED_UP | RULE_THIRD_LEVEL, .check = CHECK_REVOCATION,
+    RULE("manifest_signers", EACH, "manifest_signers", RULE_LOOKED_UP, .check = CHECK_REVOCATION,
          .or_claim = "revoked_signers"),
     RULES_END,
 };

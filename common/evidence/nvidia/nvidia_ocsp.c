@@ -113,16 +113,6 @@ static int read_response(struct verification *q, struct bytes der, const struct 
     return 0;
 }
 
-/* Release 0.2 fetched nothing for a certificate without a responder. Its networks keep working until level 3. */
-static void report_missing(struct verification *q, const X509 *x, const char *name)
-{
-    const struct collateral *c = &q->collateral;
-    bool is_optional = c->is_before_level_3 && !names_responder(x);
-    verification_caveat(q, !is_optional, &caveat_no_revocation);
-    if (is_optional && c->note_missing != NULL)
-        c->note_missing(c->notes, name, q->piece);
-}
-
 int nvidia_ocsp_verify(struct verification *q, enum nvidia_kind kind, const struct x509_chain *chain,
                        char ret_fault[NVIDIA_FAULT_MAX])
 {
@@ -135,7 +125,7 @@ int nvidia_ocsp_verify(struct verification *q, enum nvidia_kind kind, const stru
         name_item(q, kind, chain->at[i], name);
         struct piece item = verification_collateral(q, name);
         if (item.count == 0) {
-            report_missing(q, chain->at[i], name);
+            verification_caveat(q, true, &caveat_no_revocation);
             continue;
         }
 

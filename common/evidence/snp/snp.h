@@ -69,8 +69,8 @@ extern const struct caveat snp_milan, snp_report_v2, snp_old_tcb, snp_no_alias_c
 /* clang-format off */
 #define SNP_RULES(at, flags_) \
     RULE("product", TEXT, "product", 0, .words = LIST_OF("milan", "genoa", "turin")), \
-    RULE("cpu", TEXT, "cpu", RULE_FIFTH_LEVEL), \
-    RULE("ark", ROOTS, "ark", RULE_ALWAYS | RULE_IF_PRESENT | RULE_THIRD_LEVEL, .len = HASH_LEN, .check = CHECK_TRUST), \
+    RULE("cpu", TEXT, "cpu", 0), \
+    RULE("ark", ROOTS, "ark", RULE_ALWAYS | RULE_IF_PRESENT, .len = HASH_LEN, .check = CHECK_TRUST), \
     UNKNOWN_RULE, \
     RULE("chip_id", HEX, at "chip_id", 0, .len = 64), \
     RULE("provider", TEXT, "provider", 0), \

@@ -13,7 +13,7 @@ MUST_CHECK int tdx_read(struct verification *q, struct bytes data, json_t *to, s
 extern const struct caveat tdx_sept_ve, tdx_perfmon;
 #define TDX_CAVEATS DCAP_CAVEATS, &caveat_migration, &tdx_sept_ve, &tdx_perfmon
 #define TDX_CHECKS_RULE                                                                                                \
-    RULE("checks", EACH, "passed_checks", RULE_IF_PRESENT | RULE_FIFTH_LEVEL, .or_claim = "failed_checks",             \
+    RULE("checks", EACH, "passed_checks", RULE_IF_PRESENT, .or_claim = "failed_checks",                                \
          .words = LIST_OF("current-tcb", "td-attributes"), .check = CHECK_TCB)
 
 #endif

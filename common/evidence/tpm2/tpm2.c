@@ -281,7 +281,7 @@ static const struct claim_rule rules[] = {
     RULE("gce_project", TEXT, "gce_project", RULE_SUGGESTED, .with = "ak_roots"),
     RULE("gce_zone", TEXT, "gce_zone", 0, .with = "gce_project"),
     RULE("gce_instance", TEXT, "gce_instance", 0, .with = "gce_project"),
-    TPM2_RULE("pcrs", "sha256", 32, RULE_IDENTIFIES | RULE_FIRST_LEVEL),
+    TPM2_RULE("pcrs", "sha256", 32, RULE_IDENTIFIES | RULE_ANY_FORMAT),
     TPM2_RULE("pcrs_sha384", "sha384", 48, RULE_IDENTIFIES),
     TPM2_RULE("pcrs_sha512", "sha512", 64, RULE_IDENTIFIES),
     RULE("max_boot_age_s", MOST, "boot_age_s", 0, .check = CHECK_TIME),
