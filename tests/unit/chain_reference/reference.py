@@ -8,11 +8,10 @@ class Network:
     """nodes: {name: traits}; templates: the policy's; sealed: {template: [(need, [node])]}; out: revoked or halted nodes"""
 
     def __init__(self, dice, names):
-        self.level = dice.choice((1, 2, 2, 2))
         spread = {trait: dice.randint(2, 6) for trait in TRAITS}
         self.nodes = {name: {trait: f"{trait[0]}{dice.randrange(spread[trait])}" for trait in TRAITS} for name in names}
         self.out = {name for name in names if dice.random() < 0.05}
-        plain = self.level == 1 or dice.random() < 0.3
+        plain = dice.random() < 0.45
         self.templates = {name: self.template(dice) for name in ([""] if plain else [f"t{i}" for i in range(dice.randint(1, 3))])}
         self.classes = {} if plain else {name: dice.sample(list(self.templates), dice.randint(1, len(self.templates))) for name in "ab"}
         self.sealed = {name: self.sharing(dice, self.templates[name]) for name in list(self.templates)[dice.randrange(len(self.templates)):]}
@@ -20,14 +19,13 @@ class Network:
     def template(self, dice):
         stages = []
         for _ in range(dice.randint(1, 3)):
-            stage = {"need": dice.choice((1, 1, 2, 2, 3)), "in_turn": self.level == 2 and dice.random() < 0.2}
+            stage = {"need": dice.choice((1, 1, 2, 2, 3)), "in_turn": dice.random() < 0.2}
             stage["least"] = {trait: dice.randint(1, stage["need"]) for trait in TRAITS if dice.random() < 0.3}
             stage["only"] = {trait: sorted({node[trait] for node in dice.sample(list(self.nodes.values()), 6)})
                              for trait in TRAITS if dice.random() < 0.1}
             stages.append(stage)
-        new = self.level == 2
-        return {"stages": stages, "distinct": [trait for trait in TRAITS if new and dice.random() < 0.1],
-                "apart": [(a, b, dice.choice(TRAITS)) for a, b in itertools.permutations(range(len(stages)), 2) if new and dice.random() < 0.2]}
+        return {"stages": stages, "distinct": [trait for trait in TRAITS if dice.random() < 0.1],
+                "apart": [(a, b, dice.choice(TRAITS)) for a, b in itertools.permutations(range(len(stages)), 2) if dice.random() < 0.2]}
 
     def sharing(self, dice, template):
         """Mostly each node in one stage, as people seal."""
@@ -84,7 +82,7 @@ class Network:
             return False
         if judged:
             need, names = listed[-1]
-            return self.level == 2 and all(self.is_diverse(template, len(listed) - 1, some) for some in itertools.combinations(names, need))
+            return all(self.is_diverse(template, len(listed) - 1, some) for some in itertools.combinations(names, need))
         return all(self.admits(template, lineup) for lineup in lineups(listed))
 
 

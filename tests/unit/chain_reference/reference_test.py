@@ -71,7 +71,7 @@ def texts(net, lax):
     out = sorted(net.out)
     status = made.head("status", 1) + lines({"documents": [*named, {"type": "policy", "name": "p", "version": 1, "hash": digest(policy)}]})
     status += f"revocations: {json.dumps([{'kind': 'node', 'id': name} for name in out[::2]])}\n"
-    status += f"halts: {json.dumps([{'node': name} for name in out[1::2]])}\nwithdrawn: []\n" + "# network-level: 2\n" * (net.level - 1)
+    status += f"halts: {json.dumps([{'node': name} for name in out[1::2]])}\nwithdrawn: []\n"
     return {"policy": policy, "envelope": envelope, "roster": roster, "status": status}
 
 

@@ -1,4 +1,4 @@
-# features: documents with every key of levels 2 and 3, and edits of them, for the cross-test.
+# features: documents with every optional key, and edits of them, for the cross-test.
 """An edit is (old text, new text, whether the result must be accepted)."""
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
@@ -154,9 +154,9 @@ class Features:
         self.policy_text = head("policy", 90, before="name: db-policy\n") + POLICY.replace("@owner@", note.vkey_text(w.owner[1]))
         self.policy = documents.verify(w.sign("policy", self.policy_text), w.root)
 
-    def status(self, level=2):
+    def status(self):
         text = self.w.found["status"].text.decode().replace(self.w.found["policy"].hash.hex(), self.policy.hash.hex())
-        return documents.verify(self.w.sign("status", text + STATUS_LINES.replace("level: 2", f"level: {level}")), self.w.root)
+        return documents.verify(self.w.sign("status", text + STATUS_LINES), self.w.root)
 
     def envelope(self, members=MEMBERS, pinned=(), key=None, mlkem_key=None, key_type=None):
         """pinned: (template, stage) pairs."""
@@ -179,14 +179,14 @@ class Features:
         for kind, one in sealed.items():
             for scheme in (None, "ecdsa-p384", "ed25519", "rsa-pkcs1", "rsa-pss"):
                 lines = sign + (f"scheme: {scheme}\n" if scheme else "") + (message if scheme == "ed25519" else "")
-                yield one, "routine", lines, 3, scheme in fitting.get(kind, ["rsa-pkcs1", "rsa-pss"])
-        for kind, lines, level, accepted in (
-                ("p384", sign + "scheme: ecdsa-p384\n", 2, False), ("p384", f"sign: {'ab' * 48}\nscheme: ecdsa-p384\n", 3, True),
-                ("rsa2048", f"sign: {'ab' * 64}\nscheme: rsa-pss\n", 3, True), ("rsa2048", f"sign: {'ab' * 20}\nscheme: rsa-pss\n", 3, False),
-                (None, f"sign: {'ab' * 48}\n", 3, False), ("rsa2048", "scheme: rsa-pss\n", 3, False),
-                ("rsa2048", sign + "scheme: rsa-pss\n" + message, 3, False), ("ed25519", sign + "scheme: ed25519\n", 3, False),
-                ("ed25519", f"sign: {H32}\nscheme: ed25519\n" + message, 3, False)):
-            yield sealed[kind], "routine", lines, level, accepted
+                yield one, "routine", lines, scheme in fitting.get(kind, ["rsa-pkcs1", "rsa-pss"])
+        for kind, lines, accepted in (
+                ("p384", f"sign: {'ab' * 48}\nscheme: ecdsa-p384\n", True),
+                ("rsa2048", f"sign: {'ab' * 64}\nscheme: rsa-pss\n", True), ("rsa2048", f"sign: {'ab' * 20}\nscheme: rsa-pss\n", False),
+                (None, f"sign: {'ab' * 48}\n", False), ("rsa2048", "scheme: rsa-pss\n", False),
+                ("rsa2048", sign + "scheme: rsa-pss\n" + message, False), ("ed25519", sign + "scheme: ed25519\n", False),
+                ("ed25519", f"sign: {H32}\nscheme: ed25519\n" + message, False)):
+            yield sealed[kind], "routine", lines, accepted
 
     def documents(self):
         """(type, text, edits)"""
@@ -202,18 +202,18 @@ class Features:
         plain, clashing, keyed = self.envelope(), self.envelope(CLASHING), self.envelope(key=("sign", POINT))
         pinned = self.envelope(pinned=[("routine", "gate"), ("guarded", "gate")])  # `ear` passes the second without a measurement
         strong, sign, decrypt = self.envelope({"guarded": MEMBERS["guarded"]}), f"sign: {H32}\n", f"decrypt: {b64(POINT)}\n"
-        for sealed, template, lines, level, accepted in (
-                (plain, "routine", "", 2, True), (plain, "guarded", "", 2, True), (strong, "guarded", "", 2, True),
-                (strong, "routine", "", 2, False), (plain, "other", "", 2, False), (plain, None, "", 2, False),
-                (plain, "guarded", "class: secret\n", 2, True), (plain, "routine", "class: secret\n", 2, False),
-                (plain, "routine", "class: other\n", 2, False), (clashing, "routine", "", 2, False), (clashing, "guarded", "", 2, False),
-                (clashing, "routine", "lineup: judged\n", 2, True), (clashing, "guarded", "lineup: judged\n", 2, True),
-                (plain, "routine", "lineup: judged\n", 1, False), (keyed, "routine", sign, 2, True), (keyed, "routine", "", 2, True),
-                (keyed, "routine", decrypt, 2, False), (keyed, "routine", sign + decrypt, 2, False), (keyed, "routine", sign, 1, False),
-                (plain, "routine", sign, 2, False), (pinned, "routine", "", 2, True), (pinned, "routine", "", 1, False),
-                (pinned, "guarded", "", 2, False), *self.typed_chains()):
+        for sealed, template, lines, accepted in (
+                (plain, "routine", "", True), (plain, "guarded", "", True), (strong, "guarded", "", True),
+                (strong, "routine", "", False), (plain, "other", "", False), (plain, None, "", False),
+                (plain, "guarded", "class: secret\n", True), (plain, "routine", "class: secret\n", False),
+                (plain, "routine", "class: other\n", False), (clashing, "routine", "", False), (clashing, "guarded", "", False),
+                (clashing, "routine", "lineup: judged\n", True), (clashing, "guarded", "lineup: judged\n", True),
+                (keyed, "routine", sign, True), (keyed, "routine", "", True),
+                (keyed, "routine", decrypt, False), (keyed, "routine", sign + decrypt, False),
+                (plain, "routine", sign, False), (pinned, "routine", "", True),
+                (pinned, "guarded", "", False), *self.typed_chains()):
             listed = template if documents.sealed_stages(sealed, template) else "guarded"
             text = chain.make(self.policy, sealed, NOW + DAY // 2, listed).text
             text = edited(text, f"template: {listed}\n", (f"template: {template}\n" if template else "") + lines)
-            found = {**self.w.found, "policy": self.policy, "envelope": sealed, "status": self.status(level)}
-            yield f"chain for {sealed['id'].hex()}: {template} {lines!r} at level {level}", found, text, accepted
+            found = {**self.w.found, "policy": self.policy, "envelope": sealed, "status": self.status()}
+            yield f"chain for {sealed['id'].hex()}: {template} {lines!r}", found, text, accepted

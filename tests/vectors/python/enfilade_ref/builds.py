@@ -1,4 +1,4 @@
-# builds: build statements, and the hashes by which nodes store and revoke them (level 3).
+# builds: build statements, and the hashes by which nodes store and revoke them.
 """From proto/PROTOCOL.md, "Builds"."""
 import hashlib
 

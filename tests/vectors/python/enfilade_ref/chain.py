@@ -34,7 +34,6 @@ def check_template(w, chain):
     need(documents.sealed_stages(w.envelope, chain["template"]), "policy", "the envelope was not sealed for this template")
     allowed = {item["name"]: item["templates"] for item in w.policy["classes"] or ()}
     need(chain["class"] is None or chain["template"] in allowed.get(chain["class"], ()), "chain", "the class may not use this template")
-    need(chain["lineup"] is None or w.status.level >= 2, "chain", "a judged lineup needs level 2")
 
 
 def stages_of(w, chain):
@@ -72,14 +71,11 @@ def check_listing(w, chain):
 
 def check_key_and_pins(w, chain):
     key = w.envelope["key"]
-    need(key is None or w.status.level >= 2, "policy", "a key needs level 2")
     for use in ("sign", "decrypt"):
         need(chain[use] is None or (key and key["use"] == use), "chain", f"the envelope has no key to {use} with")
-    need(key is None or key["type"] is None or w.status.level >= 3, "policy", "a key of this type needs level 3")
     need(chain["sign"] is None or chain["scheme"] in key_types.SCHEMES[key["type"]], "chain", "the scheme does not fit the key")
     for _, sealed, rule in zip(*stages_of(w, chain)):
         if sealed["pin"]:
-            need(w.status.level >= 2, "policy", "a pin needs level 2")
             need(documents.demands_evidence(rule["factors"], reference_values.MEASURE_THE_WORKLOAD), "policy",
                  f"stage {rule['name']} is pinned and can be passed without a measurement")
 
@@ -135,15 +131,12 @@ def check_revoked(w, chain):
 
 def check_sealing(w):
     rule = w.policy["post_quantum"]
-    if w.envelope.is_hybrid:
-        need(w.status.level >= 3, "policy", "a hybrid envelope needs level 3")
-    else:
+    if not w.envelope.is_hybrid:
         need(rule is None or (rule == "transition" and w.envelope["policy_hash"] != w.policy.hash), "policy", "the envelope is classical")
 
 
 def check_together(w, chain):
     envelopes = [w.envelope, *w.others]
-    need(w.status.level >= 4, "chain", "several envelopes need level 4")
     need(len({e["id"] for e in envelopes}) == len(envelopes), "chain", "one secret twice")
     need(len({(e.owner, e.is_hybrid) for e in envelopes}) == 1, "chain", "the envelopes differ in owner or sealing")
     for e in envelopes:

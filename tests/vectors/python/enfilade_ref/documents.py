@@ -476,12 +476,12 @@ class Document:
 
     @property
     def is_bound(self):
-        """Of an envelope: its shares open only under their own operation and template (level 3)."""
+        """Of an envelope: its shares open only under their own operation and template."""
         return BOUND_LINE in self.text.decode("ascii").split("\n")
 
     @property
     def is_hybrid(self):
-        """Of an envelope: its shares are sealed to ML-KEM keys as well (level 3)."""
+        """Of an envelope: its shares are sealed to ML-KEM keys as well."""
         return self["stages"][0]["members"][0]["mlkem"] is not None
 
     def mlkem_keys(self):

@@ -85,7 +85,7 @@ def signed_keys(value, keys, path):
 
 
 def evidence(value, path):
-    """Level 1 read `pcrs` beside any format's name, so such a factor stays readable even if no node can meet it."""
+    """A policy of release 0.1 may have `pcrs` beside any format's name, so such a factor stays readable even if no node can meet it."""
     try:
         return LEVEL_1(value, path)
     except Refused:

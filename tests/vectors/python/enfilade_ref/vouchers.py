@@ -1,4 +1,4 @@
-# vouchers: what a signer says of a device's keys, for the factor `vouched` (level 3).
+# vouchers: what a signer says of a device's keys, for the factor `vouched`.
 from enfilade_ref import note as notes
 from enfilade_ref import strict
 
