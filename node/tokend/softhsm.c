@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <libgen.h>
 #include <limits.h>
 #include <signal.h>
@@ -27,25 +26,11 @@ static int copy_path(const struct tokend_config *c, pid_t pid, char ret[PATH_MAX
     return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "socket: the path is too long");
 }
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *where)
-{
-    (void)st;
-    (void)type;
-    (void)where;
-    (void)remove(path);
-    return 0;
-}
-
-static void remove_tree(const char *path)
-{
-    (void)nftw(path, remove_one, 8, FTW_DEPTH | FTW_PHYS);
-}
-
 void softhsm_drop(const struct tokend_config *c, pid_t pid)
 {
     char path[PATH_MAX];
     if (c->softhsm_conf[0] != '\0' && copy_path(c, pid, path, NULL) == 0)
-        remove_tree(path);
+        file_remove_tree(path);
 }
 
 static bool is_alive(long pid)
@@ -67,7 +52,7 @@ void softhsm_drop_all(const struct tokend_config *c)
         if (strncmp(e->d_name, prefix, strlen(prefix)) == 0 &&
             !is_alive(strtol(e->d_name + strlen(prefix), NULL, 10)) &&
             file_join(folder, e->d_name, path, sizeof(path), NULL) == 0)
-            remove_tree(path);
+            file_remove_tree(path);
     (void)closedir(d);
 }
 
@@ -211,10 +196,10 @@ static int fill(const struct tokend_config *c, const char *folder, bool empty, s
 static int copy_to(const struct tokend_config *c, const char *folder, bool empty, struct tokend_config *ret,
                    struct err *err)
 {
-    remove_tree(folder); /* a dead process had our number, or was at the same work */
+    file_remove_tree(folder); /* a dead process had our number, or was at the same work */
     int rc = fill(c, folder, empty, ret, err);
     if (rc != 0) {
-        remove_tree(folder);
+        file_remove_tree(folder);
         return err_wrap(err, rc, "softhsm_conf: cannot create a private copy of the tokens");
     }
     return 0;
@@ -254,7 +239,7 @@ void softhsm_drop_beside(const struct tokend_config *c)
 {
     char folder[PATH_MAX];
     if (c->softhsm_conf[0] != '\0' && beside_path(c, folder, NULL) == 0)
-        remove_tree(folder);
+        file_remove_tree(folder);
 }
 
 /* ---- back: what visit does with every folder of a token in the copy and its place in the original */
@@ -502,5 +487,5 @@ void softhsm_staging_remove(const struct tokend_config *c)
 {
     char folder[PATH_MAX];
     if (c->softhsm_conf[0] != '\0' && apart_path(c, "", folder, NULL) == 0)
-        remove_tree(folder);
+        file_remove_tree(folder);
 }

@@ -2,7 +2,7 @@
 #include "orchestrator/attest/cert_bundle.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
-#include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include <dirent.h>
 #include <errno.h>
@@ -70,14 +70,10 @@ static int add_block(struct cert_bundle *b, struct bytes text)
 static int add_pem(struct cert_bundle *b, struct bytes typed)
 {
     static const char begin[] = "-----BEGIN ";
-    CLEANUP(buf_done) struct buf plain = {0};
-    if (normalize_text(typed, &plain, NULL, NULL) != 0)
-        return 0;
-
-    const char *text = buf_cstr(&plain);
-    for (const char *at = text != NULL ? strstr(text, begin) : NULL; at != NULL;) {
-        const char *next = strstr(at + 1, begin);
-        TRY(add_block(b, BYTES(at, next != NULL ? (size_t)(next - at) : strlen(at))));
+    for (const uint8_t *at = bytes_find(typed, begin); at != NULL;) {
+        const size_t left = typed.len - (size_t)(at - typed.p);
+        const uint8_t *next = bytes_find(BYTES(at + 1, left - 1), begin);
+        TRY(add_block(b, BYTES(at, next != NULL ? (size_t)(next - at) : left)));
         at = next;
     }
     return 0;
@@ -149,8 +145,10 @@ int cert_bundle_load(struct cert_bundle *b, const char *path, struct err *err)
     if (load(b, path, 0, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s", why.text);
     if (b->count == before)
-        return err_set(err, ERR_CONFIG,
-                       "%s holds no certificate, in PEM or DER; unpack an archive or a PKCS#7 file first", path);
+        return err_set(
+            err, ERR_CONFIG,
+            "%s holds no certificate, in PEM or DER; unpack an archive or a PKCS#7 file first, and save PEM as UTF-8",
+            path);
     return 0;
 }
 

@@ -1,14 +1,15 @@
 /* command: the attester that runs `PROGRAM ARG... FORMAT DIR`, with the value to bind on stdin. */
+#include "common/base/file.h"
 #include "orchestrator/attest/child.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/attest/time_limit.h"
 #include <errno.h>
-#include <ftw.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #define ARGUMENTS_MAX 32
@@ -112,13 +113,6 @@ static int run(struct command c, const struct attest_job *job, const char *folde
                    child.message);
 }
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *place)
-{
-    (void)st, (void)type, (void)place;
-    (void)remove(path);
-    return 0;
-}
-
 static int command_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
     const struct command *c = attester;
@@ -134,7 +128,7 @@ static int command_make(void *attester, const struct attest_job *job, struct buf
     int rc = run(*c, job, folder, err);
     if (rc == 0)
         rc = collect(folder, job->format, out, err);
-    (void)nftw(folder, remove_one, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    file_remove_tree(folder);
     if (rc != 0)
         return err_wrap(err, rc, "format %s", job->format);
     return 0;

@@ -66,21 +66,6 @@ static int check_tree(char *directory, int how, struct err *err)
     return rc;
 }
 
-static void remove_tree(char *directory)
-{
-    FTS *tree = fts_open((char *[]){directory, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-    if (tree == NULL)
-        return;
-
-    for (const FTSENT *e; (e = fts_read(tree)) != NULL;) {
-        if (e->fts_info == FTS_D)
-            (void)chmod(e->fts_path, 0700); /* so that its entries can be removed */
-        else
-            (void)remove(e->fts_path);
-    }
-    (void)fts_close(tree);
-}
-
 static int start_packing(struct archive *a, struct err *err)
 {
     const char *const words[] = {
@@ -207,6 +192,6 @@ void archive_free(struct archive *a)
     (void)subprocess_wait(&a->tar);
 
     if (a->scratch[0] != '\0')
-        remove_tree(a->scratch);
+        file_remove_tree(a->scratch);
     free(a);
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/evidence/evidence_file.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
+#include "common/base/prefix.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/x509.h"
 #include <dirent.h>
@@ -15,8 +16,7 @@
 /* Only text with a byte-order mark is converted, because no evidence begins with one. */
 static bool has_byte_order_mark(struct bytes b)
 {
-    return b.len > 2 &&
-           (memcmp(b.p, "\xef\xbb\xbf", 3) == 0 || memcmp(b.p, "\xff\xfe", 2) == 0 || memcmp(b.p, "\xfe\xff", 2) == 0);
+    return bytes_start_with(b, "\xef\xbb\xbf");
 }
 
 int evidence_file_read(struct evidence_file *x, const char *path, struct bytes *ret, struct err *err)

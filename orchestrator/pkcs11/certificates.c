@@ -1,6 +1,5 @@
 /* certificates: parses with OpenSSL, and keeps only DER. */
 #include "orchestrator/pkcs11/certificates.h"
-#include "common/base/normalize.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdlib.h>
@@ -22,9 +21,7 @@ static int no_passphrase(char *room, int size, int is_writing, void *arg) /* NOL
 /* Returns false if a block is damaged. */
 static bool parse_pem(struct bytes file, struct parsed *ret)
 {
-    struct buf text;
-    bool is_text = normalize_text(file, &text, NULL, NULL) == 0 && text.len > 0;
-    BIO *bio = is_text ? BIO_new_mem_buf(text.p, (int)text.len) : NULL;
+    BIO *bio = file.len > 0 ? BIO_new_mem_buf(file.p, (int)file.len) : NULL;
     while (bio != NULL && ret->count <= CERTIFICATES_MAX) {
         ret->at[ret->count] = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL);
         if (ret->at[ret->count] == NULL)
@@ -34,7 +31,6 @@ static bool parse_pem(struct bytes file, struct parsed *ret)
 
     bool is_whole = ret->count > CERTIFICATES_MAX || ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     BIO_free(bio);
-    buf_done(&text);
     return is_whole;
 }
 

@@ -3,6 +3,7 @@
  * The first byte selects the parser. For `t`, the rest is a header, a newline and a payload, which the harness encodes
  * as a token; for `r`, a token as it is; for `n`, the text of issuer keys, to which the harness adds a signature line;
  * and for `j`, a key set. Every signature counts as valid, so that the code behind it is reached. */
+#include "common/base/base64url.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/kit/field.h"
 #include "common/evidence/match.h"
@@ -53,16 +54,6 @@ static void read_factor(void)
     yaml_free(&schema, raw);
 }
 
-static void put_base64url(struct buf *out, struct bytes data)
-{
-    size_t start = out->len;
-    buf_base64(out, data);
-    while (out->len > start && out->p[out->len - 1] == '=')
-        out->len--;
-    for (size_t i = start; i < out->len; i++)
-        out->p[i] = out->p[i] == '+' ? '-' : out->p[i] == '/' ? '_' : out->p[i];
-}
-
 static void fuzz_token(struct bytes token)
 {
     static const uint8_t root[HASH_LEN];
@@ -91,9 +82,9 @@ static void fuzz_parts(struct cursor c)
     if (cursor_line(&c, &header) != 0)
         return;
     buf_init(&token, PIECE_PART_MAX);
-    put_base64url(&token, header);
+    base64url_encode(header, &token);
     buf_str(&token, ".");
-    put_base64url(&token, c.left);
+    base64url_encode(c.left, &token);
     buf_str(&token, ".AAAA");
     fuzz_token(buf_view(&token));
     buf_done(&token);

@@ -2,7 +2,9 @@
  *
  * Every report ends with SIGABRT, so tests/measure notices it even if the program has no environment. */
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define EXPORTED __attribute__((visibility("default"), no_sanitize("address", "thread", "undefined")))
@@ -30,6 +32,18 @@ const char *__tsan_default_options(void)
 const char *__tsan_default_suppressions(void)
 {
     return "race_top:pthread_mutex_destroy\nrace_top:closedir\n";
+}
+
+/* ThreadSanitizer does not see the descriptor that mkostemp returns, and would report a race with the last use of its
+ * number. It does see open. */
+int mkostemp(char *path, int flags)
+{
+    const int fd = mkostemps(path, 0, flags);
+    if (fd < 0)
+        return fd;
+
+    (void)syscall(SYS_close, fd);
+    return open(path, O_RDWR | flags);
 }
 
 /* The leak check needs /proc and traces the process, which fails if strace or a debugger does so already. */

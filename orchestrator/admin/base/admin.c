@@ -3,22 +3,8 @@
 #include "common/base/cleanup.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/admin/base/precheck.h"
-#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
-
-static int remove_one(const char *path, const struct stat *st, int flag, struct FTW *ftw)
-{
-    (void)st;
-    (void)flag;
-    (void)ftw;
-    return remove(path);
-}
-
-void cli_remove_folder(const char *path)
-{
-    (void)nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
-}
 
 int cli_read_note(const char *path, struct buf *ret, struct err *err)
 {

@@ -5,8 +5,6 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/own_program.h"
 
-/* Recursively removes a directory that this command created. Errors are ignored. */
-void cli_remove_folder(const char *path);
 /* Reads a signed note that the user named. ERR_CONFIG: it is another kind of file. */
 MUST_CHECK int cli_read_note(const char *path, struct buf *ret, struct err *err);
 /* Reads a draft or a signed note. Anything that an editor added is dropped and reported on stderr.

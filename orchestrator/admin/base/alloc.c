@@ -1,5 +1,6 @@
 /* alloc: reports a failed allocation through the dispatcher, and exits. */
 #include "orchestrator/admin/base/alloc.h"
+#include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc_exit.h"
 #include "orchestrator/cli/dispatch.h"
@@ -31,7 +32,7 @@ static void *or_exit(void *allocated)
         return allocated;
 
     free(reserve);
-    cli_remove_folder(temporary);
+    file_remove_tree(temporary);
 
     struct err err = {0};
     const int exit_code = dispatch_finish(err_nomem(&err), &err);

@@ -225,7 +225,7 @@ int backup_check(const char *directory, const struct backup_token_keys *keys, st
     buf_done(&c.versions);
     restore_merge_done(&c.merged);
     document_unref(c.root);
-    cli_remove_folder(scratch.text);
+    file_remove_tree(scratch.text);
     return rc;
 }
 

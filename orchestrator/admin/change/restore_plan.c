@@ -339,6 +339,6 @@ int restore_plan(const struct restore_plan_options *o, struct path *ret_file, st
     restore_merge_done(&p.merged);
     arena_done(&p.memory);
     config_free(config);
-    cli_remove_folder(scratch.text);
+    file_remove_tree(scratch.text);
     return rc;
 }

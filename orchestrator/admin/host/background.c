@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define POLL_US 10000u
+#define POLL_MS 10
 #define LOG_TAIL_LEN 400
 
 /* Returns 0 if it does not run, and -1 if it runs in a PID namespace that is not visible from here. */
@@ -44,11 +44,9 @@ bool background_stop(const char *const *pid_files, size_t count, int signal_numb
     }
 
     for (size_t i = 0; i < count; i++) {
-        while (background_is_running(pid_files[i])) {
-            if (clock_system_monotonic_ms() >= until_ms)
+        while (background_is_running(pid_files[i]))
+            if (!clock_pause_before(until_ms, POLL_MS))
                 return false;
-            (void)usleep(POLL_US);
-        }
     }
     return true;
 }

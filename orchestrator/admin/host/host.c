@@ -103,7 +103,7 @@ void host_close(struct host *h)
     loader_close(&h->loaded);
     join_link_close(&h->link);
     if (h->lock >= 0 && h->is_connected)
-        cli_remove_folder(path_in(h->etc.text, HOST_FETCHED).text);
+        file_remove_tree(path_in(h->etc.text, HOST_FETCHED).text);
     if (h->store_lock >= 0)
         (void)close(h->store_lock);
     if (h->lock >= 0)

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define POLL_US 100000u
+#define POLL_MS 100
 #define STOP_MS 30000u
 
 static const char *const names[] = {[HOST_TOKEND] = "enfilade-tokend",
@@ -139,11 +139,10 @@ int host_background_await_node(const struct host *h, unsigned timeout_s, struct 
             TRY(host_background_check(h, HOST_TOKEND, err));
         TRY(host_background_check(h, HOST_NODE, err));
 
-        if (clock_system_monotonic_ms() >= until_ms)
+        if (!clock_pause_before(until_ms, POLL_MS))
             return err_set(err, ERR_DEADLINE,
                            "%s does not serve yet, and keeps trying: %s shows what it is waiting for", h->name,
                            host_supervised_is_used(h) ? "the log of its container" : log_file(h, HOST_NODE).text);
-        (void)usleep(POLL_US);
     }
     return 0;
 }

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #define SERVICES "services"
-#define POLL_US 100000u
+#define POLL_MS 100
 #define STOP_MS 30000u
 
 bool host_supervised_is_used(const struct host *h)
@@ -42,11 +42,9 @@ int host_supervised_start(const struct host *h, const char *program, struct err 
 static int await_end(int fd, const char *program, struct err *err)
 {
     const uint64_t until_ms = clock_system_monotonic_ms() + STOP_MS;
-    while (is_running(fd)) {
-        if (clock_system_monotonic_ms() >= until_ms)
+    while (is_running(fd))
+        if (!clock_pause_before(until_ms, POLL_MS))
             return err_set(err, ERR_DEADLINE, "%s does not stop: see the log of its container", program);
-        (void)usleep(POLL_US);
-    }
     return 0;
 }
 

@@ -73,7 +73,7 @@ int user_write(const struct user *u, const char *path, struct bytes text, struct
 void user_remove(const struct user *u, const char *path)
 {
     switch_user(u);
-    cli_remove_folder(path);
+    file_remove_tree(path);
     switch_back(u);
 }
 

@@ -20,7 +20,7 @@ struct user {
 MUST_CHECK int user_find(const char *name, struct user *ret, struct err *err); /* ERR_CONFIG */
 /* Creates the directory and makes the user its owner. Its parent must belong to the caller. */
 MUST_CHECK int user_make_directory(const struct user *u, const char *path, unsigned mode, struct err *err);
-/* These are file_read, file_write (mode 0600) and cli_remove_folder with the user's rights. */
+/* These are file_read, file_write (mode 0600) and file_remove_tree with the user's rights. */
 MUST_CHECK int user_read(const struct user *u, const char *path, struct buf *ret, struct err *err);
 MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text, struct err *err);
 void user_remove(const struct user *u, const char *path);

@@ -4,7 +4,6 @@
  * This code never reads a private key file. ssh-add asks for the passphrase and loads the key into an agent that
  * only this process can reach. No signed text can be mistaken for an SSH login; proto/PROTOCOL.md says why. */
 #include "common/base/cleanup.h"
-#include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/base/subprocess.h"
 #include "common/base/yaml.h"
@@ -203,6 +202,7 @@ static int agent_connect(struct agent *a, const char *path, struct err *err)
 /* "TYPE BASE64 comment" */
 static int read_public(struct bytes file, struct agent *a)
 {
+    (void)bytes_take_prefix(&file, "\xef\xbb\xbf"); /* a byte-order mark; the comment may be in any encoding */
     if (!bytes_take_prefix(&file, SSH_ED25519 " ") && !bytes_take_prefix(&file, SSH_FIDO2_ED25519 " "))
         return ERR_FORMAT;
 
@@ -245,8 +245,7 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
     CLEANUP(buf_done) struct buf file;
     TRY(file_read(path, MESSAGE_MAX, &file, err));
 
-    CLEANUP(buf_done) struct buf text = {.p = NULL};
-    if (normalize_text(buf_view(&file), &text, NULL, NULL) != 0 || read_public(buf_view(&text), a) != 0)
+    if (read_public(buf_view(&file), a) != 0)
         return err_set(err, ERR_CONFIG, NOT_ED25519, path);
     return read_blob(a, path, ret, err);
 }

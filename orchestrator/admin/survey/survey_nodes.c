@@ -16,7 +16,7 @@
 
 #define PROBE_MS 3000u
 #define SPREAD_MS 5000u /* a new document reaches every node within this time */
-#define PAUSE_NS 250000000
+#define PAUSE_MS 250
 
 const char *survey_nodes_state_name(enum survey_node_state state)
 {
@@ -295,10 +295,8 @@ static int take_settled_views(struct survey *s, struct err *err)
     if (!agree)
         (void)fprintf(stderr, "enfilade: the nodes have different documents; waiting up to %u s for them to agree\n",
                       SPREAD_MS / 1000);
-    while (!agree && clock_system_monotonic_ms() < end_ms) {
-        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+    while (!agree && clock_pause_before(end_ms, PAUSE_MS))
         TRY(take_views(s, &agree, err));
-    }
     return 0;
 }
 

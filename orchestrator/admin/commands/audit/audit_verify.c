@@ -1,6 +1,7 @@
 /* audit_verify: `enfilade audit verify`, which recomputes exported logs, or the nodes' own logs and then their copies.
  */
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -224,7 +225,7 @@ static void verify_node(struct verifying *v, const struct client_node *n)
         tell_verdict(v, n->node, &none, &err);
         verifying_worse(v, (int)err_exit(err.code));
     }
-    cli_remove_folder(folder);
+    file_remove_tree(folder);
 }
 
 /* A log that continues after a restore has no tiles, and is verified only through its copies. */

@@ -21,7 +21,7 @@
 
 #define START_MS 60000u
 #define STOP_MS 15000u
-#define ROUND_US 50000u
+#define ROUND_MS 50
 #define SIGNER_PID "run/signer.pid"
 #define SIGNER_LOG "run/signer.log"
 
@@ -163,9 +163,8 @@ static int await_serving(struct starting *s, struct err *err)
 
     TRY(start_missing(s, err));
     while (check_serving(s, &why) != 0) {
-        if (clock_system_monotonic_ms() >= end_ms)
+        if (!clock_pause_before(end_ms, ROUND_MS))
             return err_set(err, ERR_DEADLINE, "the network did not become ready: %s", why.text);
-        (void)usleep(ROUND_US);
         TRY(start_missing(s, err));
     }
 

@@ -118,7 +118,7 @@ static int create_network(struct err *err)
         return err_set(err, ERR_CONFIG, "%s is missing; install the package softhsm2", HOST_CONFIG_SOFTHSM);
     (void)fprintf(stderr, "enfilade: creating a network of four HSM nodes with software tokens\n");
 
-    cli_remove_folder("new"); /* from an interrupted start */
+    file_remove_tree("new"); /* from an interrupted start */
     TRY(file_make_folder("new", 0700, err));
     if (chdir("new") != 0)
         return file_fault("new", errno, "opened", err);

@@ -370,7 +370,7 @@ static void remove_all(struct init *in)
     char path[PATH_MAX];
     for (size_t i = 0; i < COUNT_OF(folders); i++)
         if (ceremony_path(&in->c, path, NULL, "%s", folders[i]) == 0)
-            cli_remove_folder(path);
+            file_remove_tree(path);
 }
 
 static int fill_folder(struct init *in, struct err *err)

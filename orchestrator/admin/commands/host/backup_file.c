@@ -24,8 +24,8 @@
 
 static void remove_directories(const struct backup_file *f)
 {
-    cli_remove_folder(f->memory.text);
-    cli_remove_folder(f->disk.text);
+    file_remove_tree(f->memory.text);
+    file_remove_tree(f->disk.text);
 }
 
 /* It has its own session and blocks all signals, so that what ends the command does not end it too. */

@@ -25,7 +25,7 @@
 #define PATIENCE_MS 40000u
 /* A restored node also copies what the others import. Each note of a batch then waits behind their batches. */
 #define RESTORE_PATIENCE_MS 900000u
-#define RETRY_US 500000u
+#define RETRY_MS 500
 #define PROGRESS_MS 1000u
 #define FLOORS_LEN_MAX ((size_t)1 << 20)
 #define COPY_VERSIONS_MAX 10000u /* that a restored copy is assumed to put of one secret */
@@ -62,10 +62,8 @@ static int ask(const struct importing *m, const struct message *question, enum m
     struct err why = {0};
     const uint64_t until_ms = clock_system_monotonic_ms() + (m->is_restore ? RESTORE_PATIENCE_MS : PATIENCE_MS);
     int rc = control_ask(control.text, question, expected, ret, &why);
-    while ((rc == ERR_DEADLINE || rc == ERR_BUSY) && clock_system_monotonic_ms() < until_ms) {
-        (void)usleep(RETRY_US);
+    while ((rc == ERR_DEADLINE || rc == ERR_BUSY) && clock_pause_before(until_ms, RETRY_MS))
         rc = control_ask(control.text, question, expected, ret, &why);
-    }
     if (rc != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s does not take the data: %s. Run this command again", m->host->name,
                        why.text);

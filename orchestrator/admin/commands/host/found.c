@@ -145,7 +145,7 @@ static int make_host(struct founding *f, struct err *err)
 
     h->is_connected = true;
     (void)unlink(path_in(h->etc.text, "operator.yaml").text); /* of an interrupted run, with another root */
-    cli_remove_folder(host_config_cache(h).text);
+    file_remove_tree(host_config_cache(h).text);
     return host_config_write(h, NULL, err);
 }
 

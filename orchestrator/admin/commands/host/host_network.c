@@ -79,7 +79,7 @@ static int save_shelf(struct host *h, const struct shelf *shelf, struct err *err
 {
     if (h->given.text[0] == '\0') {
         h->given = path_in(h->etc.text, HOST_FETCHED);
-        cli_remove_folder(h->given.text); /* of an interrupted command */
+        file_remove_tree(h->given.text); /* of an interrupted command */
     }
 
     TRY(file_make_folder(h->given.text, 0700, err));

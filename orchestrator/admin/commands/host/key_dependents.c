@@ -1,5 +1,6 @@
 /* key_dependents: asks the guard about the current roster without one seal key. */
 #include "orchestrator/admin/commands/host/key_dependents.h"
+#include "common/base/file.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/control.h"
@@ -138,7 +139,7 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
     const struct path config = path_in(directory.text, "client.yaml");
     char nodes[PATH_MAX + 256];
     (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: \"%s\"}]\n", h->name, socket);
-    cli_remove_folder(directory.text); /* of an interrupted command */
+    file_remove_tree(directory.text); /* of an interrupted command */
 
     struct loader live = {.shelf = NULL};
     int rc = remote_config_write(&(struct remote_config){.path = config.text, .shelf = h->loaded.shelf, .extra = nodes},
@@ -149,7 +150,7 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
         rc = ask_guard(h, &live, seal, ret, err);
 
     loader_close(&live);
-    cli_remove_folder(directory.text);
+    file_remove_tree(directory.text);
     return rc;
 }
 

@@ -34,7 +34,7 @@ static struct path named_for_node(const struct host *h, const char *backups, con
 static int merge(struct host *h, const char *backups, struct err *err)
 {
     h->given = path_in(h->etc.text, HOST_FETCHED);
-    cli_remove_folder(h->given.text);
+    file_remove_tree(h->given.text);
     TRY(file_make_folder(h->given.text, 0700, err));
 
     struct restore_merged merged;
@@ -313,6 +313,6 @@ int restore_host_apply(struct host *h, const char *backups, const struct change_
 void restore_host_finish(const struct host *h, const char *backups)
 {
     (void)unlink(named_for_node(h, backups, RESTORE_ENTRY_SUFFIX).text);
-    cli_remove_folder(named_for_node(h, backups, ".restored").text);
+    file_remove_tree(named_for_node(h, backups, ".restored").text);
     (void)unlink(path_in(h->etc.text, RESTORE_HOST_BEGUN).text);
 }

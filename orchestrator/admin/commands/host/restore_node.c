@@ -314,7 +314,7 @@ static int put_documents(struct host *h, const char *from, struct err *err)
     const struct path unpacked = path_in(h->etc.text, "documents.new");
     TRY(restore_unpack_documents(from, unpacked.text, err));
     if (rename(unpacked.text, h->documents.text) != 0)
-        cli_remove_folder(unpacked.text);
+        file_remove_tree(unpacked.text);
 
     if (host_network_is_used(h))
         return host_network_take(h, err);
@@ -325,7 +325,7 @@ static int put_documents(struct host *h, const char *from, struct err *err)
 static int fetch_documents(struct host *h, const char *from, struct err *err)
 {
     h->given = path_in(h->etc.text, HOST_FETCHED);
-    cli_remove_folder(h->given.text);
+    file_remove_tree(h->given.text);
     TRY(restore_unpack_documents(from, h->given.text, err));
 
     int rc = host_network_fetch(h, err);

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/host/start.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
@@ -111,7 +112,7 @@ static int start(struct host *h, struct err *err)
 /* Other commands may use the host in the meantime. */
 static int await_change(struct host *h, uint64_t until_ms, struct err *err)
 {
-    cli_remove_folder(path_in(h->etc.text, HOST_FETCHED).text);
+    file_remove_tree(path_in(h->etc.text, HOST_FETCHED).text);
     (void)close(h->lock);
     h->lock = -1;
 

@@ -194,6 +194,12 @@ static bool is_of_type(struct bytes file, const char *path, const char *type)
     return yaml_claims(buf_view(&converted.text), &claim, 1, &why) == 0 && str_equal(found, type);
 }
 
+static bool is_text(struct bytes file)
+{
+    CLEANUP(buf_done) struct buf plain;
+    return normalize_text(file, &plain, NULL, NULL) == 0;
+}
+
 static bool is_yaml(const char *path)
 {
     return policy_draft_has_extension(path) && strcasecmp(strrchr(path, '.'), ".json") != 0;
@@ -204,7 +210,7 @@ static enum file_kind kind_of(const char *path, struct bytes text, unsigned dept
     const bool is_read = depth == 0 && policy_draft_has_extension(path);
     if (is_read && is_of_type(text, path, "cases/v1"))
         return FILE_CASES;
-    if (is_read && is_yaml(path))
+    if (is_read && (is_yaml(path) || !is_text(text))) /* Reading it says what is wrong. */
         return FILE_POLICY;
     if (!is_of_type(text, path, "policy/v1"))
         return FILE_OTHER;

@@ -212,9 +212,6 @@ void value_warn(const struct value *v)
     if (v->len > SHORT_MAX || v->archive != NULL)
         return;
 
-    if (v->len >= 4 && memcmp(p, "\xff\xfe", 2) == 0 && p[3] == 0)
-        warn("begins with a byte order mark of UTF-16", "save it as UTF-8 without one, and put it again");
-
     bool is_blank = false;
     if (!is_text(BYTES(p, v->len), &is_blank) || is_blank)
         return;

@@ -184,6 +184,6 @@ int survey_command_run(const struct client_config *c, const struct survey_option
     if (result == 0)
         result = survey(path_in(temporary.text, "client.yaml").text, o, err);
     if (temporary.text[0] != '\0')
-        cli_remove_folder(temporary.text);
+        file_remove_tree(temporary.text);
     return result;
 }

@@ -332,7 +332,7 @@ static int set_cache_aside(const struct connecting *c, struct err *err)
     if (!path_is_directory(cache.text))
         return 0;
 
-    cli_remove_folder(aside.text);
+    file_remove_tree(aside.text);
     return rename(cache.text, aside.text) == 0 ? 0 : file_fault(cache.text, errno, "renamed", err);
 }
 

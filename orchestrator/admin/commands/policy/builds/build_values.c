@@ -103,7 +103,9 @@ static int add_reference(struct lines *l, const char *path, struct bytes file, s
 {
     if (file.len > NOTE_MAX || boot_image_is_binary(file))
         return err_set(err, ERR_USAGE,
-                       "%s: neither a unified kernel image nor the output of `enfilade policy reference`", path);
+                       "%s: neither a unified kernel image nor the output of `enfilade policy reference`; if it is "
+                       "text, save it as UTF-8",
+                       path);
 
     CLEANUP(buf_done) struct buf text = {0};
     TRY(normalize_text(file, &text, NULL, err));

@@ -45,7 +45,7 @@ int boot_image_needed_in(const struct boot_image_options *o, unsigned *ret, stru
 
 bool boot_image_is_binary(struct bytes file)
 {
-    return file.len > 0 && file.p[0] < 0xfe && memchr(file.p, 0, file.len) != NULL;
+    return file.len > 0 && memchr(file.p, 0, file.len) != NULL;
 }
 
 /* A measurement in base64 may begin with MZ too. */

@@ -31,7 +31,7 @@ struct boot_image_options {
 
 /* Returns the rule for the format's first bank of PCRs, or NULL. `format` may be NULL. */
 const struct claim_rule *boot_image_rule(const struct evidence_format *format);
-bool boot_image_is_binary(struct bytes file); /* text in UTF-16 is not */
+bool boot_image_is_binary(struct bytes file);
 bool boot_image_has_options(const struct boot_image_options *o);
 /* Converts --needed-in to NEEDED_IN_* bits. Errors: ERR_USAGE. */
 MUST_CHECK int boot_image_needed_in(const struct boot_image_options *o, unsigned *ret, struct err *err);

@@ -283,8 +283,10 @@ static int read_image(struct request *r, size_t index, json_t **ret, struct err 
     TRY(file_read(r->from.at[index], BOOT_IMAGE_MAX, &file, err));
     int rc = boot_image_values(r->from.at[index], buf_view(&file), r->options.format, &r->boot, &boot, err);
     if (rc == 0 && boot.count == 0 && boot_image_is_binary(buf_view(&file)))
-        rc = err_set(err, ERR_USAGE, "%s: neither a unified kernel image nor evidence or a measurement",
-                     r->from.at[index]);
+        rc =
+            err_set(err, ERR_USAGE,
+                    "%s: neither a unified kernel image nor evidence or a measurement; if it is text, save it as UTF-8",
+                    r->from.at[index]);
     buf_done(&file);
     TRY(rc);
 
