@@ -35,7 +35,8 @@ int approval_context_init(const struct approval_session *s, struct approval_cont
     if (!approvals_text_ok(s->reason) || (s->device.len > 0 && !name_ok(s->device)))
         return ERR_FORMAT;
 
-    *ret = (struct approval_context){.terms = terms, .need = chain->stages[s->stage - 1].need};
+    *ret = (struct approval_context){
+        .terms = terms, .need = chain->stages[s->stage - 1].need, .forms = document_forms(s->root)};
     struct approval *a = &ret->asked;
     memcpy(a->network, s->policy->network, sizeof(a->network));
     memcpy(a->policy, s->policy->policy.name, sizeof(a->policy));
@@ -73,6 +74,7 @@ int approval_context_from_request(const struct shelf *shelf, const struct msg_re
                                  .envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash),
                                  .stage = request->stage,
                                  .sid = sid,
+                                 .root = shelf_root(shelf),
                                  .device = request->device,
                                  .reason = request->reason};
     if (s.policy == NULL || s.envelope == NULL)
@@ -103,8 +105,8 @@ static const char *signer_problem(const struct approval_context *c, const struct
         return "is not an approver of this stage";
     if (is_revoked(status, REVOKED_APPROVER, a->signer.public))
         return "is revoked as an approver";
-    if (signature_is_sshsig(signature_view(&a->signature)) && document_forms(status) == SIGNATURE_PLAIN_ONLY)
-        return "signed with a hardware key, which needs a network at level 9";
+    if (signature_is_sshsig(signature_view(&a->signature)) && c->forms == SIGNATURE_PLAIN_ONLY)
+        return "signed with a hardware key, which the network's root does not accept yet";
 
     /* People cannot approve their own requests, but they can refuse them. */
     if (a->kind != APPROVAL_NO && approver_is_requester(c->terms->set, who, c->asked.device))

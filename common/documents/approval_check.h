@@ -12,13 +12,15 @@
 struct approval_context {                /* what one stage asks its approvers about one session */
     const struct approvals_terms *terms; /* from the policy */
     unsigned need;                       /* members that the stage needs */
+    enum signature_forms forms;          /* from the root */
     struct approval asked;               /* the approval to sign, without `from`, times, comment and signature */
 };
 struct approval_session {
     const struct document *chain, *policy, *envelope; /* the chain names the other two */
-    uint64_t stage;                                   /* from 1 */
-    const uint8_t *sid;                               /* [HASH_LEN] */
-    struct bytes device, reason;                      /* device: its id in the inventory, or empty */
+    const struct document *root;
+    uint64_t stage;              /* from 1 */
+    const uint8_t *sid;          /* [HASH_LEN] */
+    struct bytes device, reason; /* device: its id in the inventory, or empty */
 };
 /* Errors: ERR_NOT_FOUND if the stage requires no approvals; ERR_FORMAT if the device or reason is too long or not
  * printable. */

@@ -259,11 +259,9 @@ enum hardware_kind root_hardware_kind(const struct root *root, const uint8_t key
     return HARDWARE_NONE;
 }
 
-enum signature_forms document_forms(const struct document *d)
+enum signature_forms document_forms(const struct document *root)
 {
-    if (d != NULL && d->type == DOCUMENT_ROOT)
-        return d->root.forms;
-    return d == NULL || d->status.written_level >= STATUS_LEVEL_SSHSIG ? SIGNATURE_ANY_FORM : SIGNATURE_PLAIN_ONLY;
+    return root != NULL ? root->root.forms : SIGNATURE_ANY_FORM;
 }
 
 unsigned status_level_under(const struct root *root)

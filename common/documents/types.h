@@ -320,8 +320,8 @@ const char *role_name(enum role role);
 const char *hardware_kind_name(enum hardware_kind kind);  /* such as "fido2" */
 enum hardware_kind hardware_kind_from(struct bytes name); /* HARDWARE_NONE if the name is unknown */
 enum hardware_kind root_hardware_kind(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
-/* Returns the forms in which this root or status lets people sign. Without a document, any form is accepted. */
-enum signature_forms document_forms(const struct document *root_or_status);
+/* Returns the forms in which this root lets people sign. Without a root, any form is accepted. */
+enum signature_forms document_forms(const struct document *root);
 
 #define STATUS_LEVEL 6u
 #define STATUS_LEVEL_SSHSIG 9u

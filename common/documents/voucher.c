@@ -107,7 +107,7 @@ static int check_signed(const struct voucher_check *c, const struct signer_line 
     if (c->status != NULL && status_revokes(c->status, REVOKED_APPROVER, BYTES_OF(s->signer->public)))
         return err_set(err, ERR_REVOKED, "is signed with a revoked key");
     TRY(check_text(c, text, err));
-    if (signature_verify(document_forms(c->status), s->signer->public, text, signature_view(&s->signature), NULL) != 0)
+    if (signature_verify(document_forms(c->root), s->signer->public, text, signature_view(&s->signature), NULL) != 0)
         return err_set(err, ERR_SIGNATURE, "has a wrong signature");
     return 0;
 }

@@ -28,6 +28,7 @@ struct voucher_check {
     const struct factor *tree;     /* its factors `vouched` name the signers */
     const struct document *status; /* a key that it revokes as an approver does not count; may be NULL */
     uint64_t now_ms;
+    const struct document *root; /* it says in which forms people may sign; may be NULL */
 };
 /* Verifies at most VOUCHERS_MAX signatures. A voucher that is malformed or does not count is skipped, and ret->why says
  * why. */

@@ -71,6 +71,7 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
                                        .stage = v->begin->begin.stage,
                                        .sid = v->sid,
                                        .device = bytes_str(v->device != NULL ? v->device->id : ""),
+                                       .root = v->root,
                                        .reason = a->reason};
 
     size_t count = min_size(a->approvals.count, PRESENTED_MAX);

@@ -132,7 +132,8 @@ struct caller_facts {
 
 static void collect_facts(const struct visit *v, struct caller_facts *c)
 {
-    const struct voucher_check check = {v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms};
+    const struct voucher_check check = {
+        v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms, v->root};
     vouchers_verify(&check, v->attest->vouchers, &c->vouchers);
     c->builds = collateral_builds_facts(v->stock, v->status, v->attest->pcr_signatures);
     for (size_t i = 0; i < v->secret_count; i++)
@@ -143,7 +144,6 @@ static void collect_facts(const struct visit *v, struct caller_facts *c)
                                 .device_key = v->peer.key_hash,
                                 .device_ca = v->peer.is_guest || v->peer.is_only_listed ? NULL : v->peer.issuer_hash,
                                 .spiffe_id = spiffe_id_of(v->peer.uri),
-                                .compares_any_chip = true,
                                 .vouchers = &c->vouchers,
                                 .secret_names = c->names,
                                 .secret_count = v->secret_count,

@@ -30,7 +30,6 @@ static void find_device(struct enf *e, struct self *s)
     const struct shelf *shelf = depot_shelf(e->depot);
     const struct document *root = shelf_root(shelf);
     const struct document *inventory = shelf_inventory(shelf);
-    s->facts.compares_any_chip = true;
     if (depot_is_guest(e->depot))
         return;
 
@@ -101,8 +100,8 @@ static void make_evidence(struct attesters *all, const struct factor *tree, stru
 static void find_vouchers(struct enf *e, const struct factor *tree, struct self *s)
 {
     const struct shelf *shelf = depot_shelf(e->depot);
-    const struct voucher_check check = {e->config->network, s->facts.device, tree, shelf_status(shelf),
-                                        s->facts.now_ms};
+    const struct voucher_check check = {e->config->network,  s->facts.device, tree,
+                                        shelf_status(shelf), s->facts.now_ms, shelf_root(shelf)};
 
     struct err why = {.code = 0};
     CLEANUP(buf_done) struct buf notes;

@@ -81,6 +81,7 @@ static int init_context(struct approval_wait *p)
     const struct approval_session s = {.chain = p->order.chain,
                                        .policy = p->order.policy,
                                        .envelope = p->order.envelope,
+                                       .root = shelf_root(depot_shelf(p->order.depot)),
                                        .stage = p->order.stage,
                                        .sid = p->order.sid,
                                        .device = bytes_str(is_enrolled ? device.id : ""),

@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     const struct vouched_terms terms = {1, &signer, 1};
     const struct factor tree = {.kind = FACTOR_LEAF, .type = &vouched_factor, .terms = &terms};
-    const struct voucher_check check = {"example.net", &device, &tree, NULL, 1000};
+    const struct voucher_check check = {"example.net", &device, &tree, NULL, 1000, NULL};
     vouchers_verify(&check, BYTES(data, size), &found);
     if (found.count > 0 || count_signed(&check, key, BYTES(data, size)) > (size > 0 && data[0] == 'e'))
         abort();

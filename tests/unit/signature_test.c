@@ -123,21 +123,21 @@ static void an_entry_names_the_exact_signature(void **state)
 }
 
 /* One approver signs twice, and a stage needs two. */
-static void an_approver_counts_once_and_only_at_level_9(void **state)
+static void an_approver_counts_once_and_only_if_the_root_accepts_the_form(void **state)
 {
     struct buf notes[2];
     const struct approval twice[] = {approval_with_counter(1, &notes[0]), approval_with_counter(2, &notes[1])};
     struct approver_set set = {.people = &(struct approver){.key = public}, .count = 1};
     const struct approvals_terms terms = {.set = &set, .count = 2, .within_ms = 60000};
-    const struct approval_context context = {.terms = &terms, .need = 1, .asked = twice[0]};
+    const struct document status = {.type = DOCUMENT_STATUS};
+    struct approval_context context = {.terms = &terms, .need = 1, .asked = twice[0]};
     (void)state;
 
-    for (unsigned level = 6; level <= 9; level += 3) {
-        const struct document status = {.type = DOCUMENT_STATUS, .status.level = level};
+    for (context.forms = SIGNATURE_PLAIN_ONLY; context.forms <= SIGNATURE_ANY_FORM; context.forms++) {
         struct approval_tally tally = {.count = 0};
         approval_tally_add(&context, &status, NOW_MS, &twice[0], &tally);
         approval_tally_add(&context, &status, NOW_MS, &twice[1], &tally);
-        assert_int_equal(tally.count, level == 9 ? 1 : 0);
+        assert_int_equal(tally.count, context.forms == SIGNATURE_ANY_FORM ? 1 : 0);
     }
     buf_done(&notes[0]);
     buf_done(&notes[1]);
@@ -148,7 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_bit_and_byte_counts),
         cmocka_unit_test(an_entry_names_the_exact_signature),
-        cmocka_unit_test(an_approver_counts_once_and_only_at_level_9),
+        cmocka_unit_test(an_approver_counts_once_and_only_if_the_root_accepts_the_form),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
