@@ -16,5 +16,5 @@ set_source_files_properties(${PROJECT_BINARY_DIR}/proto/enfilade.pb-c.c PROPERTI
 include(message_structs.cmake)
 enf_message_structs(${CMAKE_CURRENT_SOURCE_DIR}/enfilade.proto ${PROJECT_BINARY_DIR}/proto/message_structs.h)
 
-add_library(enf_proto STATIC frame.c level.c message.c message_table.c prescan.c shape.c ${generated})
+add_library(enf_proto STATIC frame.c message.c message_table.c prescan.c shape.c ${generated})
 target_link_libraries(enf_proto PUBLIC enf_base PRIVATE PkgConfig::PROTOBUFC)

@@ -1,6 +1,7 @@
 /* message: plain structs to protobuf and back, by walking the shapes; bounded memory on both ways. */
 #include "proto/message.h"
 #include "common/base/arena.h"
+#include "proto/level.h"
 #include "proto/prescan.h"
 #include "proto/shape.h"
 #include <assert.h>

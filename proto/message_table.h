@@ -6,7 +6,6 @@
 #define ENFILADE_PROTO_MESSAGE_TABLE_H
 
 #include "common/base/bytes.h"
-#include "proto/level.h"
 #include "proto/message_structs.h"
 
 /* The values of Entry.type. */

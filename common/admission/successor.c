@@ -433,12 +433,6 @@ static bool needs_line(const struct candidate *c)
     return false;
 }
 
-bool successor_needs_line(const struct chain_world *w, const struct successor_request *r)
-{
-    struct candidate c = {.w = w, .request = r};
-    return look_up(r, &c, NULL) == 0 && !str_equal(c.holder->node, c.node->name) && needs_line(&c);
-}
-
 /* A coordinator could withhold a record, and then get the same successor a share of another stage. A line in the roster
  * tells the members of all stages in advance. */
 static int check_named(const struct candidate *c, struct err *err)

@@ -38,7 +38,8 @@ MUST_CHECK int successor_check_envelope(const struct chain_world *w, uint64_t no
  *   - A successor that is named for another slot, or planned for another stage, and could take that slot, counts as
  *     its holder. Of two such pairs that conflict, the first one counts. A line of the roster for another stage also
  *     counts after its successor is revoked, and after another node has taken the slot.
- *   - The roster names the successor if successor_needs_line says so.
+ *   - The roster names the successor, if a coordinator could otherwise withhold this repair's record, and then get
+ *     the successor or its operator a share of another stage too.
  *   - The waiting time has passed. This is checked last.
  *
  * For `hsm_keys: attested` it only checks that the roster names an attestation, as chain_check does.
@@ -50,9 +51,5 @@ MUST_CHECK int successor_check(const struct chain_world *w, const struct success
 
 /* Checks only the rules about those who hold or once held other slots. ERR_CHAIN, ERR_POLICY. */
 MUST_CHECK int successor_check_holders(const struct chain_world *w, const struct successor_request *r, struct err *err);
-
-/* Returns whether the roster must name this successor. That is so if a coordinator could otherwise withhold this
- * repair's record, and then get the successor or its operator a share of another stage too. */
-bool successor_needs_line(const struct chain_world *w, const struct successor_request *r);
 
 #endif

@@ -16,6 +16,7 @@
 #include "common/dial/http_proxy.h"
 #include "common/documents/document.h"
 #include "common/net/conn.h"
+#include "proto/level.h"
 
 #define DIAL_HANDSHAKE_MS 2500 /* for the last address; the ones before it get DIAL_EARLY_MS */
 #define DIAL_EARLY_MS 1000

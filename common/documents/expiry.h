@@ -18,8 +18,8 @@ enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t n
 void expiry_each(const struct shelf *s, uint64_t now_ms,
                  void (*expiring)(void *arg, const struct document *d, enum expiry_step step), void *arg);
 
-/* The subject of a warning. It is a document, or a certificate with version 0 and one of the types "device",
- * "device-ca" (listed in the root) and "identity" (a node's own). */
+/* The subject of a warning. It is a document, or a certificate with version 0 and the type "device" or
+ * "device-ca" (listed in the root). */
 struct expiry_item {
     const char *type, *name;
     uint64_t version, expires_ms;

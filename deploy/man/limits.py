@@ -22,7 +22,7 @@ ROWS = {
     "the change that would remove": "CAPACITY_CHANGE_MAX; CHANGE_MAX",
     "documents that one removal": "REMOVAL_KEPT_MAX",
     "halts": "HALTS_MAX",
-    "policies in the status": "SHELF_POLICIES_MAX; SHELF_POLICIES_EARLIER_MAX",
+    "policies in the status": "SHELF_POLICIES_MAX",
     "names of secrets": "RESERVATION_SECRETS_MAX",
     "withdrawn secrets": "SIGNER_OWNER_ROWS_MAX; SIGNER_OWNER_NEIGHBOURS_MAX",
     "an owner's imports": "COLLATERAL_DIVISOR_PER_OWNER; COLLATERAL_DIVISOR_ALL_OWNERS",

@@ -12,6 +12,7 @@
 
 #include "node/base/caller.h"
 #include "node/base/node.h"
+#include "proto/level.h"
 #include "proto/refusal_cause.h"
 
 #define REFUSALS_MAX 256u          /* as in proto/shape.c; beyond it, the least important one is forgotten */

@@ -1,7 +1,6 @@
-/* item_rights: the rules for the topics change/, record/, withdraw/ and request/. */
+/* item_rights: the rules for the topics change/, record/ and request/. */
 #include "node/coordination/item_rights.h"
 #include "common/base/prefix.h"
-#include "common/documents/withdrawal_request.h"
 #include "common/net/limits.h"
 #include <string.h>
 
@@ -71,19 +70,6 @@ struct item_account item_rights_account(const struct caller *who)
     return a;
 }
 
-static bool is_own_withdrawal(const struct caller *who, struct bytes topic)
-{
-    struct withdrawal w = {.least_generation = 0};
-    char own[WITHDRAWAL_TOPIC_SIZE];
-    const size_t id_len = 2 * sizeof(w.envelope);
-    if (topic.len < id_len || hex_decode(BYTES(topic.p + topic.len - id_len, id_len), w.envelope, id_len / 2) != 0)
-        return false;
-
-    memcpy(w.owner, who->key, sizeof(w.owner));
-    withdrawal_request_topic(&w, own);
-    return has_right(who, LOGIN_OWNER) && bytes_is(topic, own);
-}
-
 int item_rights_check_put(const struct caller *who, enum item_pool pool, struct bytes topic)
 {
     if (!is_topic(topic))
@@ -97,8 +83,6 @@ int item_rights_check_put(const struct caller *who, enum item_pool pool, struct 
         return has_right(who, LOGIN_PUBLISH | LOGIN_INVITED) ? 0 : ERR_IDENTITY;
     if (bytes_start_with(topic, "record/"))
         return has_right(who, LOGIN_PUBLISH) ? 0 : ERR_IDENTITY;
-    if (bytes_start_with(topic, WITHDRAWAL_TOPIC_PREFIX))
-        return has_right(who, LOGIN_STATUS) || is_own_withdrawal(who, topic) ? 0 : ERR_IDENTITY;
     return ERR_FORMAT;
 }
 

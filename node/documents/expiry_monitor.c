@@ -66,17 +66,12 @@ void expiry_monitor_each(const struct expiry_monitor *c, const struct node *n,
     struct expiry_check l = {clock_now_ms(&n->clock), expiring, arg,
                              envelope_summary_covers_expiry(n->envelope_summary)};
     const struct document *root = shelf_root(n->shelf);
-    const struct document *roster = shelf_roster(n->shelf);
-    const struct roster_node *me = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
 
     expiry_each(n->shelf, l.now_ms, on_document, &l);
     if (l.uses_summary)
         envelope_summary_each_expiring(n->envelope_summary, expiring, arg);
     collateral_expiry_each(n->shelf, n->stock, l.now_ms, expiring, arg);
     collateral_recovery_each(&n->recovery, n->stock, l.now_ms, expiring, arg);
-
-    if (me != NULL)
-        check_certificate(&l, "identity", me->name, &me->identity);
 
     for (size_t i = 0; root != NULL && i < root->root.device_ca_count; i++) {
         const struct certificate *ca = &root->root.device_cas[i];

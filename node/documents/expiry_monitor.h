@@ -1,8 +1,7 @@
 /* expiry_monitor: logs a warning before something expires.
  *
- * It watches the documents in use, the certificates of devices that connect, the root's device CAs, the node's own
- * identity certificate, and collateral. It warns once for each step in common/documents/expiry.h, and again after a
- * restart. */
+ * It watches the documents in use, the certificates of devices that connect, the root's device CAs, and collateral. It
+ * warns once for each step in common/documents/expiry.h, and again after a restart. */
 #ifndef ENFILADE_NODE_DOCUMENTS_EXPIRY_MONITOR_H
 #define ENFILADE_NODE_DOCUMENTS_EXPIRY_MONITOR_H
 

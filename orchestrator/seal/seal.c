@@ -184,18 +184,6 @@ int seal_check(const struct seal_order *o, struct err *err)
 
 /* ---- shares */
 
-bool seal_binds(const struct document *status)
-{
-    (void)status;
-    return true;
-}
-
-const char *seal_warning(const struct seal_order *o)
-{
-    (void)o;
-    return NULL;
-}
-
 static int seal_share(const struct share_fields *f, const struct roster_node *node, bool with_mlkem,
                       const struct secret *share, const struct secret *salt, struct sealed_share *ret)
 {

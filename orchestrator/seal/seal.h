@@ -69,10 +69,4 @@ MUST_CHECK int seal(const struct seal_order *o, struct buf *ret_note, struct err
  * errors. */
 MUST_CHECK int seal_check(const struct seal_order *o, struct err *err);
 
-/* Returns true, because every share is bound to its template. */
-bool seal_binds(const struct document *status);
-
-/* Returns a warning for the owner about an order that `seal` has carried out, or NULL if there is none. */
-const char *seal_warning(const struct seal_order *o);
-
 #endif

@@ -35,7 +35,7 @@ static size_t count_stages_with_quota(const struct gather_result *p, bool counts
 bool walk_group_takes_chain(const struct gather_result *p)
 {
     const struct policy_template *t = policy_template(&p->policy->policy, p->chain->chain.template);
-    return p->is_generated && batch_check_template(t, STATUS_LEVEL, NULL) == 0 && count_stages_with_quota(p, true) <= 1;
+    return p->is_generated && batch_check_template(t, NULL) == 0 && count_stages_with_quota(p, true) <= 1;
 }
 
 bool walk_group_has_common_quota(const struct gather_result *p)

@@ -179,11 +179,8 @@ class Coordination(unittest.TestCase):
                 return count, outcome
 
     def test_topics_need_their_rights(self):
-        own, other = (f"withdraw/{public(self.keys[owner]).hex()}/{'0' * 32}" for owner in ("owner-dba", "owner-shop"))
         lines = {who: self.line(who) for who in (None, "owner-dba", "roster")}
-        for who, topic, wanted in ((None, "request/rights", "ok"), (None, "change/rights", "identity"), (None, own, "identity"),
-                                   ("owner-dba", own, "ok"), ("owner-dba", other, "identity"), ("roster", own, "identity"),
-                                   ("owner-dba", own + "/refused", "identity"), ("owner-dba", "change/rights", "ok"),
+        for who, topic, wanted in ((None, "request/rights", "ok"), (None, "change/rights", "identity"), ("owner-dba", "change/rights", "ok"),
                                    *(("roster", bad, "format") for bad in ("", "other/x", "change/", "change//x", "change/a b"))):
             with self.subTest(who=who, topic=topic):
                 self.assertEqual(self.put(lines[who], topic), wanted)

@@ -50,18 +50,7 @@ class Thief(unittest.TestCase):
         planted.unlink()
         shutil.rmtree(w.etc("web-1") / "client-state")
 
-    def step_3_he_asks_the_signer_for_a_withdrawal(self):
-        w = self.w
-        owner, id_ = logins.public(w.key("frank")).hex(), many_envelopes.field(self.envelope, "id")
-        text = f"enfilade: withdrawal/v1\nnetwork: {w.domain}\nowner: {owner}\nenvelope: {id_}\nleast_generation: 2\n"
-        item = {"topic": f"withdraw/{owner}/{id_}", "body": testnet.signer(w.key_path("frank"), "owner")(text).encode()}
-        for node in NODES:
-            with w.line(node, "frank") as line:
-                self.assertEqual(line.get("ItemPut", {"item": item}, "Posted")["code"], 0)
-        until(lambda: not w.ask("c1", "ItemsGet", {"prefix": "withdraw/"}, "Items")["items"], 20, "the signer has handled the request")
-        self.assertIn("withdrawn: []", w.fetch("c1", "status")[0])
-
-    def step_4_the_status_key_alone_drops_the_revocations(self):
+    def step_3_the_status_key_alone_drops_the_revocations(self):
         w = self.w
         status = text_of(w.fetch("c1", "status")[0])
         head, rest = status.split("revocations:\n")
@@ -70,7 +59,7 @@ class Thief(unittest.TestCase):
         with w.line("n1") as line:
             self.assertEqual(line.publish(testnet.signer(w.etc("c1") / "keys/status.pem", f"{w.domain}/c1")(status)), ["threshold"])
 
-    def step_5_a_mutant_accepts_what_he_signs(self):
+    def step_4_a_mutant_accepts_what_he_signs(self):
         if not os.environ.get("ENFILADE_BUILDS"):
             self.skipTest("needs the mutants that tests/run builds")
         w, programs = self.w, builds.folder()

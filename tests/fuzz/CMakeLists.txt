@@ -4,7 +4,7 @@ if(BUILDS AND NOT SANITIZE)
     set(seconds FUZZ_SECONDS=600)
   endif()
   foreach(harness backup_list import build vault kms agent run issuer_url event_log transfer repair recovery feed requests tpm frame prescan link receipt note cosign fork segment documents approval jwe jwt devices draft language http proxy secret_name voucher
-                  signing repair_record change delta coordination invitation join withdrawal key_attestation nvattest connect proof cursor row signature
+                  signing repair_record change delta coordination invitation join claim key_attestation nvattest connect proof cursor row signature
                   tpm_list tpm_bundle tpm_quote)
     enf_test(fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS ${harness} ${BUILDS}/asan/tests/fuzz LABELS fuzz ENV ${seconds})
   endforeach()
@@ -21,7 +21,7 @@ endif()
 
 if(NOT FUZZ) # This target is never built. It tells tests/lint how to compile the files.
   add_library(fuzz_linted OBJECT EXCLUDE_FROM_ALL repair_fuzz.c recovery_fuzz.c feed_fuzz.c requests_fuzz.c approval_fuzz.c devices_fuzz.c draft_fuzz.c evidence_fuzz.c jwe_fuzz.c jwt_fuzz.c language_fuzz.c
-              http_fuzz.c proxy_fuzz.c secret_name_fuzz.c voucher_fuzz.c change_fuzz.c coordination_fuzz.c invitation_fuzz.c join_fuzz.c withdrawal_fuzz.c
+              http_fuzz.c proxy_fuzz.c secret_name_fuzz.c voucher_fuzz.c change_fuzz.c coordination_fuzz.c invitation_fuzz.c join_fuzz.c claim_fuzz.c
               key_attestation_fuzz.c nvattest_fuzz.c connect_fuzz.c)
   target_sources(fuzz_linted PRIVATE transfer_fuzz.c repair_record_fuzz.c row_fuzz.c)
   target_sources(fuzz_linted PRIVATE build_fuzz.c event_log_fuzz.c issuer_url_fuzz.c)
@@ -130,8 +130,8 @@ foreach(harness change proof)
   target_sources(${harness}_fuzz PRIVATE must_not_exit.c ${CMAKE_SOURCE_DIR}/orchestrator/admin/base/alloc.c)
 endforeach()
 enf_fuzz(delta enf_documents)
-enf_fuzz(withdrawal enf_documents)
-target_sources(withdrawal_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/change/change_claim_note.c)
+enf_fuzz(claim enf_documents)
+target_sources(claim_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/change/change_claim_note.c)
 enf_fuzz(coordination enf_node enf_test_network)
 foreach(name item_rights item_store lease reservation) # so that they are instrumented
   target_sources(coordination_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/coordination/${name}.c)

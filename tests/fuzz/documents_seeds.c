@@ -48,7 +48,7 @@ static void save_all_parts(const char *folder, const struct network *n)
     save_parts(folder, *n->inventory, &rows);
     revoked_pack_device("web-1", &rows);
     revoked_pack_withdrawal(&(struct withdrawal){.owner = {1}, .envelope = {2}, .least_generation = 3}, &rows);
-    status.status.level = 2;
+    status.status.written_level = 2;
     save_parts(folder, status, &rows);
 }
 

@@ -8,7 +8,6 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
-#include "proto/level.h"
 #include "tests/lib/fixed_keys.h"
 #include <assert.h>
 #include <stdio.h>

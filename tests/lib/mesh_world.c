@@ -4,6 +4,7 @@
 #include "common/base/secret.h"
 #include "common/net/identity.h"
 #include "node/documents/roster_history.h"
+#include "proto/level.h"
 #include "tests/lib/fixed_keys.h"
 #include <assert.h>
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* link: virtual connections with delay, loss and partitions. */
 #include "tests/sim/link.h"
+#include "proto/level.h"
 #include "tests/sim/node.h"
 #include "tests/sim/oracle.h"
 #include <arpa/inet.h>

@@ -8,6 +8,7 @@
 
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/macros.h"
 #include "common/documents/expiry.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/schema.h"
@@ -93,7 +94,6 @@ static void check_row(enum document_type type)
     const struct document_type_info *info = document_type_info(type);
     require(document_type_from(bytes_str(info->name)) == type, type, "a name of its own in types.c");
     require(info->text_max > 0 && info->text_max <= DOCUMENT_MAX, type, "a text_max in types.c");
-    require(info->level >= LEVEL_FIRST && info->level <= LEVEL_NEWEST, type, "a level in types.c");
     require(info->version_key != NULL || type == DOCUMENT_CHAIN, type, "a version_key in types.c");
     require(info->is_of_network != info->is_of_secret || type == DOCUMENT_CHAIN, type,
             "either is_of_network or is_of_secret in types.c");
@@ -225,11 +225,55 @@ static void stored_numbers_stay(void **state)
         assert_string_equal(document_type_name(type), names[type]);
 }
 
+static bool is_known_comment(struct bytes comment)
+{
+    CLEANUP(buf_done) struct buf line;
+    buf_init(&line, 256);
+    buf_printf(&line, "%s%.*s\n", bytes_is(comment, "# end date") ? "expires: 1 " : "", PRINTF_BYTES(comment));
+    for (enum document_type type = DOCUMENT_ROOT; type < DOCUMENT_TYPE_COUNT; type++) {
+        char name[32];
+        (void)snprintf(name, sizeof(name), "%s/v1", document_type_name(type));
+        if (signed_lines_find(buf_view(&line), bytes_str(name)) == 1)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the text from the first `start` in *rest up to the next `end`, and moves *rest behind it. */
+static struct bytes next_between(const char **rest, const char *start, char end)
+{
+    const char *from = strstr(*rest, start);
+    if (from == NULL)
+        return BYTES_NONE;
+    *rest = strchr(from + 1, end);
+    return BYTES(from + 1, (size_t)(*rest - from - 1));
+}
+
+static void the_protocol_lists_the_signed_lines(void **state)
+{
+    CLEANUP(buf_done) struct buf page = {0}, header = {0};
+    (void)state;
+    assert_int_equal(file_read(PROTOCOL, DOCUMENT_MAX, &page, NULL), 0);
+    assert_int_equal(file_read("common/documents/signed_lines.h", DOCUMENT_MAX, &header, NULL), 0);
+    const char *section = strstr(buf_cstr(&page), "\n## Signed lines\n");
+    const struct bytes table = BYTES(section, (size_t)(strstr(section, "\n\nThe root that first") - section));
+
+    struct bytes comment;
+    for (const char *rest = section; (comment = next_between(&rest, "`# ", '`')).p < table.p + table.len;)
+        if (!is_known_comment(comment))
+            fail_msg("signed_lines.c lacks %.*s", PRINTF_BYTES(comment));
+
+    for (const char *rest = buf_cstr(&header); (comment = next_between(&rest, "\"# ", '"')).len > 0;)
+        if (memmem(table.p, table.len, comment.p, comment.len) == NULL)
+            fail_msg(PROTOCOL " lacks %.*s", PRINTF_BYTES(comment));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_type_is_complete),
         cmocka_unit_test(stored_numbers_stay),
+        cmocka_unit_test(the_protocol_lists_the_signed_lines),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -178,21 +178,15 @@ static void certificates_of_devices(void **state)
     devices_are("");
 }
 
-static void the_own_identity(void **state)
-{
-    (void)state;
-    uint64_t from_ms, to_ms;
-    const struct roster_node *me = roster_find(net.roster, bytes_str("n1"));
-    assert_int_equal(certificate_times(BYTES(me->identity.der, me->identity.len), &from_ms, &to_ms), 0);
-    assert_int_equal(count(said_from(to_ms - QUARTER_MS, 100), "the identity certificate of node n1 expires at "), 1);
-}
-
 #define T(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {T(once_for_each_step), T(a_renewed_document_is_said_anew),
-                                       T(withdrawn_secrets_end_in_silence), T(certificates_of_devices),
-                                       T(the_own_identity)};
+    const struct CMUnitTest tests[] = {
+        T(once_for_each_step),
+        T(a_renewed_document_is_said_anew),
+        T(withdrawn_secrets_end_in_silence),
+        T(certificates_of_devices),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

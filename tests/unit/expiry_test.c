@@ -59,11 +59,6 @@ static void test_words(void **state)
          "enfilade device renew",
          "the certificate of workload web-1 has expired at 1970-01-01T01:00:00Z: renew it with `enfilade device "
          "renew`"},
-        {{"identity", "n1", 0, DAY},
-         "",
-         "the identity certificate of node n1 expires at 1970-01-02T00:00:00Z: workloads of earlier releases check "
-         "that date, so renew it on that node with `enfilade "
-         "node rotate identity`"},
         {{"of-a-newer-node", "x", 0, DAY}, "", "the of-a-newer-node x expires at 1970-01-02T00:00:00Z"},
     };
     (void)state;

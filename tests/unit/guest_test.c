@@ -121,7 +121,6 @@ static void a_policy_without_evidence_stays_shut(void **state)
 {
     (void)state;
     open_world(PLACE);
-    shelf_find(world.node.shelf, DOCUMENT_STATUS, BYTES_NONE)->status.level = LEVEL_EVIDENCE;
     assert_int_equal(walk(true, 9), ERR_DEVICE);
     assert_int_equal(walk(false, 9), 0);
     assert_false(guest_is_expected(world.node.shelf));
@@ -131,12 +130,10 @@ static void a_policy_without_evidence_stays_shut(void **state)
     visit_world_close(&world);
 }
 
-static void a_network_opens_with_its_level(void **state)
+static void a_policy_with_a_vendors_evidence_admits_guests(void **state)
 {
     (void)state;
     open_world(VENDOR);
-    assert_false(guest_is_expected(world.node.shelf));
-    shelf_find(world.node.shelf, DOCUMENT_STATUS, BYTES_NONE)->status.level = LEVEL_EVIDENCE;
     assert_true(guest_is_expected(world.node.shelf));
     assert_true(guest_may_read(world.node.shelf, world.chain));
     visit_world_close(&world);
@@ -208,7 +205,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(policies),
         cmocka_unit_test(a_policy_without_evidence_stays_shut),
-        cmocka_unit_test(a_network_opens_with_its_level),
+        cmocka_unit_test(a_policy_with_a_vendors_evidence_admits_guests),
         cmocka_unit_test(guests_are_one_device_and_never_an_enrolled_one),
         cmocka_unit_test(their_denials_have_a_share),
     };

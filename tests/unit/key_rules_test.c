@@ -36,13 +36,12 @@ static void a_chain_has_one_whole_input(void **state)
     assert_non_null(strstr(err.text, "one use"));
 }
 
-static int check(enum key_use has, enum key_use asked, unsigned level)
+static int check(enum key_use has, enum key_use asked)
 {
     struct document envelope = *net.envelope, chain = *net.chain, status = *net.status;
     const struct chain_world w = {net.policy, &envelope, net.roster, &status};
     envelope.envelope.key.use = has;
     chain.chain.input.use = asked;
-    status.status.level = level;
     return chain_check(&w, &chain, NETWORK_NOW_MS, &(struct err){0});
 }
 
@@ -51,27 +50,24 @@ static void an_input_needs_a_key_of_its_use(void **state)
     (void)state;
     for (enum key_use has = KEY_USE_NONE; has <= KEY_USE_DECRYPT; has++)
         for (enum key_use asked = KEY_USE_NONE; asked <= KEY_USE_DECRYPT; asked++)
-            assert_int_equal(check(has, asked, LEVEL_KEYS), asked == KEY_USE_NONE || asked == has ? 0 : ERR_CHAIN);
-    assert_int_equal(check(KEY_USE_SIGN, KEY_USE_NONE, 1), ERR_POLICY);
+            assert_int_equal(check(has, asked), asked == KEY_USE_NONE || asked == has ? 0 : ERR_CHAIN);
 }
 
-static int check_type(enum key_type type, enum sign_scheme scheme, unsigned level)
+static int check_type(enum key_type type, enum sign_scheme scheme)
 {
     struct document envelope = *net.envelope, chain = *net.chain, status = *net.status;
     const struct chain_world w = {net.policy, &envelope, net.roster, &status};
     envelope.envelope.key = (struct envelope_key){.use = KEY_USE_SIGN, .type = type};
     chain.chain.input = (struct chain_input){.use = KEY_USE_SIGN, .scheme = scheme};
-    status.status.level = level;
     return chain_check(&w, &chain, NETWORK_NOW_MS, &(struct err){0});
 }
 
-static void another_type_needs_level_3_and_its_own_scheme(void **state)
+static void another_type_needs_its_own_scheme(void **state)
 {
     (void)state;
-    assert_int_equal(check_type(KEY_TYPE_RSA2048, SIGN_SCHEME_PSS, 3), 0);
-    assert_int_equal(check_type(KEY_TYPE_RSA2048, SIGN_SCHEME_PSS, 2), ERR_POLICY);
-    assert_int_equal(check_type(KEY_TYPE_RSA2048, SIGN_SCHEME_P256, 3), ERR_CHAIN);
-    assert_int_equal(check_type(KEY_TYPE_P256, SIGN_SCHEME_P384, 3), ERR_CHAIN);
+    assert_int_equal(check_type(KEY_TYPE_RSA2048, SIGN_SCHEME_PSS), 0);
+    assert_int_equal(check_type(KEY_TYPE_RSA2048, SIGN_SCHEME_P256), ERR_CHAIN);
+    assert_int_equal(check_type(KEY_TYPE_P256, SIGN_SCHEME_P384), ERR_CHAIN);
 }
 
 static void a_key_needs_a_last_stage_of_one(void **state)
@@ -129,7 +125,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_chain_has_one_whole_input),
         cmocka_unit_test(an_input_needs_a_key_of_its_use),
-        cmocka_unit_test(another_type_needs_level_3_and_its_own_scheme),
+        cmocka_unit_test(another_type_needs_its_own_scheme),
         cmocka_unit_test(a_key_needs_a_last_stage_of_one),
         cmocka_unit_test(every_piece_of_another_measurement_is_put_aside),
     };

@@ -124,20 +124,17 @@ static void a_server_cannot_send_pages_for_ever(void **state)
     assert_in_range(follow_endless_server(2, ROOT_PAGE_BYTES, 1), 3, SHELF_ROOTS_BYTES_MAX / ROOT_PAGE_BYTES + 1);
 }
 
-static void a_hash_is_revoked_by_its_id_from_level_4(void **state)
+static void a_hash_is_revoked_by_its_id(void **state)
 {
     const uint8_t hash[HASH_LEN] = {1}, other[HASH_LEN] = {2};
     struct revocation row = {.kind = REVOKED_DEVICE};
-    struct document status = {.type = DOCUMENT_STATUS,
-                              .status = {.level = 4, .revocations = &row, .revocation_count = 1}};
+    struct document status = {.type = DOCUMENT_STATUS, .status = {.revocations = &row, .revocation_count = 1}};
     (void)state;
     revoked_hash_id(REVOKED_BUILD, hash, row.id);
     assert_true(name_ok(bytes_str(row.id)) && revoked_is_hash_id(row.id));
     assert_true(status_revokes(&status, REVOKED_BUILD, BYTES_OF(hash)));
     assert_false(status_revokes(&status, REVOKED_BUILD, BYTES_OF(other)));
     assert_false(status_revokes(&status, REVOKED_PCR11, BYTES_OF(hash)));
-    status.status.level = 3;
-    assert_false(status_revokes(&status, REVOKED_BUILD, BYTES_OF(hash)));
 }
 
 int main(void)
@@ -146,7 +143,7 @@ int main(void)
         cmocka_unit_test(a_shelf_accepts_any_number_of_roots),
         cmocka_unit_test(a_workload_keeps_few_roots_with_teams),
         cmocka_unit_test(a_server_cannot_send_pages_for_ever),
-        cmocka_unit_test(a_hash_is_revoked_by_its_id_from_level_4),
+        cmocka_unit_test(a_hash_is_revoked_by_its_id),
     };
     network_init(&net);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

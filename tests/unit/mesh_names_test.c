@@ -3,7 +3,6 @@
 #include "common/base/macros.h"
 #include "node/operator/store_monitor.h"
 #include "node/store/salts.h"
-#include "proto/level.h"
 #include "tests/lib/names_case.h"
 #include <fcntl.h>
 #include <stdio.h>

@@ -123,7 +123,7 @@ static int offer_parts(enum document_type type, struct parts *p, unsigned more_k
     d.version = shelf_find(shelf, type, BYTES_NONE)->version + 1;
     d.parts = p;
     if (type == DOCUMENT_STATUS)
-        d.status.level = 2;
+        d.status.written_level = 2;
     char *text = network_write(&d);
     shelf_preload_parts(shelf, p);
     parts_unref(p);
@@ -255,14 +255,6 @@ static void a_part_counts_by_its_hash(void **state)
     buf_done(&text);
     parts_unref(p);
     parts_unref(whole);
-}
-
-static void a_status_of_level_1_has_no_parts(void **state)
-{
-    char *text = network_replace(net.status_text, "documents:\n", PARTS_LINE KEY_0 "\ndocuments:\n");
-    (void)state;
-    refused(offer_text(text, KEY_BIT(KEY_STATUS)), ERR_FORMAT, "level 2");
-    free(text);
 }
 
 /* ---- devices */
@@ -418,7 +410,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_part_has_one_spelling),
         cmocka_unit_test_setup_teardown(a_part_counts_by_its_hash, open_shelf, close_shelf),
-        cmocka_unit_test_setup_teardown(a_status_of_level_1_has_no_parts, open_shelf, close_shelf),
         cmocka_unit_test_setup_teardown(every_device_is_found, open_node, close_shelf),
         cmocka_unit_test_setup_teardown(one_enrolment_needs_one_part, open_node, close_shelf),
         cmocka_unit_test_setup_teardown(no_id_is_taken_over_from_another_part, open_node, close_shelf),

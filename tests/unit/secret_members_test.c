@@ -41,7 +41,7 @@ static void set_up(size_t node_count, unsigned first_need, unsigned second_need)
     templates[1] = (struct policy_template){.name = "strong", .stages = rules + 2, .stage_count = 1};
     roster.roster = (struct roster){.nodes = nodes, .count = node_count};
     policy.policy = (struct policy){.name = "p", .templates = templates, .template_count = 1};
-    status.status = (struct status){.level = LEVEL_ONLINE};
+    status.status = (struct status){.written_level = STATUS_LEVEL};
 }
 
 static int choose(uint8_t number, size_t weakest)

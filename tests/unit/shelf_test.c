@@ -11,7 +11,6 @@
 #include "common/documents/shelf.h"
 #include "common/documents/shelf_revision.h"
 #include "common/documents/shelf_sibling.h"
-#include "proto/level.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -366,7 +365,7 @@ static int offer_clock_resets(uint64_t version, uint64_t resets, unsigned keys)
 {
     struct document d = *net.status;
     d.version = version;
-    d.status.level = LEVEL_CLOCK_RESET;
+    d.status.written_level = STATUS_LEVEL;
     d.status.clock_resets = resets;
     char *text = network_write(&d);
     const int rc = offer(text, KEY_BIT(KEY_STATUS) | keys);

@@ -75,7 +75,7 @@ static void report_envelope(const struct policy_context *s, const struct envelop
                          owner == NULL ? "owner" : "operation");
         return;
     }
-    if (post_quantum_check_envelope(s->policy, e, STATUS_LEVEL, &why) != 0) {
+    if (post_quantum_check_envelope(s->policy, e, &why) != 0) {
         diagnostics_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: %s", who.text, why.text);
         return;
     }

@@ -1,6 +1,7 @@
 /* admin: helpers that the administration commands share. */
 #include "orchestrator/admin/base/admin.h"
 #include "common/base/cleanup.h"
+#include "common/documents/draft.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/admin/base/precheck.h"
 #include <stdlib.h>
@@ -12,7 +13,7 @@ int cli_read_note(const char *path, struct buf *ret, struct err *err)
     return user_text_check(buf_view(ret), path, err);
 }
 
-int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err)
+static int read_typed(const char *path, bool will_sign, struct buf *ret_file, struct document **ret, struct err *err)
 {
     CLEANUP(buf_done) struct buf file;
     buf_init(ret_file, NOTE_MAX);
@@ -22,5 +23,21 @@ int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret
     TRY(precheck_read(buf_view(&file), path, ret_file, said, ret, err));
     if (said[0] != '\0')
         fprintf(stderr, "enfilade: %s: %s\n", path, said);
+
+    const struct bytes policy = bytes_str("policy/v1");
+    const bool may_have_lost_line =
+        will_sign && (*ret)->type == DOCUMENT_POLICY && signed_lines_find((*ret)->text, policy) == 0;
+    if (may_have_lost_line && draft_check_comments(buf_view(&file), policy, err) != 0)
+        return err_wrap(err, ERR_CONFIG, "%s", path);
     return 0;
+}
+
+int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err)
+{
+    return read_typed(path, false, ret_file, ret, err);
+}
+
+int cli_read_to_sign(const char *path, struct buf *ret_file, struct document **ret, struct err *err)
+{
+    return read_typed(path, true, ret_file, ret, err);
 }

@@ -221,7 +221,7 @@ int change_lifting_status(const struct document *status, const struct change_edi
     if (is_lifted(lifts, count, CHANGE_RESET_CLOCK, reset.name)) {
         next.status.clock_resets++;
         next.expires_ms = LONG_AGO_MS;
-        if (change_base_is_early(&status->status)) /* readers ignore the count in a status of that age */
+        if (change_base_is_early(&status->status)) /* release 0.10 ignores the count in a status of that age */
             next.status.written_level = CHANGE_BASE_WRITTEN_LEVEL;
     }
     next.issued_ms = next.expires_ms - 1000;

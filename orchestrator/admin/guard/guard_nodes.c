@@ -99,8 +99,8 @@ static int ask_all(const struct guard_question *q, struct guard_nodes *nodes, st
     TRY(node_probe_run(q->documents->config, probes, nodes->count, ASK_MS, err));
     *ret_has_answer = r != NULL;
     for (size_t i = 0; i < nodes->count; i++) {
-        nodes->at[i].works |= probes[i].level > 0;
-        *ret_has_answer |= probes[i].level > 0;
+        nodes->at[i].works |= probes[i].has_answered;
+        *ret_has_answer |= probes[i].has_answered;
     }
     return 0;
 }

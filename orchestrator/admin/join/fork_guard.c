@@ -68,7 +68,7 @@ int fork_guard_check_replaced(const struct node_command *o, const struct remote 
         return 0;
 
     const struct remote_node *old = remote != NULL ? remote_find(remote, listed->name) : NULL;
-    if (old != NULL && old->level > 0)
+    if (old != NULL && old->was_reached)
         return err_set(err, ERR_BUSY,
                        "%s still answers at %s with its old identity, and two copies would fork its log: stop it there",
                        listed->name, listed->addresses[0]);

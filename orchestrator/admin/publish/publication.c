@@ -1,6 +1,7 @@
 /* publication: offers the notes to the loader's shelf as a node would, checks for an outage, and publishes. */
 #include "orchestrator/admin/publish/publication.h"
 #include "common/documents/devices.h"
+#include "common/documents/policy_owners.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -142,7 +143,9 @@ static void report_policy(const struct shelf *s, const struct document_claim *cl
         return;
 
     for (size_t i = 0; i < d->policy.owner_count; i++)
-        (void)fprintf(stderr, "enfilade: owner %s has not signed policy %s yet\n", d->policy.owners[i].name, d->name);
+        if (!policy_owners_has_signed(d, d->policy.owners[i].public, NULL))
+            (void)fprintf(stderr, "enfilade: owner %s has not signed policy %s yet\n", d->policy.owners[i].name,
+                          d->name);
     if (d != shelf_policy_in_force(s, bytes_str(claim->name)))
         (void)fprintf(stderr, "enfilade: policy %s becomes active when a status names this version\n", d->name);
 }

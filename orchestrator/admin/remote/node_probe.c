@@ -31,8 +31,8 @@ static void disconnect(struct asked *a)
 static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 {
     struct asked *a = arg;
-    (void)peer;
-    a->result->level = tls_level(conn_tls(c));
+    (void)c, (void)peer;
+    a->result->has_answered = true;
     a->result->is_silent = false;
     disconnect(a);
 }
@@ -81,7 +81,7 @@ int node_probe_run(const struct client_config *config, struct node_probe *nodes,
     (void)signal(SIGPIPE, SIG_IGN); /* nodes disconnect a client that has no certificate */
     for (size_t i = 0; i < count; i++) {
         all[i] = (struct asked){.probes = &probes, .result = &nodes[i]};
-        nodes[i].level = 0;
+        nodes[i].has_answered = false;
         nodes[i].too_old.code = 0;
         nodes[i].clocks_differ = nodes[i].has_no_address = false;
         nodes[i].is_silent = true;

@@ -7,7 +7,7 @@
 struct node_probe {
     const struct roster_node *node; /* NULL: not asked */
     const char *address;            /* NULL: its addresses for workloads */
-    unsigned level;                 /* the result; 0: no answer with the roster's identity */
+    bool has_answered;              /* the result: it has shown the roster's identity */
     struct err too_old;             /* ERR_VERSION if it runs a release that this one refuses; otherwise code 0 */
     bool clocks_differ;             /* its certificate is not valid at this host's time */
     bool has_no_address;            /* this host could not look up its name */

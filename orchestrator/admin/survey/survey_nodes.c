@@ -144,7 +144,7 @@ static int probe(struct survey *s, struct err *err)
 
     int rc = node_probe_run(s->remote->config, probes, 2 * s->node_count, PROBE_MS, err);
     for (size_t i = 0; i < s->node_count; i++) {
-        s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].level > 0;
+        s->nodes[i].is_reachable = s->remote->nodes[i]->view != NULL || probes[i].has_answered;
         s->nodes[i].clocks_differ = probes[i].clocks_differ || gossip_probes[i].clocks_differ;
         s->nodes[i].has_no_address = probes[i].has_no_address;
         s->nodes[i].is_too_old = probes[i].too_old.code != 0;

@@ -521,7 +521,7 @@ static int sign_file(struct signing *g, struct err *err)
                                          .skips_bad_envelopes = true};
     struct loader documents;
 
-    TRY(cli_read_typed(g->in, &g->file, &g->document, err));
+    TRY(cli_read_to_sign(g->in, &g->file, &g->document, err));
     if (g->document->type == DOCUMENT_CHAIN)
         return err_set(err, ERR_USAGE, "%s: chains are not signed", g->in);
     TRY(precheck_document(g->document, g->in, err));

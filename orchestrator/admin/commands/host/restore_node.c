@@ -27,7 +27,6 @@
 #include <string.h>
 
 #define CONF_MAX 65536u
-#define IDENTITY_LEFT_MS (90 * DAY_MS)
 
 static int check_backup(const char *from, struct err *err)
 {
@@ -292,17 +291,10 @@ static int put_token(struct host *h, const char *from, struct err *err)
     return check_token_keys(h, from, &listed, err);
 }
 
-static bool expires_soon(const struct certificate *identity)
-{
-    uint64_t from_ms = 0, to_ms = 0;
-    return certificate_times(BYTES(identity->der, identity->len), &from_ms, &to_ms) != 0 ||
-           to_ms < now_ms() + IDENTITY_LEFT_MS;
-}
-
 /* A configuration server has no log. It keeps its key, by which workloads know it. */
 static int put_server_key(struct host *h, const char *from, struct err *err)
 {
-    if (!has_listed_identity(from, &h->me.node) || expires_soon(&h->me.node.identity))
+    if (!has_listed_identity(from, &h->me.node))
         return host_keys_replace(h, "identity", err);
     TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user, h->identity_key.text, err));
     return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);

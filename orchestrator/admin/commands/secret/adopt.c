@@ -126,7 +126,7 @@ static int name_policy_in_force(const struct edit_job *j, const struct document 
 
     if (!hash_equal(e->policy_hash, policy->hash))
         TRY(check_members(j->remote, &(*ret)->envelope, err));
-    return post_quantum_check_envelope(policy, &(*ret)->envelope, STATUS_LEVEL, err);
+    return post_quantum_check_envelope(policy, &(*ret)->envelope, err);
 }
 
 /* An adoption keeps the end date. Returns 0, for the same lifetime again, if there is none or it has passed. */

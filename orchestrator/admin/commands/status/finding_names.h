@@ -38,8 +38,6 @@
       "[Replace the node](../nodes.md#replace-a-node), or add that person as an auditor.")                             \
     X(NODE_OPERATOR_REVOKED, WARNING, WARNING, "A revoked member operates a node, and can store versions through it.", \
       "Revoke the node too, unless only the key was stolen.")                                                          \
-    X(NODE_IDENTITY_EXPIRY, WARNING, WARNING, "A node's identity certificate expires soon, or has expired.",           \
-      "Run `enfilade node rotate identity` there.")                                                                    \
     X(TOKEND_RECORD_FULL, WARNING, WARNING,                                                                            \
       "A tokend has no room left in [its record of uses](configuration.md#the-record-of-uses).",                       \
       "[Look for a break-in](../emergencies/break-in.md), and enlarge the file.")                                      \

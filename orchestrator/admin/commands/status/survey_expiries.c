@@ -44,7 +44,6 @@ static enum finding_name name_of(const struct survey *s, const struct expiry_ite
         {EXPIRY_ENVELOPE_MORE, FINDING_SECRET_EXPIRY},
         {"device", FINDING_WORKLOAD_CERTIFICATE_EXPIRY},
         {"device-ca", FINDING_DEVICE_CA_EXPIRY},
-        {"identity", FINDING_NODE_IDENTITY_EXPIRY},
         {EXPIRY_COLLATERAL, FINDING_COLLATERAL_EXPIRY},
         {EXPIRY_COLLATERAL_MORE, FINDING_COLLATERAL_EXPIRY},
         {EXPIRY_COLLATERAL_MISSING, FINDING_COLLATERAL_MISSING},
