@@ -54,9 +54,11 @@ class SetUp(Network):
             self.w = ThreePeople("rolling")
         self.env_of, self.invitation = self.w.env_of, self.w.invitation
 
-    def upgrade(self, node):
-        for command in ("stop", "start"):
-            self.run(NEW, node, "node", command, "--dir", self.w.etc(node))
+    def stop(self, node):
+        self.run(NEW, node, "node", "stop", "--dir", self.w.etc(node))
+
+    def start_upgraded(self, node):
+        self.run(NEW, node, "node", "start", "--dir", self.w.etc(node))
         for program in ("node", "tokend", "signer"):
             if self.w.running(node, program):
                 assert_runs(self.w.pid(node, program), NEW / f"enfilade-{program.replace('signer', 'admin')}")
@@ -92,8 +94,10 @@ class Initialised(Network):
     def start_signer(self, programs):
         self.signer = subprocess.Popen([programs / "enfilade", "signer"], env=self.env_of("status"), stdin=subprocess.DEVNULL)
 
-    def upgrade(self, node):
+    def stop(self, node):
         self.w.localnet("stop", node)
+
+    def start_upgraded(self, node):
         self.w.localnet("start", node, env={"ENFILADE_BIN": str(NEW)})
         assert_runs(self.w.pid(node), NEW / "enfilade-node")
         if node == "c1":
@@ -207,7 +211,9 @@ class Rolling:
     # ---- the upgrade
 
     def upgrade(self, node):
-        self.net.upgrade(node)
+        self.net.stop(node)
+        self.assertEqual(self.get(self.old), self.stored)  # An opening in the loop could retry until the node is back.
+        self.net.start_upgraded(node)
         self.settle()
         for programs in (NEW, self.old):
             self.put(programs)
