@@ -109,14 +109,6 @@ bool team_grant_is_valid(const struct document *root, const struct team_line *li
     return true;
 }
 
-bool team_grant_has_sshsig(const struct root *root, const struct team_line *line)
-{
-    for (; line != NULL; line = line_before(root, line, line->granter))
-        if (signature_is_sshsig(signature_view(&line->signature)))
-            return true;
-    return false;
-}
-
 const struct team_line *team_find_grant(const struct document *root, const uint8_t team[ED25519_PUBLIC_LEN],
                                         const char *name, const uint8_t key[ED25519_PUBLIC_LEN], enum team_role role)
 {

@@ -41,8 +41,6 @@ struct bytes team_grant_text(const char *network, const struct team_line *line, 
 bool team_may_grant(const struct root *root, const struct team_line *line, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Verifies the line's grant, and those that lead to it from the first key. */
 bool team_grant_is_valid(const struct document *root, const struct team_line *line);
-/* Returns true if any of those grants has the SSHSIG form. `line` may be NULL. */
-bool team_grant_has_sshsig(const struct root *root, const struct team_line *line);
 /* Returns the valid grant of this role for the name, even if the key was removed later; or NULL. */
 const struct team_line *team_find_grant(const struct document *root, const uint8_t team[ED25519_PUBLIC_LEN],
                                         const char *name, const uint8_t key[ED25519_PUBLIC_LEN], enum team_role role);

@@ -213,9 +213,3 @@ int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret
     *ret_secret = secret;
     return 0;
 }
-
-bool credential_is_usual_ek(struct bytes ek)
-{
-    TPMT_PUBLIC key;
-    return tpm_key_read(ek, &key, NULL) == 0 && tpm_key_ek_kind(&key) == &tpm_ek_kinds[0];
-}

@@ -11,7 +11,5 @@
  * ERR_FORMAT, and ERR_EVIDENCE if the EK matches no TCG template or the AK could sign a forged quote. */
 MUST_CHECK int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret, struct buf *out,
                                struct err *err);
-/* Does the EK use the P-256 template L-2? Every release assumes that template by default. */
-bool credential_is_usual_ek(struct bytes ek);
 
 #endif

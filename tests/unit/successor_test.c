@@ -319,6 +319,7 @@ static void it_waits_after_the_consent_except_for_a_rotation(void **state)
 {
     (void)state;
     repair_case_policy(&c, "repair: allowed\nrepair_wait_s: 60\n", BOTH);
+    name_successors(&(struct successor_pair){"n4", "n7"}, 1);
     request.consent_ms = NETWORK_NOW_MS - 60000;
     assert_int_equal(check(), 0);
     request.consent_ms++;

@@ -10,11 +10,6 @@
 #define KEY "more-base"
 #define FEW_POLICIES 8u
 
-bool change_base_is_early(const struct status *status)
-{
-    return status->written_level < CHANGE_BASE_WRITTEN_LEVEL;
-}
-
 bool change_base_may_be_short(const struct status *status)
 {
     return !change_base_is_early(status) && status->document_count > FEW_POLICIES + 3;

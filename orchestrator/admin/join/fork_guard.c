@@ -61,8 +61,8 @@ int fork_guard_check_down(const struct node_command *o, const struct roster_node
                    n->name, address_of(n), n->name);
 }
 
-int fork_guard_check_replaced(const struct node_command *o, const struct remote *remote,
-                              const struct roster_node *listed, const struct roster_node *entry, struct err *err)
+int fork_guard_check_replaced(const struct remote *remote, const struct roster_node *listed,
+                              const struct roster_node *entry, struct err *err)
 {
     if (listed == NULL || (entry->roles & NODE_HSM) == 0 || hash_equal(listed->identity_key, entry->identity_key))
         return 0;
@@ -72,7 +72,7 @@ int fork_guard_check_replaced(const struct node_command *o, const struct remote 
         return err_set(err, ERR_BUSY,
                        "%s still answers at %s with its old identity, and two copies would fork its log: stop it there",
                        listed->name, listed->addresses[0]);
-    return o != NULL ? fork_guard_check_down(o, listed, err) : 0;
+    return 0;
 }
 
 int fork_guard_check_mirrors(const struct node_command *o, const struct document *roster, const char *author,

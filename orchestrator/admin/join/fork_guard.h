@@ -15,12 +15,8 @@ MUST_CHECK int fork_guard_check_mirrors(const struct node_command *o, const stru
                                         struct err *err);
 
 /* Returns ERR_BUSY if `entry` gives the HSM node `listed` another identity while the copy with the old identity is up.
- * That copy counts as up if `remote` has reached it, or if `o` is given and fork_guard_check_down finds it.
- *
- * `o`, `remote` and `listed` may be NULL. `plan` passes no `o`, because it has no option --down with which the user
- * could exclude an address at which a proxy answers. */
-MUST_CHECK int fork_guard_check_replaced(const struct node_command *o, const struct remote *remote,
-                                         const struct roster_node *listed, const struct roster_node *entry,
-                                         struct err *err);
+ * That copy counts as up if `remote` has reached it. `remote` and `listed` may be NULL. */
+MUST_CHECK int fork_guard_check_replaced(const struct remote *remote, const struct roster_node *listed,
+                                         const struct roster_node *entry, struct err *err);
 
 #endif

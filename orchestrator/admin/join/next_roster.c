@@ -29,12 +29,11 @@ void next_roster_edit(const struct roster *from, const char *name, const struct 
     to->count = count;
 }
 
-int next_roster_check_addresses(const struct roster *roster, const struct roster_node *entry, const char *leaving,
-                                struct err *err)
+int next_roster_check_addresses(const struct roster *roster, const struct roster_node *entry, struct err *err)
 {
     for (size_t i = 0; i < roster->count; i++) {
         const struct roster_node *other = &roster->nodes[i];
-        if (str_equal(other->name, entry->name) || bytes_is(bytes_str(leaving), other->name))
+        if (str_equal(other->name, entry->name))
             continue;
 
         const bool shares_gossip = entry->gossip[0] != '\0' && str_equal(other->gossip, entry->gossip);

@@ -9,9 +9,8 @@ void next_roster_init(const struct roster *last, size_t spare_count, struct aren
 /* Gives `to` the nodes of `from`, which may be the same roster. The node with this name is replaced by `entry`, or
  * removed if that is NULL. A new node goes to the end. */
 void next_roster_edit(const struct roster *from, const char *name, const struct roster_node *entry, struct roster *to);
-/* ERR_USAGE if another node of the roster, except the one named `leaving`, has an address of `entry`. `leaving` may be
- * NULL. */
+/* ERR_USAGE if another node of the roster has an address of `entry`. */
 MUST_CHECK int next_roster_check_addresses(const struct roster *roster, const struct roster_node *entry,
-                                           const char *leaving, struct err *err);
+                                           struct err *err);
 
 #endif

@@ -15,6 +15,10 @@
 #include "orchestrator/base/config.h"
 #include "proto/message.h"
 
+/* Further questions are not sent early (remote_early.h).
+ * A node closes a connection on which it has to answer Busy 17 times in a row. */
+#define REMOTE_EARLY_MAX 15u
+
 #define REMOTE_ANSWER_MS 8000u /* for one request, including the connection and the login */
 #define REMOTE_STATUSES_MAX 32u
 

@@ -8,9 +8,6 @@
 
 #include "orchestrator/admin/remote/remote.h"
 
-/* Further questions are not sent early. A node closes a connection on which it has to answer Busy 17 times in a row. */
-#define REMOTE_EARLY_MAX 15u
-
 /* Asks the first node_count voters. The question is copied. */
 void remote_early_ask(struct remote *r, const struct message *question, enum message_type expected, size_t node_count);
 /* Call this before anything is written, and before a read that must see the present state. */

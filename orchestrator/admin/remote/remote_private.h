@@ -4,7 +4,6 @@
 
 #include "common/dial/dial.h"
 #include "orchestrator/admin/remote/remote.h"
-#include "orchestrator/admin/remote/remote_early.h"
 
 #define REMOTE_ATTEMPT_LEN 16u
 #define REMOTE_LOGIN_MS (LOGIN_LIFETIME_MS_MAX / 2) /* leaves room for a node whose clock is behind */

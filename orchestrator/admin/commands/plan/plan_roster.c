@@ -79,9 +79,9 @@ static bool is_wanted(const struct network_file *f, const char *name)
 static int check_entry(const struct building *b, const struct roster_node *n, struct err *err)
 {
     const struct loader *live = b->plan->live;
-    if (next_roster_check_addresses(&b->next.roster, n, NULL, err) != 0)
+    if (next_roster_check_addresses(&b->next.roster, n, err) != 0)
         return err_wrap(err, ERR_CONFIG, "%s", b->plan->options->path);
-    return fork_guard_check_replaced(NULL, live->remote, roster_entry_current(live->shelf, n->name), n, err);
+    return fork_guard_check_replaced(live->remote, roster_entry_current(live->shelf, n->name), n, err);
 }
 
 /* ---- phases */
