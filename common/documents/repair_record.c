@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LINE_BYTES 8192u   /* of the stream; release 0.1 reads lines of up to 12288 bytes */
+#define LINE_BYTES 8192u   /* of the stream, which keeps a line within 12288 bytes */
 #define OTHER_LINES_MAX 8u /* signatures besides the owner's that a rewritten note keeps */
 #define REPAIR_ENTRY_MAX 128u
 #define REPAIR_RECEIPT_MAX 3072u /* a log of 2^48 entries */

@@ -29,8 +29,8 @@ enum shelf_exemption {
      * they check again at each release. */
     SHELF_MAY_LACK_REMOVAL_LIST = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD,
 
-    /* It does not compare the nodes' log keys across a gap in the roster's versions. A cache may be older than a change
-     * that an earlier release has accepted. */
+    /* It does not compare the nodes' log keys across a gap in the roster's versions. A cache may be older than a stored
+     * roster that has changed one. */
     SHELF_SKIPS_LOG_KEYS_AFTER_GAP = SHELF_NODE_CHECK | SHELF_COMMAND | SHELF_DEPOT | SHELF_WORKLOAD | SHELF_TPM_LIST,
 
     /* It does not check that a roster keeps the logs safe, or that an inventory keeps its revoked workloads. It uses

@@ -67,7 +67,7 @@ int tiles_make_folder(const char *folder, struct err *err)
     return !is_new || chmod(folder, FOLDER_MODE) == 0 ? 0 : io_error(folder, err);
 }
 
-/* All folders above the file; those of release 0.1 were private. */
+/* All folders above the file; in an export of release 0.1 they are private. */
 static int make_folders(char *path, size_t from, struct err *err)
 {
     for (char *slash = strchr(path + from, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {

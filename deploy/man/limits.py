@@ -14,7 +14,7 @@ ROWS = {
     "lines `# successor`": "ROSTER_SUCCESSORS_PER_NODE",
     "roots that change": "SHELF_ROOTS_MAX; SHELF_ROOTS_BYTES_MAX",
     "workloads in the inventory": "PARTS_ROWS_MAX",
-    "revocations": "STATUS_LISTED_MAX; PARTS_ROWS_MAX",
+    "revocations": "PARTS_ROWS_MAX",
     "revoked nodes": "STATUS_LISTED_MAX",
     "rows in one part": "PART_ROWS_MAX",
     "grants and removals": "ROOT_TEAM_LINES_MAX; TEAM_MEMBERS_MAX",

@@ -97,7 +97,7 @@ def find() -> ctypes.CDLL:
 def load() -> ctypes.CDLL:
     library = find()
     if not all(hasattr(library, name) for name in FUNCTIONS):
-        raise ImportError(f"{SONAME} is from an older release than this package: install 0.5 or later")
+        raise ImportError(f"{SONAME} is from an older release than this package: upgrade it")
     for name, (returned, *arguments) in FUNCTIONS.items():
         function = getattr(library, name)
         function.restype, function.argtypes = returned, arguments

@@ -30,9 +30,12 @@ static int apply_options(struct host *h, struct err *err)
     bool is_hsm = o->role == NULL || str_equal(o->role, "hsm");
     if (host_has(h, "node.yaml")) {
         TRY(host_config_read(h, "node.yaml", err));
-        if (!str_equal(h->name, o->word) || h->is_hsm != is_hsm)
+        if (str_equal(h->name, o->word) && h->is_hsm != is_hsm)
+            return err_set(err, ERR_USAGE, "%s has node %s/%s already, whose role cannot change: add --role %s",
+                           h->etc.text, h->network, h->name, h->is_hsm ? "hsm" : "config");
+        if (!str_equal(h->name, o->word))
             return err_set(err, ERR_USAGE,
-                           "%s has node %s/%s already, with another name or role: a host has one "
+                           "%s has node %s/%s already, with another name: a host has one "
                            "node. " HOST_CONFIG_START_OVER,
                            h->etc.text, h->network, h->name);
         return 0;
