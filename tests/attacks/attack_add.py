@@ -126,9 +126,10 @@ class Proposer(unittest.TestCase):
     def step_5_the_base_of_a_later_change(self):
         honest = self.planned("alice", "remove web-1")
         status = block_of(honest, "status", "base")
-        for text in (with_value(status, "version", 1).replace("network-level: 6", "network-level: 3"), with_value(status, "version", 999)):
+        as_old_data = with_value(status, "version", 1).replace("network-level: 6", "network-level: 3")
+        for text, why in ((as_old_data, "was not signed"), (with_value(status, "version", 999), "from a status")):
             forged = with_block(honest, status, StatusKeys(self.w).sign(text, "c1"), "base")
-            self.assertIn("from a status", self.offer(forged, "remove web-1"))
+            self.assertIn(why, self.offer(forged, "remove web-1"))
 
         self.w.on("c1", "document", "status")
         self.offer(honest, "remove web-1", code=0)

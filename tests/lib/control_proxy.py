@@ -7,7 +7,7 @@ import threading
 import liar
 from enfilade_ref import proto
 
-GET_DOCUMENTS, ENTRIES, HISTORY_GET, HISTORY, SALTS_GET, SALTS = 0x09, 0x25, 0x32, 0x33, 0x3c, 0x3d
+ENTRIES, HISTORY, SALTS_GET, SALTS = 0x25, 0x33, 0x3c, 0x3d
 
 
 def editing(kind, name, edit):

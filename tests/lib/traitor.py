@@ -75,6 +75,7 @@ class Traitor:
         (folder / "leaf.key").write_bytes(self.key.private_bytes(
             serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
         context.load_cert_chain(folder / "leaf.pem", folder / "leaf.key")
+        context.set_alpn_protocols([worlds.ALPN])
         return context
 
     def call(self, to):

@@ -77,7 +77,7 @@ class Enrol(Case):
         plain = self.ek()
         self.chip.store(0x01c00016, der(self.certify("ecc384")))
         self.assertNotEqual(self.ek(*self.roots), plain)
-        self.assertEqual(self.ek("--ek=uncertified", says=UNKNOWN), plain)
+        self.assertEqual(self.ek("--ek=uncertified"), plain)
         self.local("--ek=uncertified", *self.roots, code=3, says="--ek-cert")
 
     def test_template_nonce_and_issuers_from_nv(self):
@@ -110,7 +110,7 @@ class Enrol(Case):
                 (der(self.ca.issue(key, "agree", "1.3.6.1.5.5.7.3.1")), 3, "another purpose"),
                 (der(self.ca.issue(key, "agree", days=-1)), 3, "expired"),
                 (der(Authority("factory").issue(key, "agree")), 3, "no valid chain"),
-                (der(good)[:-1], 5, "cannot be read")):
+                (der(good)[:-1], 2, "holds no certificate")):
             self.local("--ek-cert", self.file(data), *self.roots, code=code, says=says)
         for crl in (der(self.ca.revoke(good)), pem(self.root.revoke(self.ca.certificate))):
             self.local("--ek-cert", self.file(pem(good)), *self.roots, "--ek-roots", self.file(crl), code=3, says="has revoked")

@@ -13,16 +13,16 @@ from world import IS_LONG, Late, until
 
 DAYS = int(os.environ.get("ENFILADE_YEAR_DAYS", "370"))
 STEP = int(os.environ.get("ENFILADE_YEAR_STEP", "2" if IS_LONG else "6"))
+STATUS_SPAN = "9d" if STEP > 2 else "3d"
 REVOKED_ON = 18
 
 
 class Year(unittest.TestCase):
     def setUp(self):
-        self.w = Network("year", fake_clock=True, limits={"leaf_hours": 48 * max(STEP, 2)})
+        self.w = Network("year", fake_clock=True, limits={"leaf_hours": 160 if STEP > 2 else 96})
         self.addCleanup(self.w.close)
         self.w.enrol_another()
-        if STEP > 2:
-            self.w.new_status("--expires", f"{STEP * 3 // 2}d")
+        self.w.new_status("--expires", STATUS_SPAN)
         self.w.localnet("start")
 
     def opens(self):
@@ -43,12 +43,12 @@ class Year(unittest.TestCase):
         self.opens()
         while w.day() < DAYS:
             w.jump(STEP * DAY)
-            kinds = re.findall(r"renewed (\w+)", w.run("renew", "--network", w.net).err)
+            kinds = re.findall(r"renewed (\w+)", w.run("renew", "--network", w.net, "--status", STATUS_SPAN).err)
             for kind in kinds:
                 renewed[kind] = renewed.get(kind, 0) + 1
             notices = self.opens()  # before anybody has heard of it
             if w.day() == REVOKED_ON:
-                w.run("document", "status", "--network", w.net, "--revoke-device", "lost")
+                w.new_status("--revoke-device", "lost", "--expires", STATUS_SPAN)
             if kinds or w.day() == REVOKED_ON:
                 w.spread()
             if w.day() >= REVOKED_ON and w.day() % 30 == REVOKED_ON:

@@ -71,6 +71,14 @@ def allow_repair(w):
     (w.net / "keys/owner-dba.pem").unlink()
 
 
+def await_status(w):
+    version = int(re.search(r"\nversion: (\d+)\n", (w.net / "config/status.note").read_text())[1])
+
+    def has_it(row):
+        return any(one["type"] == "status" and one["version"] == version for one in row.get("documents", []))
+    world.until(lambda: all(map(has_it, w.status().values())), 20, "every node has the status")
+
+
 def opener(w, name, digest, *options):
     def one():
         done = subprocess.run([world.BIN / "enfilade", "open", name, *options, "--config", w.config()], env=w.env, capture_output=True,
@@ -96,8 +104,11 @@ def replace(w, old, how):
         w.localnet("kill", old)
         rosters.remove(w, old)
     rosters.admit(w, joined)
+    rosters.name_successors(w, (old, new))
     w.localnet("start", new)
-    done = repairs.report(w.run("repair", "--network", w.net, "--replace", f"{old}={new}", "--json", code=None))
+    repaired = w.run("repair", "--network", w.net, "--replace", f"{old}={new}", "--json", code=None)
+    assert repaired.out, repaired.err
+    done = repairs.report(repaired)
     keys = [row for row in done["shares"] if "holds a key in its tokens" in row["reason"]]
     assert done["repaired"] >= 2 and done["shares"] == keys and not done["consents"] and (old == "n6" or not keys), done
     if how == "living":
@@ -111,6 +122,7 @@ def drill(archive):
     with unpack(archive) as w:
         w.localnet("start")
         allow_repair(w)
+        await_status(w)
         opens = openers(w)
         with repairs.Opener(*opens) as workload:
             for old, how in REPLACEMENTS:

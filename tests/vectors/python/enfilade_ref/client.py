@@ -374,6 +374,18 @@ class Client:
             if folder is not None and folder.is_dir():
                 self.shelf.offer_all([p.read_bytes() for p in sorted(folder.iterdir()) if p.suffix in (".note", ".chain")])
 
+    def ask_server(self, server, node, wants):
+        """A server that has just started is busy until it has compared its documents with those of a node."""
+        for _ in range(BUSY_TRIES):
+            with wire.Connection(server.get("address") or node["addresses"][0], node["identity"], self.config.certificate,
+                                 self.config.key, self.config.source) as connection:
+                connection.send("GetDocuments", {"wants": wants})
+                name, answer = connection.receive()
+            if name != "Busy":
+                break
+            time.sleep(answer["retry_after_ms"] / 1000)
+        return Session.wanted(server["node"], name, answer, "Documents")
+
     def fetch(self, operation):
         """The newest documents of the first configuration server that answers."""
         envelope_id, _ = self.config.operations[operation]
@@ -386,10 +398,7 @@ class Client:
             node = nodes.get(server["node"])
             try:
                 need(node is not None, "identity", f"{server['node']} is not in the roster")
-                with wire.Connection(server.get("address") or node["addresses"][0], node["identity"], self.config.certificate,
-                                     self.config.key, self.config.source) as connection:
-                    connection.send("GetDocuments", {"wants": wants})
-                    answer = Session.wanted(server["node"], *connection.receive(), "Documents")
+                answer = self.ask_server(server, node, wants)
                 self.shelf.offer_all([item["text"] for item in answer["notes"]])
                 return
             except (Refused, wire.Closed, OSError) as error:
