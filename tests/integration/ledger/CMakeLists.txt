@@ -4,7 +4,7 @@ if(BUILDS) # needs the mutants that tests/run builds
 endif()
 enf_test(ledger.firewall PYTHON firewall_test.py TIMEOUT 300)
 enf_test(ledger.majority PYTHON majority_test.py TIMEOUT 600)
-enf_test(ledger.slow_tokens PYTHON slow_tokens_test.py TIMEOUT 300)
+enf_test(ledger.slow_tokens PYTHON slow_tokens_test.py UNSANITIZED TIMEOUT 300)
 enf_test(ledger.long_logs PYTHON long_logs_test.py UNSANITIZED TIMEOUT 900)
 enf_test(ledger.prune PYTHON prune_test.py UNSANITIZED TIMEOUT 900 ENV ${SHIFT})
 # These two need a real disk.

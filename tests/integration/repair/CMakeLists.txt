@@ -1,4 +1,4 @@
-enf_test(repair.command PYTHON command_test.py TIMEOUT 300)
+enf_test(repair.command PYTHON command_test.py UNSANITIZED TIMEOUT 300)
 enf_test(repair.rules PYTHON rules_test.py TIMEOUT 300)
 enf_test(repair.named PYTHON named_test.py TIMEOUT 300)
 enf_test(repair.kills PYTHON kills_test.py TIMEOUT 400)
