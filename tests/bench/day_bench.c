@@ -4,7 +4,7 @@
  *
  * A real store in $TMPDIR, and the node's own rules for granting and sweeping; a second is one
  * transaction. A thousand devices walk in turn. Beside it, the same with grants that stay for their
- * chain's day, as in release 0.1. From minute 10 to 25 one more device asks 200 times a second.
+ * chain's day. From minute 10 to 25 one more device asks 200 times a second.
  * The log is not in it: that grows by the entry, until the roster's retention.
  *
  * Exit code 1 when one of the thousand is refused, or anything of the greedy one is left. */

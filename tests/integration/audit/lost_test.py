@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# lost_test: lost names and a lost log stay visible, and spoil nothing else.
+# lost_test: lost names stay visible, and status warns only of names that can still be copied.
 import json
 import re
 import time

@@ -2,6 +2,7 @@
 # expiry_test: the keys that release 0.3 has stored are protected, and no expiry ends decryption for good.
 import json
 import os
+import pathlib
 import re
 import shlex
 import time
@@ -28,7 +29,7 @@ def store_old_key(site, name, lifetime_s):
         w.seal(to=["gate:1:n1"], secret=value, id_=walk.secret_name_id(w.domain, note.vkey_read(w.owner).public, each).hex(), out=file)
         text = file.read_text().partition("\n\n")[0].replace("\nissued: ", f"\n# secret-name: {each}\nissued: ") + "\n"
         text = re.sub(r"(?m)^expires: .*", f"expires: {expires}", re.sub("# bridge-key: .*\n", "", text))
-        file.write_text(testnet.signer(site.owner.key, f"{w.domain}/owner/dba")(text))
+        file.write_text(testnet.signer(pathlib.Path(site.owner.key), f"{w.domain}/owner/dba")(text))
         site.owner.run("network", "publish", file)
     site.wait_for_secrets(name)
     return copy

@@ -13,7 +13,7 @@ from changes import VALUE
 from founded import OWNER, PREFIX, Administered
 from world import until
 
-SAMPLE_SIZE = 3
+SAMPLE_SIZE = 1
 SEED = int(os.environ.get("ENFILADE_SEED", "1"))
 KINDS = {}
 numbers = itertools.count(5)

@@ -83,7 +83,7 @@ CLIENT = (
     ("no key", "owner: .*", "owner: bob", None, "owner of 'unlock-db': not a verification key: expected name"),
     ("missing certificate", "certificate: .*", "certificate: nothing.pem", None, f"nothing.pem: {wording.NO_SUCH_FILE}"),
     ("missing key", "key: .*device.key", "key: nothing.key", None, "nothing.key: No such file"),
-    ("a key as certificate", "device.pem", "device.key", None, "web-1/device.key: not a certificate"),
+    ("a key as certificate", "device.pem", "device.key", None, "web-1/device.key: not a certificate in DER, or in PEM"),
     ("another's key", "key: .*device.key", "key: ../ca/device-ca.key", None, "device-ca.key is not the key of .*web-1/device.pem"),
     ("unknown attester", "kind: tpm2", "kind: magic", None, "attester: kind: 'magic' is not supported by this build"),
     ("no address", r"\Z", "source: here\n", "source", "is not a numeric IP address"),

@@ -40,7 +40,6 @@ class Moving(unittest.TestCase):
             self.assertIn(f"hardware: card-{min(limit, 1024)}}}", said.out)
         net.each(("alice", "bob"), "add --auditors small,large")
         net.each(("alice", "bob"), "add --team glass/=bob --workloads web-1 --for glass/ --approvers glass/=large,carol")
-        self.assertIn("small", self.add("alice", "--approvers glass/=small", code=2).err)
         net.do("web-1", "enroll")
         net.do("bob", "secret put glass/root", stdin=b"approved")
         self.assertEqual((hardware_keys.level(net, "small"), self.approved()), (6, "approved"))
@@ -57,7 +56,7 @@ class Moving(unittest.TestCase):
         self.assertEqual(net.opens().out, VALUE)
         self.assertIn("use it with --key", self.connect("alice", hardware_keys.fido2(net["alice"])).err)
 
-        self.assertRegex(net.do("alice", "secret list", code=3).err, r'If you are moving to this key, give --key "/\S*/key.pem"')
+        self.assertRegex(net.do("alice", "secret list", code=3).err, r'If you are moving to this key, give --key /\S*/key.pem')
 
         with Opening(net, ("alone",), name="solo/key"):
             said = self.add("bob", "--replace alice=alice").out

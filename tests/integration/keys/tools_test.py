@@ -69,19 +69,17 @@ class Conversions(unittest.TestCase):
         if code == 0:
             self.assertEqual((home / "project.pem").stat().st_mode & 0o77, 0)
 
-    def assert_refused(self, file, heading):
-        said = sh(node_key("refused", f"--import {file}"), code=2).err
-        self.assertIn("signing.md, Import an existing key", said)
-        self.assertTrue(printed(heading))
+    def assert_refused(self, file):
+        self.assertIn("signing.md, Import an existing key", sh(node_key("refused", f"--import {file}"), code=2).err)
 
-    def test_each_form_of_a_key_of_gnupg_is_refused_with_its_conversion(self):
+    def test_each_form_of_a_key_of_gnupg_is_refused(self):
         for algorithm in ("ed25519", "rsa2048"):
             fingerprint = gnupg_key(f"refused-{algorithm}", algorithm)
             grip = re.search(r"Keygrip = (\w+)", sh(f"gpg --with-keygrip -K {fingerprint}").out)[1]
             sh(f"{GPG} --export-secret-keys {fingerprint} >secret.gpg; {GPG} --armor --export-secret-keys {fingerprint} >secret.asc")
             for file in ("secret.gpg", "secret.asc", f".gnupg/private-keys-v1.d/{grip}.key"):
                 with self.subTest(algorithm=algorithm, file=file):
-                    self.assert_refused(file, "A key of GnuPG")
+                    self.assert_refused(file)
         self.assertIn("not a private key", sh(f"gpg --armor --export {fingerprint} | {node_key('refused', '--import -')}", code=2).err)
 
     def test_an_ed25519_key_of_gnupg_signs_under_its_old_fingerprint(self):
@@ -98,8 +96,8 @@ class Conversions(unittest.TestCase):
         for number, passphrase in enumerate((PASSPHRASE, "")):
             with self.subTest(passphrase):
                 sh(f"rm -f cosign.*; COSIGN_PASSWORD='{passphrase}' cosign generate-key-pair; sed s/SIGSTORE/COSIGN/ cosign.key >older.key")
-                self.assert_refused("cosign.key", "A key of cosign")
-                self.assert_refused("older.key", "A key of cosign")
+                self.assert_refused("cosign.key")
+                self.assert_refused("older.key")
                 self.convert("A key of cosign", "wrong", code=1)
                 self.convert("A key of cosign", passphrase)
                 store(f"cosign/{number}")
@@ -109,7 +107,7 @@ class Conversions(unittest.TestCase):
         for kind, passphrase in (("rsa", ""), ("ecdsa", PASSPHRASE), ("ed25519", PASSPHRASE)):
             with self.subTest(kind):
                 sh(f"rm -f id id.pub; ssh-keygen -q -t {kind} -N '{passphrase}' -f id")
-                self.assert_refused("id", "A key of OpenSSH")
+                self.assert_refused("id")
                 self.convert("A key of OpenSSH", passphrase)
                 store(f"shop/{kind}")
                 if kind != "ed25519":

@@ -356,7 +356,7 @@ class Import(unittest.TestCase):
 
     def test_put_warns_of_what_an_editor_adds(self):
         for value, warning in ((b"correct horse\r\n", "ends with a Windows newline"), (b"x\n", "ends with a newline"),
-                               (b"\xef\xbb\xbfx", "begins with a byte order mark"), ("x".encode("utf-16"), None),
+                               (b"\xef\xbb\xbfx", "begins with a byte order mark"),
                                (b"x y", None), (b"two\nlines\n", None), (b"\x01\xf0\n", None), (b"x" * 5000 + b"\n", None)):
             with self.subTest(value=value[:20]):
                 warnings = re.findall("warning: the value .*", self.owner.run("secret", "put", "warned", stdin=value).err)

@@ -1,11 +1,18 @@
 # Recovery keys, and the procedures of the manual's page on emergencies.
 enf_test(recovery.commands PYTHON commands_test.py TIMEOUT 400)
 enf_test(recovery.cases PYTHON cases_test.py UNSANITIZED LABELS manual quick TIMEOUT 60)
-foreach(drill deleted_status_key short_cases lost_region lost_stage all_nodes_lost departed_owner stolen_status_key stolen_status_key_with_key_files stolen_standby_key lost_signers forged_status administrator_key break_in)
+set(disasters deleted_status_key short_cases lost_region lost_stage all_nodes_lost departed_owner stolen_status_key stolen_standby_key lost_signers
+    forged_status administrator_key break_in)
+set(variants without_signers)
+if(LONG) # These repeat a story with key files in place of FIDO2 keys.
+  list(APPEND disasters stolen_status_key_with_key_files)
+  list(APPEND variants with_key_files)
+endif()
+foreach(drill ${disasters})
   enf_test(recovery.disasters.${drill} PYTHON disasters_test.py ARGS Disasters.test_${drill} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(recovery.all_hosts PYTHON all_hosts_test.py ARGS AllHosts.test_all_hosts_lost TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-foreach(drill with_key_files without_signers)
+foreach(drill ${variants})
   enf_test(recovery.all_hosts.${drill} PYTHON all_hosts_test.py ARGS AllHosts.test_${drill} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 enf_test(recovery.backups PYTHON backups_test.py TIMEOUT 1200 ENV ${SHIFT} ${LIBRARY})

@@ -19,7 +19,8 @@ NODES = tuple(setup_page.ADDRESSES)
 
 class Drills(unittest.TestCase):
     def setUp(self):
-        self.net = setup_page.Network()
+        has_five_people = self.id().endswith("test_dead_node")
+        self.net = setup_page.Network(setup_page.FIVE_PEOPLE if has_five_people else setup_page.PAGE)
 
     def statuses(self):
         """{node: the version of its status}, for the nodes that Carol reaches."""
@@ -95,7 +96,7 @@ class Drills(unittest.TestCase):
             self.assertIn("enfilade repair", plan, "the plan says how the secret gets its member back")
             self.net.sign("bob", "carol")
             self.check_replacement()
-            until(lambda: "tolerates 1" in self.net.do("carol", "secret put shop/db", stdin=VALUE.encode()).out, 10, "the secret has spares again")
+            until(lambda: "tolerates 1" in self.net.do("frank", "secret put shop/db", stdin=VALUE.encode()).out, 10, "the secret has spares again")
 
     def test_restored_server(self):
         self.second_workload()
