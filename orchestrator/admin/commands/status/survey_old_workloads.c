@@ -15,7 +15,7 @@
 #define OPENINGS_MAX 65536u
 #define NEWEST_REFUSED (LEVEL_OLDEST_WORKLOAD - 1) /* the N of release 0.N */
 
-#define WHY_REFUSED "because it could take an older value for the current one"
+#define WHY_REFUSED "because that release could take an older value for the current one"
 #define CURE                                                                                                           \
     "Upgrade each, restart its running programs, and rebuild any initramfs or image that has its own copy of the "     \
     "client"

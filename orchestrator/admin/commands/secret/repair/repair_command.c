@@ -1,6 +1,11 @@
 /* repair_command: `enfilade repair` finds out which nodes are being replaced, and runs passes until nothing changes. */
+#include "common/base/cleanup.h"
+#include "common/base/macros.h"
+#include "common/base/minmax.h"
 #include "common/base/subprocess.h"
 #include "common/documents/former_nodes.h"
+#include "common/documents/roster_successors.h"
+#include "common/documents/write.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_pending.h"
@@ -9,6 +14,9 @@
 #include "orchestrator/admin/commands/secret/repair/repair_files.h"
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/admin/publish/issuing.h"
+#include "orchestrator/admin/publish/lifetimes.h"
+#include "orchestrator/admin/publish/renew.h"
 #include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include <string.h>
@@ -164,23 +172,42 @@ static int give_consents(const struct invocation *c, bool *ret_has_given, struct
     return 0;
 }
 
-static int name_successor(const char *network, const struct successor_pair *pair, struct err *err)
+static int issue(struct loader *l, const struct keyring *keys, struct buf *text, struct err *err)
 {
-    char program[CLI_PROGRAM_MAX];
-    const char *argv[] = {cli_program("enfilade-admin", program),
-                          "node",
-                          "admit",
-                          pair->successor,
-                          "--succeeds",
-                          pair->replaced,
-                          "--network",
-                          network,
-                          "--json",
-                          NULL};
-    int rc = subprocess_run(argv, NULL, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "cannot name %s as a successor of %s", pair->successor, pair->replaced);
-    return 0;
+    CLEANUP(buf_done) struct buf missing = {0};
+    TRY(issuing_sign(l, keys, text, &missing, err));
+    if (missing.len > 0)
+        return err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", l->network, PRINTF_BYTES(missing));
+
+    const struct document *held;
+    return issuing_publish(l, NULL, buf_view(text), &held, err);
+}
+
+/* Signs the next roster with the lines that the report lacks, and then the next status. */
+static int name_successors(const struct invocation *c, struct err *err)
+{
+    CLEANUP(loader_close) struct loader l = {0};
+    CLEANUP(keyring_close) struct keyring keys = {0};
+    TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = c->network, .locks = true}, &l, err));
+    TRY(keyring_open(path_in(c->network, "keys").text, &keys, err));
+
+    const struct document *last = shelf_roster(l.shelf);
+    if (last == NULL)
+        return err_set(err, ERR_DOCUMENTS, "%s/config has no roster: copy the newest one there", c->network);
+
+    CLEANUP(arena_done) struct arena memory = {0};
+    struct document next = *last;
+    next.version++;
+    next.issued_ms = max_u64(cli_now_s_ms(), last->issued_ms);
+    TRY(roster_successors_inherit(&last->roster, c->report.unnamed, c->report.unnamed_count, &next.roster, &memory,
+                                  err));
+
+    CLEANUP(buf_done) struct buf roster = {0}, status = {0};
+    TRY(document_write(&next, &roster, err));
+    TRY(issue(&l, &keys, &roster, err));
+    TRY(renew_status(&l, &(struct renew_changes){0}, now_ms(), STATUS_SPAN_MS, &status, err));
+    TRY(issue(&l, &keys, &status, err));
+    return issuing_serve_active(&l, err);
 }
 
 /* ---- the passes */
@@ -207,8 +234,7 @@ static int act_for_others(struct invocation *c, bool *ret_has_acted, struct err 
     if (c->report.unnamed_count == 0)
         return 0;
 
-    for (size_t i = 0; i < c->report.unnamed_count; i++)
-        TRY(name_successor(c->network, &c->report.unnamed[i], err));
+    TRY(name_successors(c, err));
     *ret_has_acted = true;
     return open_remote(c, err);
 }
