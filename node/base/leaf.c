@@ -1,11 +1,13 @@
 /* leaf: the node's TLS certificate, its renewal, and the TLS contexts. */
 #include "node/base/leaf.h"
+#include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define BACKDATE_MS 300000u
 #define HOUR_MS 3600000u
+#define AHEAD_MAX_MS (168u * HOUR_MS - BACKDATE_MS) /* tokend certifies at most seven days in all */
 /* A certificate needs a login, which takes many calls, and at the start nothing has been measured. tokend ends an
  * issuer that hangs, so this deadline matters only if tokend hangs too. It doubles each time that it passes. */
 #define DEADLINE_MS 40000u
@@ -244,7 +246,7 @@ void leaf_tick(struct leaf *l)
         rc = identity_spki(l->next_key, &spki);
     if (rc == 0)
         rc = ask_for_leaf(l, buf_view(&spki), host, now_ms - BACKDATE_MS,
-                          now_ms + (uint64_t)n->config->leaf_hours * HOUR_MS, &err);
+                          now_ms + min_u64((uint64_t)n->config->leaf_hours * HOUR_MS, AHEAD_MAX_MS), &err);
     buf_done(&spki);
     if (rc != 0) {
         if (err.code == 0)
