@@ -47,7 +47,7 @@ enf_test(attack.coordination PYTHON attack_coordination.py LABELS attack TIMEOUT
 enf_test(attack.joining PYTHON attack_joining.py LABELS attack TIMEOUT 600)
 enf_test(attack.sync PYTHON attack_sync.py LABELS attack TIMEOUT 300)
 enf_test(attack.records PYTHON attack_records.py LABELS attack TIMEOUT 300)
-enf_test(attack.proof PYTHON attack_proof.py LABELS attack TIMEOUT 600 ENV ${env} ${SHIFT})
+enf_test(attack.proof PYTHON attack_proof.py LABELS attack TIMEOUT 600 ENV ${env} ${SHIFT} ENFILADE_LONG=${LONG})
 enf_test(attack.holders PYTHON attack_holders.py LABELS attack TIMEOUT 300)
 enf_test(attack.subjects PYTHON attack_subjects.py LABELS attack TIMEOUT 600)
 enf_test(attack.teams PYTHON attack_teams.py LABELS attack TIMEOUT 300)

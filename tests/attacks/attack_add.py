@@ -127,7 +127,7 @@ class Proposer(unittest.TestCase):
         honest = self.planned("alice", "remove web-1")
         status = block_of(honest, "status", "base")
         as_old_data = with_value(status, "version", 1).replace("network-level: 6", "network-level: 3")
-        for text, why in ((as_old_data, "was not signed"), (with_value(status, "version", 999), "from a status")):
+        for text, why in ((as_old_data, "allows more secrets to close"), (with_value(status, "version", 999), "from a status")):
             forged = with_block(honest, status, StatusKeys(self.w).sign(text, "c1"), "base")
             self.assertIn(why, self.offer(forged, "remove web-1"))
 

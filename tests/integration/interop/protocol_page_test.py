@@ -78,16 +78,15 @@ class Tables(unittest.TestCase):
         told = [kind for row in table("Kinds of documents") for kind in re.findall(r"`([a-z-]+)`", row[0])]
         self.assertEqual(sorted(told), sorted(real - LOCAL_FILES))
 
-    def test_signed_lines(self):
-        text = sources("common/documents")
-        real = set(re.findall(r'"(?: |\\n)?# ([a-z][a-z -]*[a-z])[:"]', text)) | set(re.findall(r'read_comment\(r, "([a-z-]+)"', text))
+    def test_each_kind_of_revocation_has_its_signed_line(self):
+        """unit.document_types compares the other lines."""
         kinds = re.findall(r'\{"([a-z0-9-]+)", REVOKED_', source("common/documents/status.c"))
-        real |= {f"revoked-{kind}" for kind in kinds[kinds.index("approver"):]}
-        self.assertEqual(signed_lines(), real - {"spread"})  # that one is in a chain, which nobody signs
+        listed = {line for line in signed_lines() if line.startswith("revoked-")}
+        self.assertEqual(listed, {f"revoked-{kind}" for kind in kinds[kinds.index("approver"):]})
 
     def test_the_subject_of_a_repair_omits_the_lines_that_a_renewal_changes(self):
         body = re.search(r"bool repair_record_may_renew_line.*?\n}", source("common/documents/repair_record.c"), re.S)[0]
-        constants = dict(re.findall(r'#define (\w+) "(.*)"', source("common/documents/team_lines.h")))
+        constants = dict(re.findall(r'#define (\w+) "(.*)"', source("common/documents/signed_lines.h")))
         starts = [text or constants[name] for text, name in re.findall(r'line, (?:"(.*?)"|(\w+))\)', body)]
         with self.subTest("the page"):
             self.assertEqual(re.findall(r'"(.*?)"', re.search(r"^subject += H\(.*", PAGE, re.M)[0]), starts)

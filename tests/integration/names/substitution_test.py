@@ -55,6 +55,7 @@ class MockNode(socketserver.ThreadingTCPServer):
         files = w.tmp / f"traitor-{os.getpid()}"
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(files / "leaf.pem", files / "leaf.key")
+        self.tls.set_alpn_protocols([world.ALPN])
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def __exit__(self, *error):

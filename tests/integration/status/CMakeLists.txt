@@ -20,3 +20,5 @@ enf_test(status.filling PYTHON filling_test.py UNSANITIZED TIMEOUT 600 ENV ${SHI
 enf_test(status.intended PYTHON intended_test.py UNSANITIZED TIMEOUT 600)
 enf_test(status.losses PYTHON losses_test.py UNSANITIZED TIMEOUT 600 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(status.backups PYTHON backups_test.py TIMEOUT 900)
+enf_test(status.old_workloads.refused PYTHON old_workloads_test.py ARGS Refused TIMEOUT 300)
+enf_test(status.old_workloads.before PYTHON old_workloads_test.py ARGS BeforeTheUpgrade TIMEOUT 900)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # page_client: opens one secret by walking its chain, knowing nothing but what PROTOCOL.md says.
-"""An example client of level 1. Exits 0 with the secret on stdout, 3 if a stage cannot be completed, 1 on other faults.
+"""An example client. Exits 0 with the secret on stdout, 3 if a stage cannot be completed, 1 on other faults.
 
 It leaves out: evidence (Attest is always empty, so it needs no bind); payloads in a file of their own; committees of
 logs with more than sixteen mirrors; remembering document versions and fetching newer ones during a walk; revocations,
@@ -130,6 +130,7 @@ def connect(args: argparse.Namespace, addresses: list[str]) -> ssl.SSLSocket:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version, context.check_hostname, context.verify_mode = ssl.TLSVersion.TLSv1_3, False, ssl.CERT_NONE
     context.load_cert_chain(args.certificate, args.key)
+    context.set_alpn_protocols(["enfilade/10"])
     host, port = addresses[0].rsplit(":", 1)
     try:
         return context.wrap_socket(socket.create_connection((host.strip("[]"), int(port)), timeout=30))

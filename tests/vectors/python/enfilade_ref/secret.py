@@ -7,7 +7,6 @@ from enfilade_ref import chain as chains
 from enfilade_ref import client, documents, note, repair, team, th, walk, wire
 from enfilade_ref.refuse import Refused, need
 
-LEVEL = 6
 ROUNDS_MAX = 4
 PAYLOAD_PIECE = 524288
 
@@ -90,9 +89,7 @@ class Reader:
     # ---- finding the documents
 
     def connect(self, address, identity):
-        offered = [b"enfilade/%d" % level for level in range(LEVEL, 0, -1)]
-        return wire.Connection(address, identity, self.config.certificate, self.config.key, self.config.source,
-                               tune=lambda tls: tls.set_alpn_protos(offered))
+        return wire.Connection(address, identity, self.config.certificate, self.config.key, self.config.source)
 
     def connect_node(self, name):
         node = next((node for node in self.shelf.get("roster")["nodes"] if node["name"] == name), None)
@@ -220,7 +217,7 @@ class Reader:
         config.operations, config.operation_of = {self.name: (self.id, self.owner)}, {self.name: envelope["operation"]}
 
         session = Session(config, shelf, self.name, self.write_chain(envelope, policy))
-        session.level, session.asked_nodes = LEVEL, self.asked_nodes
+        session.asked_nodes = self.asked_nodes
         session.check_documents()
         if envelope["payload"] is None:
             session.sealed_payload = self.download(envelope)

@@ -16,6 +16,7 @@ from enfilade_ref.th import sha256
 
 EXPORTER_LABEL = b"EXPERIMENTAL-enfilade-v1"
 WAIT_S = 15.0
+ALPN = b"enfilade/10"
 
 
 @functools.lru_cache(maxsize=None)
@@ -163,6 +164,7 @@ class Connection(Stream):
         context = SSL.Context(SSL.TLS_CLIENT_METHOD)
         context.set_min_proto_version(least)
         context.set_max_proto_version(most)
+        context.set_alpn_protos([ALPN])
         if certificate is not None:
             context.use_certificate(tls_certificate(certificate))
             context.use_privatekey(tls_key(key))
