@@ -117,7 +117,11 @@ class Rolling:
 
         self.prepare()
         self.put(self.old)
-        self.assertEqual(self.level(), self.first_level)
+        self.assertEqual(self.level(self.old), self.first_level)
+
+        # The upgrade begins with today's status, while all nodes still run 0.10.
+        self.assertEqual(self.level(NEW), self.first_level)
+        self.put(NEW)
 
     def prepare(self):
         pass
@@ -125,8 +129,8 @@ class Rolling:
     def status(self, programs):
         return self.net.run(programs, self.net.signers[0], "network", "status", "--json", code=None)
 
-    def level(self):
-        return json.loads(self.status(self.old).out)["network_level"]
+    def level(self, programs):
+        return json.loads(self.status(programs).out)["network_level"]
 
     def settle(self):
         def all_serve():
@@ -136,14 +140,8 @@ class Rolling:
         until(all_serve, 30, "all nodes serve")
 
     def work(self, programs, who, *arguments, stdin=b""):
-        """Below level 6, nodes of 0.10 may refuse today's command with the error `version`. The person then uses that of 0.10."""
-        done = self.net.run(programs, who, *arguments, "--json", code=None, stdin=stdin)
-        if done.code != 0 and programs == NEW and '"version"' in done.err and done.error == "version" and self.level() < 6:
-            print(f"refused below level 6: {' '.join(map(str, arguments))}: {done.err}", flush=True)
-            return self.work(self.old, who, *arguments, stdin=stdin)
-
-        self.assertEqual(done.code, 0, f"{who}: {programs}/enfilade {arguments}: {done.out}{done.err}")
-        return json.loads(done.out.splitlines()[-1])
+        """Runs a person's command, which must succeed. Returns its last result."""
+        return json.loads(self.net.run(programs, who, *arguments, "--json", stdin=stdin).out.splitlines()[-1])
 
     # ---- secrets. Each value is the number of its version.
 
@@ -221,7 +219,7 @@ class Rolling:
 
     def assert_nothing_is_lost(self):
         self.put(NEW)
-        self.assertEqual(json.loads(self.status(NEW).out)["network_level"], max(self.first_level, 6))
+        self.assertEqual(self.level(NEW), max(self.first_level, 6))
 
         versions = range(1, self.stored + 1)
         self.assertEqual([self.get(self.old, "--version", version) for version in versions], list(versions))
