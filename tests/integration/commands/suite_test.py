@@ -8,6 +8,7 @@ import unittest
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 FAILS_ONCE = "test -e $0.failed || { touch $0.failed; exit 1; }"
 CRASHES_ONCE = "test -e $0.failed || { touch $0.failed; kill -SEGV $$; }"
+SANITIZES_B = 6  # a seed with which --all sanitizes walk.b
 
 
 class Suite(unittest.TestCase):
@@ -112,7 +113,7 @@ class Suite(unittest.TestCase):
                 self.add(name, build=build, labels="integration;threads" if name == "walk.a" else "integration")
         for build in ("gcc", "asan"):
             self.add("attack.a", build=build, labels="attack;also-optimised")
-        self.add("lint.a", "echo $ENFILADE_SEED >seed")
+        self.add("lint.a", "echo $ENFILADE_SEED >seed", labels="lint")
         self.add("walk.a.quick", labels="quick;excerpt")
         self.add("docker.a", labels="release")
         self.add("bench.a", labels="bench")
@@ -123,23 +124,33 @@ class Suite(unittest.TestCase):
         for seed in (1, 2):
             self.assertEqual(self.run_suite("ci", "--seed", seed)[:2], (0, ["asan.walk.a", "lint.a"]))
             self.assertEqual((self.top / "seed").read_text(), f"{seed}\n")
-        self.assertEqual(self.run_suite("all")[1], ["asan.attack.a", "asan.walk.a", "asan.walk.b", "attack.a", "lint.a", "tsan.walk.a"])
+        self.assertEqual(self.run_suite("all", "--seed", SANITIZES_B)[1], ["asan.attack.a", "asan.walk.a", "asan.walk.b", "attack.a", "tsan.walk.a"])
         self.assertEqual(self.run_suite("release")[1], ["bench.a", "docker.a"])
         self.assertEqual(self.run_suite("quick")[1], ["walk.a.quick"])
         self.assertEqual(self.run_suite("only", "--only", "^walk")[1], ["walk.a", "walk.b"])
 
+    def test_the_seed_chooses_which_of_the_tests_outside_ci_are_sanitized(self):
+        self.add_each_kind()
+        self.table.write_text("asan.walk.a 1 ci\nwalk.b 1\n")
+        for seed, variant in ((1, "walk.b"), (SANITIZES_B, "asan.walk.b")):
+            ran = self.run_suite("all", "--seed", seed)[1]
+            self.assertEqual(set(ran), {"asan.attack.a", "attack.a", "asan.walk.a", "tsan.walk.a", variant})
+            rows = (self.top / "gcc/results/all/times").read_text()
+            self.assertEqual(("\nwalk.b " in rows, "asan.walk.b" in rows), (True, False))
+
     def test_a_pattern_chooses_sanitized_tests_too_and_keeps_the_results_of_the_others(self):
         self.add_each_kind()
-        self.run_suite("all")
-        code, ran, output = self.run_suite("all", "--only", "^walk[.]")
+        self.table.write_text("asan.walk.a 1 ci\n")
+        self.run_suite("all", "--seed", SANITIZES_B)
+        code, ran, output = self.run_suite("all", "--only", "^walk[.]", "--seed", SANITIZES_B)
         self.assertEqual((code, ran), (0, ["asan.walk.a", "asan.walk.b", "tsan.walk.a"]))
-        self.assertIn("All 6 tests are done.", output)
+        self.assertIn("All 5 tests are done.", output)
         self.assertIn("only tests/run --release runs them: docker.a\n", self.run_suite("only", "--only", "^(lint|docker)")[2])
 
     def test_ci_says_what_it_leaves_to_the_other_runs(self):
         self.add_each_kind()
         self.table.write_text("lint.a 1 ci\nasan.walk.a 1 ci\nasan.walk.b 1\nattack.a 1\ntsan.walk.a 1\n")
-        output = self.run_suite("ci")[2]
+        output = self.run_suite("ci", "--seed", SANITIZES_B)[2]
         self.assertEqual((self.top / "gcc/results/ci/left-to-all.txt").read_text().split(),
                          ["asan.attack.a", "asan.walk.b", "attack.a", "tsan.walk.a"])
         for words in ("CI leaves 4 tests to tests/run --all", "no row in tests/times yet: asan.attack.a\n", "has 2 further tests"):

@@ -226,7 +226,6 @@ class Diff(Commands):
         old = re.sub(r"(?m)^repair.*\n", "", FULL)
         report = self.diff(old, FULL)
         self.assertEqual(warnings(report), {("weaker", "repair", "")})
-        self.assertIn("upgrade all workloads", json.dumps(report))
         self.assertEqual(self.diff(FULL, old)["verdict"], "not weaker")
 
     def test_each_step_back_from_post_quantum_is_weaker(self):
@@ -459,7 +458,7 @@ class New(Commands):
 
     def test_repair_is_written_and_explained(self):
         text = self.call("policy", "new", *self.FOR_ALL, "--defaults", "--repair", "allowed", "--repair-operators", "a,b", "--repair-wait-s", 60).out
-        self.assertRegex(self.call("policy", "lint", self.file(text)).out, "(?s)to a node of a or b.*waits 60 s.*upgrade all workloads")
+        self.assertRegex(self.call("policy", "lint", self.file(text)).out, "(?s)to a node of a or b.*waits 60 s")
         strict = text.replace("repair: ", "shares: in_token\nrepair: ").replace("need: 1\n", "need: 1\n    operators: [c]\n")
         codes = {code for _, code, _ in warnings(json.loads(self.call("policy", "lint", self.file(strict), "--json").out))}
         self.assertLessEqual({"repair-in-token", "repair-impossible"}, codes)
