@@ -36,7 +36,7 @@ target_sources(PkgConfig::CMOCKA INTERFACE $<TARGET_OBJECTS:case_filter>)
 # adds a ctest with ENFILADE_BIN set. A PYTHON file runs through tests/py. The default label is "integration".
 # A build with a sanitizer has the test too, unless it is UNSANITIZED. That is for tests that check wiping, memory or time, that run
 # packages, containers or virtual machines, or that run none of that build's programs.
-# `tests/run --all` runs only the sanitized copy, unless the test has the label `also-optimised`. The labels `release` and `bench` move a
+# `tests/run --all` runs one of the two copies (tests/suite says which), unless the test has the label `also-optimised`. The labels `release` and `bench` move a
 # test to the release step.
 function(enf_test name)
   cmake_parse_arguments(PARSE_ARGV 1 test "UNSANITIZED" "PYTHON;COMMAND;TIMEOUT" "ARGS;LABELS;ENV;PROPERTIES")

@@ -1,5 +1,5 @@
 enf_test(sync.replication PYTHON replication_test.py ARGS Replication LABELS integration threads TIMEOUT 300)
-enf_test(sync.large PYTHON replication_test.py UNSANITIZED ARGS LargeNetwork TIMEOUT 300)
+enf_test(sync.replication.large PYTHON replication_test.py UNSANITIZED ARGS LargeNetwork TIMEOUT 300)
 enf_test(sync.restart PYTHON restart_test.py LABELS integration threads TIMEOUT 300)
 enf_test(sync.idle PYTHON idle_test.py UNSANITIZED LABELS integration TIMEOUT 300 ENV COUNT_BYTES=$<TARGET_FILE:count_bytes>)
 enf_test(sync.disk PYTHON disk_test.py LABELS integration TIMEOUT 300 ENV ${FAILIO})
