@@ -19,7 +19,7 @@ enf_test(audit.follow_changes PYTHON follow_changes_test.py TIMEOUT 900 ENV ${SH
 enf_test(audit.proof PYTHON proof_test.py UNSANITIZED TIMEOUT 900 ENV ${SHIFT} ENFILADE_BUILDS=${BUILDS})
 enf_test(audit.emptied PYTHON emptied_test.py TIMEOUT 600 ENV ${SHIFT})
 enf_test(audit.exchange PYTHON exchange_test.py TIMEOUT 600 ENV ${SHIFT})
-enf_test(audit.coverage PYTHON coverage_test.py ARGS EveryLog Missing LABELS integration quick TIMEOUT 900 ENV ${SHIFT})
+enf_test(audit.coverage PYTHON coverage_test.py ARGS EveryLog Missing LABELS integration quick TIMEOUT 900)
 enf_test(audit.coverage.page PYTHON coverage_test.py ARGS Page TIMEOUT 900)
 enf_test(audit.hosts PYTHON hosts_test.py TIMEOUT 1800 PROPERTIES COST 150 SKIP_RETURN_CODE 77)
 enf_test(audit.survivors PYTHON survivors_test.py TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -48,7 +48,9 @@ def settle():
 
 
 def join(node):
-    rosters.admit(w, rosters.join(w, node))
+    printed = rosters.join(w, node)
+    w.run("node", "stop", "--dir", rosters.host(w, node))  # otherwise the host would start the node, and `localnet` could not
+    rosters.admit(w, printed)
     w.localnet("start", node)
     SERVING.append(node)
     settle()
@@ -123,14 +125,14 @@ def setUpModule():
     world.until(lambda: len(granted(rows("n4", "today", "report", code=None))) == len(RELEASES), 20, "n4 has the log of n3")
 
 
-def audit(node, documents, *words, code=0, socket=None, env=None):
+def audit(node, documents, *words, code=0, socket=None):
     """As on this node's host: one socket, one folder, no state. The command updates that folder from the node, so it gets a copy."""
     config, copy = w.tmp / "operator.yaml", w.tmp / "documents"
     shutil.rmtree(copy, ignore_errors=True)
     shutil.copytree(w.dir / documents, copy)
     config.write_text(f"enfilade: client/v1\nnetwork: life.example\nroot: {w.dir}/first-day/root.note\nroot_hash: {w.root_hash}\n"
                       f"documents: {copy}\nnodes: [{{node: {node}, control: {socket or w.state(node) / 'control'}}}]\n")
-    return w.run("audit", *words, "--config", config, code=code, env=env)
+    return w.run("audit", *words, "--config", config, code=code)
 
 
 def rows(*arguments, **options):
@@ -221,13 +223,6 @@ class Missing(unittest.TestCase):
             rows("n1", "today", "report", "--since", moment(TIMES["removed"] + MARGIN_S + 1), code=4, socket=socket)
             later = audit("n1", "today", "report", "--json", "--since", moment(time.time() + MARGIN_S + 1), socket=socket)
         self.assertIn("did not serve in the period", later.out + later.err)
-
-    def test_verify_fails_only_once_for_a_lost_log(self):
-        w.set_clock(passed_s=2 * MARGIN_S)
-        verify = ("n1", "today", "verify", "--state", w.tmp / "verified")
-        with lacking_n3() as socket:
-            self.assertIn("MISSING: The log of n3", audit(*verify, code=4, socket=socket, env=w.shifted).out)
-            self.assertIn("note: The log of n3", audit(*verify, socket=socket, env=w.shifted).out)
 
     def test_without_accepts_one_missing_log(self):
         with lacking_n3() as socket:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# lost_test: lost names stay visible, and status warns only of names that can still be copied.
+# lost_test: lost names and a lost log stay visible, and status warns only of names that can still be copied.
 import json
 import re
 import time
@@ -69,6 +69,19 @@ class Lost(unittest.TestCase):
         renewing.back_up(self.net, "n5")
         renewing.restore(self.net, "n5", "alice")
         self.net["n5"].run(f"test -e {LOCAL_NAMES}")
+
+    def step_5_verify_reports_a_lost_log_once(self):
+        """n6 is lost before any node has copied its log."""
+        net, host = self.net, renewing.new_host(self.net, "n6", 16)
+        net.do("alice", "invite")
+        net.do("n6", f"node join {net.invitation} --address {host.address} --region west --operator alice", seconds=120)
+        host.power_off()
+        net.each(renewing.SIGNERS, "add --nodes n6=alice")
+        net.each(renewing.SIGNERS, "remove n6")
+        net.pass_time(1800)
+
+        self.assertIn("MISSING: The log of n6", self.audit("verify", code=4).out)
+        self.assertIn("note: The log of n6", self.audit("verify").out)
 
 
 if __name__ == "__main__":

@@ -146,7 +146,7 @@ class Secret(unittest.TestCase):
     def step_6_nodes_send_an_owner_nothing_of_another(self):
         everything, shop, dba = (self.rows_for(role) for role in ("root-a", "owner-shop", "owner-dba"))
         self.assertEqual((shop[:2], dba[:2]), (({"shop/db", "shop/old"}, 0), ({"pay/key", "pay/old"}, 0)))
-        self.assertEqual(everything[0], shop[0] | dba[0])
+        self.assertLess(shop[0] | dba[0], everything[0])
         self.assertEqual([self.denials["shop/db"] in shop[2], self.denials["pay/key"] in dba[2], shop[2] & dba[2]], [True, True, set()])
         old = self.id_of("owner-shop", "shop/old")
         self.assertEqual([self.rows_for(role, old)[0] & shop[0] for role in ("owner-shop", "owner-dba")], [shop[0], set()])

@@ -28,7 +28,7 @@ ANY_RELEASE = RELEASE % r"[1-9]\d?"
 EARLIER_RELEASE_OR_LEVEL = RELEASE % "[1-9]" + r"|\blevels? [1-9]\d?\b|--level\b|\b(?:raise the|network's|protocol) level\b"
 ABOUT_RELEASES = (MANUAL / "upgrading.md", reference.REFERENCE / "earlier-releases.md")
 # The only words elsewhere that may name a release before 0.10 or a level. Each must occur, and says which stored data is read.
-STORED_DATA = ("# accept-sshsig: level 9",)
+STORED_DATA = ("# accept-sshsig: level 9", "Entries that release 0.3 or an earlier one stored", "In entries stored before release 0.6")
 OUTPUT_TERMS = ("roster", "inventory", "holder", "denial", "token key")  # everyday commands print them
 FILE_BASED = r"\bnetwork init\b|\blocalnet\b|(?:enfilade |`)seal\b[^`\n]* --|enfilade seal\b|\bdocument sign\b|\b[0-9a-f]{32}\b|\benvelope: "
 
@@ -228,9 +228,9 @@ class Pages(unittest.TestCase):
                          [("how-it-works.md", term) for term in ("chain", "ledger", "roster", "inventory", "holder")])
 
     def only_on(self, allowed, pattern):
-        """The programs' output, in ```text blocks, is not searched."""
+        """The programs' output, in ```text blocks, is not searched. upgrading.md may name anything that has changed."""
         self.assertRegex((MANUAL / allowed).read_text(), pattern)
-        self.assert_none([f"{page}: {words}" for page in GUIDES if page != MANUAL / allowed
+        self.assert_none([f"{page}: {words}" for page in GUIDES if page not in (MANUAL / allowed, MANUAL / "upgrading.md")
                           for words in re.findall(pattern, re.sub(r"\s+", " ", without_blocks(page.read_text(), "text")))])
 
     def test_only_the_guide_on_upgrading_names_releases(self):
