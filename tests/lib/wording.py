@@ -114,7 +114,6 @@ WITHOUT_CACHE = "without its cache"
 
 # What a change or a failure does to secrets
 SECRETS_WOULD_CLOSE = "secrets would close"
-NEVER_OPENS_AGAIN = "would never open again"
 LISTED_ENVELOPES_LOST = "of the listed envelopes would never open again"
 ONLY_LOCAL_SECRETS = "only the secrets on this machine were checked"
 TOLERATES_FEWER = "node failures instead of"

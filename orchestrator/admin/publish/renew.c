@@ -673,10 +673,15 @@ static uint64_t clock_resets_after(const struct shelf *s, const struct document 
     return (baseline != NULL && baseline->version > last->version ? baseline : last)->status.clock_resets;
 }
 
-/* Release 0.10 refuses a status that states less than the one before it. */
+/* Only the root role may state less than the last status. It does when it undoes what a thief of the status key has
+ * signed. */
 static unsigned next_level(const struct shelf *s, const struct renew_changes *c)
 {
-    uint64_t level = max_u64(status_level_under(&shelf_root(s)->root), shelf_written_level(s));
+    uint64_t level = status_level_under(&shelf_root(s)->root);
+    if (c->lift_revocations)
+        return (unsigned)level;
+
+    level = max_u64(level, shelf_written_level(s));
     for (size_t i = 0; i < c->merged_count; i++)
         if (is_of_current_key(s, c->merged[i]))
             level = max_u64(level, c->merged[i]->status.written_level);

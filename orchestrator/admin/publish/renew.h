@@ -76,7 +76,7 @@ bool renew_is_behind(const struct shelf *s, const struct document *status);
  * every policy on the shelf. For a document that the shelf lacks, it keeps the entry of the last status, except for a
  * halted policy. It also keeps the revocations, halts and withdrawals of the last status, if there is one.
  *
- * It states status_level_under the root, or what the last status states if that is more.
+ * It states status_level_under the root, or what the last status states if that is more and nothing is lifted.
  *
  * A version that would close a secret or break a quorum is held back (hold_back.h). Copies of the named documents are
  * saved in l's directory (active_versions.h), and the status's parts are lent to the shelf (shelf_preload_parts).
