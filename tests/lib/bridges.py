@@ -106,9 +106,9 @@ class Site:
         for change in changes:
             self.net.person("policy").run("change", "sign", change, "--yes")
 
-    def start(self, *arguments, programs=None, wrapper=()):
+    def start(self, *arguments, wrapper=()):
         self.started += 1
-        argv = [*wrapper, (programs or world.BIN) / PROGRAM.name, *map(str, arguments)]
+        argv = [*wrapper, PROGRAM, *map(str, arguments)]
         bridge = Bridge(argv, self.env, self.home / f"bridge-{self.started}.log")
         self.w.cleanups.callback(shutdown.end, bridge.process)
         return bridge

@@ -50,14 +50,14 @@ def restart(net, *names):
         await_node(net, name)
 
 
-def restore(net, name, operator, people=SIGNERS, program="enfilade"):
+def restore(net, name, operator, people=SIGNERS):
     """The new host gets the address of the old one. A configuration server then needs no change, and prints no line."""
     net[name].power_off()
     host = new_host(net, name, net[name].number)
     host.run("base64 -d | tar -x", stdin=net.key_backups[name].encode())
     said = net.notice(host.run(f"enfilade node restore keys --address {host.address}:7600; rm -r keys", seconds=120))
     for person in people if "fingerprint" in said.out else ():
-        net[person].run(f"{program} add --nodes {name}={operator}", stdin=(said.err + said.out).encode(), seconds=120)
+        net[person].run(f"enfilade add --nodes {name}={operator}", stdin=(said.err + said.out).encode(), seconds=120)
     await_node(net, name)
     back_up(net, name)
 

@@ -133,8 +133,7 @@ class Network(machines.Site):
         return machine.environment["ENFILADE_TCTI"]
 
     def enroll(self, machine, line):
-        self.tpm_of(machine)
-        job = machine.start(line)
+        job = machine.start(line.replace("device:/dev/tpmrm0", self.tpm_of(machine)))  # some guides name the device
         until(lambda: re.search(ROW, job.output()) or job.has_ended(), 10, f"{machine.name} prints its line")
         assert not job.has_ended(), job.output()
         self.notice(machines.Result(0, job.output(), "", 0))
