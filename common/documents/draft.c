@@ -53,10 +53,11 @@ int draft_check_comments(struct bytes text, struct bytes type, struct err *err)
     const size_t line = signed_lines_find(text, type);
     if (line == 0)
         return 0;
-    return err_set(err, ERR_CONFIG,
-                   "line %zu: this comment has a meaning in a signed text, but a draft loses its comments: "
-                   "delete the line, or keep the whole text in the form that enfilade wrote",
-                   line);
+    return err_set(
+        err, ERR_CONFIG,
+        "line %zu: this comment has a meaning in a signed text, but a draft loses its comments: "
+        "delete the comment, or keep the whole text in the form that enfilade wrote, beginning with `enfilade:`",
+        line);
 }
 
 /* PyYAML tags a time that it has to quote. */

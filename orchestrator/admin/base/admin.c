@@ -21,14 +21,15 @@ static int read_typed(const char *path, bool will_sign, struct buf *ret_file, st
 
     char said[USER_TEXT_NOTICE_MAX];
     TRY(precheck_read(buf_view(&file), path, ret_file, said, ret, err));
-    if (said[0] != '\0')
-        fprintf(stderr, "enfilade: %s: %s\n", path, said);
 
     const struct bytes policy = bytes_str("policy/v1");
     const bool may_have_lost_line =
         will_sign && (*ret)->type == DOCUMENT_POLICY && signed_lines_find((*ret)->text, policy) == 0;
     if (may_have_lost_line && draft_check_comments(buf_view(&file), policy, err) != 0)
         return err_wrap(err, ERR_CONFIG, "%s", path);
+
+    if (said[0] != '\0')
+        fprintf(stderr, "enfilade: %s: %s\n", path, said);
     return 0;
 }
 

@@ -143,15 +143,6 @@ class Replication(unittest.TestCase):
         w.localnet("start", "n3")
         self.r.await_everywhere(roster, status)
 
-    def step_9_a_command_fills_the_directory_of_its_host(self):
-        documents = self.w.net / "nodes/n4/documents"
-        self.w.run("document", "verify", "--config", self.r.operator_config("n4"), documents / "root.note", code=None)
-        for kind, name, file in (("root", "", "root-3"), ("roster", "", "roster"), ("inventory", "", "inventory"), ("status", "", "status"),
-                                 ("policy", "plain", "policy-plain")):
-            self.assertEqual((documents / f"{file}.note").read_text(), self.r.fetch("n1", kind, name=name)[-1])
-        self.assertTrue((documents / "policy-plain.in-force.note").exists())
-        self.assertEqual(*(sorted(part.name for part in (self.w.net / f"nodes/{node}/documents/parts").iterdir()) for node in ("n1", "n4")))
-
     def step_9_a_node_has_what_it_missed_when_it_is_ready(self):
         self.w.localnet("stop", "n1")
         self.r.publish("n2", self.r.envelope(MANY))

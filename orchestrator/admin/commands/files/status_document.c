@@ -203,6 +203,15 @@ static int publish_status(struct given *g, const struct loader *l, uint64_t span
 
 /* ---- choosing the way */
 
+/* Unlike the nodes, a directory may lack the envelope that has replaced a secret. */
+static int report_nothing_withdrawn(struct err *err)
+{
+    return err_set(err, ERR_NOT_FOUND,
+                   "the status is signed, but withdraws no further version. If a secret was replaced, its old value "
+                   "still opens: put the new envelope into the local documents directory, and run this command again. "
+                   "For a secret with a name, use `enfilade secret withdraw`");
+}
+
 static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)
 {
     if (g->key == NULL)
@@ -222,12 +231,7 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
         TRY(withdrawal_report_print(l, &withdraws_nothing, err));
     TRY(sign_status(g, l, span_ms, err));
 
-    /* Unlike the nodes, this directory may lack the envelope that has replaced a secret. */
-    if (!withdraws_nothing)
-        return 0;
-    return err_set(err, ERR_NOT_FOUND,
-                   "the status is signed, but withdraws no further version. If a secret was replaced, its old value "
-                   "still opens: put the new envelope into the local documents directory, and run this command again");
+    return withdraws_nothing ? report_nothing_withdrawn(err) : 0;
 }
 
 static int sign_for_nodes(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)
@@ -260,9 +264,11 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
 static int sign_in_network(struct given *g, struct ceremony *c, uint64_t span_ms, struct err *err)
 {
     TRY(add_revocations(g, c->shelf, err));
+    bool withdraws_nothing = false;
     if (g->changes.withdraw_older)
-        TRY(withdrawal_report_print(&c->documents, NULL, err));
-    return ceremony_status(c, &g->changes, span_ms, err);
+        TRY(withdrawal_report_print(&c->documents, &withdraws_nothing, err));
+    TRY(ceremony_status(c, &g->changes, span_ms, err));
+    return withdraws_nothing ? report_nothing_withdrawn(err) : 0;
 }
 
 static int by_network(struct given *g, uint64_t span_ms, struct err *err)

@@ -47,6 +47,11 @@ static void write_json(const struct edit_job *j, struct buf *out)
 static void write_how_to_undo(const struct edit_job *j, struct buf *out)
 {
     const struct document *latest = j->held.latest;
+    if (j->held.state.blocked_below > (latest != NULL ? latest->version : 0)) {
+        buf_str(out, " The status withdraws its versions too, which only the administrators can undo.\n");
+        return;
+    }
+
     const bool is_kept = latest != NULL && secret_kind_is_kept(&latest->envelope);
     buf_printf(out, " `enfilade secret restore %s` undoes this until %s.\n", j->edit.name,
                is_kept ? "the versions are destroyed" : "the time that `enfilade secret history` shows");
