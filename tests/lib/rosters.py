@@ -78,16 +78,16 @@ def entry(w, printed):
 def join(w, node, *options, region="east", operator=None):
     """The network must be running. Returns the JSON of `node join`."""
     place = "--address", w.address(node), "--region", region, "--operator", operator or f"op{node[1:]}"
-    return json.loads(w.run("node", "join", node, invitation(w), *place, "--dir", host(w, node), "--wait", 0, "--json", *options).out)
+    try:
+        return json.loads(w.run("node", "join", node, invitation(w), *place, "--dir", host(w, node), "--wait", 0, "--json", *options).out)
+    finally:
+        w.run("node", "stop", "--dir", host(w, node), code=None)  # or a process would start the node once it is admitted, beside `localnet`
 
 
 def connect_host(w, node):
     """Afterwards, the commands of this running node's host can post an entry. `localnet` still starts and stops the node."""
     w.localnet("stop", node)
-    try:
-        join(w, node, region=w.entries[node]["region"], operator=w.entries[node]["operator"])
-    finally:
-        w.run("node", "stop", "--dir", host(w, node))
+    join(w, node, region=w.entries[node]["region"], operator=w.entries[node]["operator"])
     (host(w, node) / "pending.entry").unlink(missing_ok=True)  # `join` asks to make a mirror of a node that is none
     w.localnet("start", node)
 

@@ -107,8 +107,7 @@ class Jumps(unittest.TestCase):
             with contextlib.suppress(Late):
                 return "c1" not in hosts or within(lambda: wording.SIGNER_ACTIVE in self.w.log("c1", "signer")[seen:], 3, "")
         self.w.set_wrong(hosts, seconds)
-        if "c1" not in hosts:
-            self.status()  # A node logs a jump just before it begins to count, and answers a connection only afterwards.
+        self.status()  # A node logs a jump just before it begins to count, and answers a connection only afterwards.
         seen = len(self.w.log("c1", "signer"))
         until(signer_is_active, 10, "the signer believes its clock")
 

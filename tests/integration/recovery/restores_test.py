@@ -142,7 +142,7 @@ class Restores(unittest.TestCase):
         self.save_data("n1", self.here / "mixed")
         for node in NODES:
             w.kill(node)
-            w.etc(node).rename(self.here / node)
+            shutil.move(w.etc(node), self.here / node)
 
         self.restore()
         self.put("shop/db", "drill")
@@ -154,7 +154,7 @@ class Restores(unittest.TestCase):
         shutil.copytree(w.home("alice") / ".config/enfilade/cache", self.here / "mixed/cache-alice")
         self.lose(*NODES)
         for node in NODES:
-            (self.here / node).rename(w.etc(node))
+            shutil.move(self.here / node, w.etc(node))
         self.on_all(lambda node: w.node(node, "start"))
         w.invitation = w.on("c1", "invite").out.strip()
 
@@ -223,7 +223,7 @@ class Restores(unittest.TestCase):
         self.lose(*NODES)
         for cache, copy in caches.items():  # the roster without n1's old keys is lost too
             shutil.rmtree(cache)
-            copy.rename(cache)
+            shutil.move(copy, cache)
 
         for shown in self.restore():
             with self.subTest("named"):
