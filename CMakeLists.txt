@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 # The public header has the release's numbers.
 foreach(name VERSION_MAJOR VERSION_MINOR VERSION_PATCH ABI)
   file(STRINGS orchestrator/enfilade.h line REGEX "^#define ENF_${name} ")
@@ -8,7 +8,13 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS orchestrator/enfi
 project(enfilade VERSION ${ENF_VERSION_MAJOR}.${ENF_VERSION_MINOR}.${ENF_VERSION_PATCH} LANGUAGES C
         DESCRIPTION "Secrets released by a chain of attesting HSM nodes")
 
-set(CMAKE_C_STANDARD 11)
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+  message(FATAL_ERROR "Enfilade needs GCC 16 or Clang 22, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}. "
+                      "Name another compiler in CC, and configure an empty directory.")
+endif()
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # As distributions build: the time goes into OpenSSL and the token, not into this code.
@@ -44,6 +50,8 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes
                     -fno-strict-aliasing -fstack-protector-strong)
+# Messages and documents are unions. Without this, GCC would clear only the member that an initializer names, or the first one.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 add_compile_options(-UNDEBUG) # programming errors end the process in every build
 if(SUBPROJECT OR NOT CMAKE_BUILD_TYPE STREQUAL "None") # None: whoever builds names such flags, as distributions do
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${PROJECT_BINARY_DIR}/=)
@@ -66,19 +74,13 @@ else()
   if(NOT CMAKE_C_FLAGS MATCHES "_FORTIFY_SOURCE")
     add_compile_definitions($<$<CONFIG:Release,MinSizeRel>:_FORTIFY_SOURCE=2>)
   endif()
-  # Each protection is used if the compiler has it for this architecture. deploy/archive/pack has the same list.
-  include(CheckCCompilerFlag)
-  set(control_flow -fcf-protection=full)
-  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
-    set(control_flow -mbranch-protection=standard)
+  # deploy/archive/pack has the same list.
+  add_compile_options(-fstack-clash-protection -ftrivial-auto-var-init=zero)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    add_compile_options(-fcf-protection=full)
+  elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    add_compile_options(-mbranch-protection=standard)
   endif()
-  foreach(flag -fstack-clash-protection ${control_flow} -ftrivial-auto-var-init=zero)
-    string(MAKE_C_IDENTIFIER ENF_HAS${flag} is_supported)
-    check_c_compiler_flag(${flag} ${is_supported})
-    if(${is_supported})
-      add_compile_options(${flag})
-    endif()
-  endforeach()
 endif()
 if(COVERAGE)
   add_compile_options(--coverage -fprofile-update=atomic)

@@ -160,13 +160,16 @@ build_in() {
     }
 }
 
+LLD_DIRECTORY=/usr/lib/llvm-22/bin
+
 # choose_options: sets `shared_options`, with which both the quickstart and the tests compile and link. Call it after the packages are installed.
 choose_options() {
-    local linker
     shared_options=(-DWERROR=ON -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
-    for linker in mold lld; do # the last one that is there
-        ! command -v ld.$linker >/dev/null || shared_options+=("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=$linker")
-    done
+    if [ -x "$LLD_DIRECTORY/ld.lld" ]; then
+        shared_options+=("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B$LLD_DIRECTORY")
+    elif command -v ld.mold >/dev/null; then
+        shared_options+=(-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
+    fi
 }
 
 # build_product: builds the programs and the quickstart's tools ($TARGETS), and no test. It uses build/gcc as tests/run does, so that the two

@@ -2,7 +2,6 @@
 #ifndef ENFILADE_PROTO_TPM_CHECK_H
 #define ENFILADE_PROTO_TPM_CHECK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define TPM_CHECK_PROGRAM "enfilade-tpm-list"

@@ -11,7 +11,7 @@ import unittest
 import releases
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
-PROJECT = "cmake_minimum_required(VERSION 3.20)\nproject(x C)\nadd_library(x OBJECT a.c b.c)\n"
+PROJECT = "cmake_minimum_required(VERSION 4.4)\nproject(x C)\nadd_library(x OBJECT a.c b.c)\n"
 DIVIDES = '#include "divisor.h"\nint a(int n)\n{\n    int divisor = DIVISOR;\n    return n / divisor;\n}\n'
 HEADER = "#ifndef DIVISOR\n#define DIVISOR %d\n#endif\n"
 

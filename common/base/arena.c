@@ -1,6 +1,5 @@
 /* arena: keeps its allocations in a doubly linked list. */
 #include "common/base/arena.h"
-#include <stdalign.h>
 #include <stdint.h>
 #include <stdlib.h>
 

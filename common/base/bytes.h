@@ -6,7 +6,6 @@
 #define ENFILADE_BASE_BYTES_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

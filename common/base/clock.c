@@ -4,7 +4,6 @@
 #include "common/base/minmax.h"
 #include <openssl/crypto.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

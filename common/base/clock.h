@@ -3,7 +3,6 @@
 #define ENFILADE_BASE_CLOCK_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 struct clock {

@@ -6,7 +6,6 @@
 #define ENFILADE_BASE_ERR_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #ifndef ENFILADE_BASE_LOCKED_HEAP_H
 #define ENFILADE_BASE_LOCKED_HEAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct locked_heap {

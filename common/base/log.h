@@ -4,7 +4,6 @@
 #ifndef ENFILADE_BASE_LOG_H
 #define ENFILADE_BASE_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

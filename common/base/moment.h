@@ -3,7 +3,6 @@
 #define ENFILADE_COMMON_BASE_MOMENT_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 /* For an age or a lifetime, where people write "6m" for six months. ERR_USAGE for "1m" to "36m". */

@@ -8,7 +8,6 @@
 #define ENFILADE_BASE_MUTANT_H
 
 #ifdef MUTANTS
-#include <stdbool.h>
 bool mutant(const char *name);
 #else
 #define mutant(name) false

@@ -2,8 +2,6 @@
 #ifndef ENFILADE_BASE_SIGNALS_H
 #define ENFILADE_BASE_SIGNALS_H
 
-#include <stdbool.h>
-
 /* Blocks SIGHUP, so that an early reload request stays pending and does not kill the program. Call it first in main.
  * Threads and children inherit the mask. */
 void signals_hold_reload(void);

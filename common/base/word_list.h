@@ -2,7 +2,6 @@
 #ifndef ENFILADE_BASE_WORD_LIST_H
 #define ENFILADE_BASE_WORD_LIST_H
 
-#include <stdbool.h>
 #include <string.h>
 
 static inline bool word_list_has(const char *const *words, size_t count, const char *word)

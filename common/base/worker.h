@@ -7,7 +7,6 @@
 #define ENFILADE_BASE_WORKER_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 
 typedef struct uv_loop_s uv_loop_t;
 

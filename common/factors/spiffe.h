@@ -5,8 +5,6 @@
 #ifndef ENFILADE_FACTORS_SPIFFE_H
 #define ENFILADE_FACTORS_SPIFFE_H
 
-#include <stdbool.h>
-
 #define SPIFFE_PREFIX "spiffe://"
 #define SPIFFE_ID_MAX 255
 

@@ -5,7 +5,6 @@
 #ifndef ENFILADE_NET_LIMITS_H
 #define ENFILADE_NET_LIMITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LIMITS_ADDRESSES_MAX 4096u

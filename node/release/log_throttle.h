@@ -5,7 +5,6 @@
 #ifndef ENFILADE_NODE_RELEASE_LOG_THROTTLE_H
 #define ENFILADE_NODE_RELEASE_LOG_THROTTLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define LOG_THROTTLE_REASONS_MAX 32u

@@ -5,7 +5,6 @@
 #ifndef ENFILADE_NODE_REPLICATION_SCRUB_H
 #define ENFILADE_NODE_REPLICATION_SCRUB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mesh;

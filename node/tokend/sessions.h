@@ -7,7 +7,6 @@
 #define ENFILADE_NODE_TOKEND_SESSIONS_H
 
 #include <p11-kit/pkcs11.h>
-#include <stdbool.h>
 
 /* Calls C_OpenSession. *ret is written only on success. */
 CK_RV sessions_open(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, bool is_writable, CK_SESSION_HANDLE *ret);

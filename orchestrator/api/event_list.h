@@ -4,7 +4,6 @@
 #define ENFILADE_ORCHESTRATOR_API_EVENT_LIST_H
 
 #include "orchestrator/enfilade.h"
-#include <stdbool.h>
 
 #define EVENT_LIST_MAX 1024 /* of each kind; further events are dropped, as they are when memory runs out */
 

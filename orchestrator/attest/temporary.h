@@ -3,7 +3,6 @@
 #define ENFILADE_ORCHESTRATOR_ATTEST_TEMPORARY_H
 
 #include <errno.h>
-#include <stdbool.h>
 
 static inline bool temporary_errno(int error)
 {

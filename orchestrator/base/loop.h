@@ -5,7 +5,6 @@
 #define ENFILADE_ORCHESTRATOR_LOOP_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LOOP_FOR_EVER UINT64_MAX

@@ -4,7 +4,6 @@
 
 #include "common/base/err.h"
 #include "orchestrator/enfilade.h"
-#include <stdbool.h>
 
 #define NOTICES_MAX 64 /* beyond that, the oldest is dropped */
 /* Notices of these two kinds are delivered whenever their text changes. */

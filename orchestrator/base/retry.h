@@ -2,7 +2,6 @@
 #ifndef ENFILADE_ORCHESTRATOR_RETRY_H
 #define ENFILADE_ORCHESTRATOR_RETRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define RETRY_FOREVER UINT64_MAX

@@ -11,6 +11,7 @@
 #include "common/base/minmax.h"
 #include "common/http/wiped_heap.h"
 #include <nghttp2/nghttp2.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -231,8 +232,9 @@ static void *on_malloc(size_t len, void *arg)
 
 static void *on_calloc(size_t count, size_t len, void *arg)
 {
+    size_t total;
     (void)arg;
-    return len == 0 || count <= SIZE_MAX / len ? wiped_heap_alloc(count * len) : NULL;
+    return ckd_mul(&total, count, len) ? NULL : wiped_heap_alloc(total);
 }
 
 static void *on_realloc(void *p, size_t len, void *arg)

@@ -2,7 +2,6 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_COMMAND_ROWS_H
 #define ENFILADE_ORCHESTRATOR_CLI_COMMAND_ROWS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum command_topic {

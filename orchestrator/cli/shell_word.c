@@ -1,6 +1,5 @@
 /* shell_word: uses single quotes, inside which a POSIX shell gives no character a meaning except the closing quote. */
 #include "orchestrator/cli/shell_word.h"
-#include <stdbool.h>
 #include <string.h>
 
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:=@_"

@@ -2,7 +2,6 @@
 #ifndef ENFILADE_TESTS_DICE_H
 #define ENFILADE_TESTS_DICE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dice {

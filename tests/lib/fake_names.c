@@ -2,7 +2,6 @@
 #include "tests/lib/fake_names.h"
 #include <netdb.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

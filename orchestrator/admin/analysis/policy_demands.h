@@ -2,8 +2,6 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_DEMANDS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_POLICY_DEMANDS_H
 
-#include <stdbool.h>
-
 struct json_t;
 
 /* Both are trees from policy_draft_tree. Returns true if the workload meets the factors of `other` whenever it meets

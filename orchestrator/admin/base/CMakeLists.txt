@@ -21,12 +21,10 @@ target_sources(enf_admin PRIVATE
 function(enf_assets target)
   set(assets "#include \"${CMAKE_CURRENT_SOURCE_DIR}/assets.h\"\n")
   foreach(name ${ARGN})
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS web/${name})
-    file(READ web/${name} hex HEX)
-    string(REGEX REPLACE "(..)" "0x\\1," numbers "${hex}")
     string(MAKE_C_IDENTIFIER ${name} word)
     string(APPEND assets "struct bytes asset_${word}(void)\n"
-                         "{\n    static const uint8_t data[] = {${numbers}};\n    return BYTES_OF(data);\n}\n")
+                         "{\n    static const uint8_t data[] = {\n#embed \"${CMAKE_CURRENT_SOURCE_DIR}/web/${name}\"\n    };\n"
+                         "    return BYTES_OF(data);\n}\n")
   endforeach()
   file(CONFIGURE OUTPUT assets.c CONTENT "${assets}" @ONLY)
   target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/assets.c)

@@ -3,7 +3,6 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_HOST_BACKGROUND_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 #include <stddef.h>
 
 bool background_is_running(const char *pid_file);

@@ -2,7 +2,6 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_DESCENDANTS_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_DESCENDANTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

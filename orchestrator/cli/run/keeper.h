@@ -10,7 +10,6 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_KEEPER_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_KEEPER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define KEEPER_NAME "enf-keeper" /* its argv[0], which makes the program `enfilade` call keeper_main */

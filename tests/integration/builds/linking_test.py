@@ -68,7 +68,7 @@ class Linking(installation.Installed):
 
     def test_the_header_stands_alone_in_c99_and_in_cxx(self):
         for language, standard in (("c", "c99"), ("c++", "c++11")):
-            must("clang", "-x", language, f"-std={standard}", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
+            must("clang-22", "-x", language, f"-std={standard}", "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
                  self.prefix / "include/enfilade.h")
 
     def test_find_package(self):
@@ -119,7 +119,7 @@ class Linking(installation.Installed):
             must(*installation.GIT, "archive", "-o", sources / "tar", list(releases.COMMITS.values())[-1], "common", "proto", "orchestrator",
                  "deploy/examples/workload.c")
             must("tar", "-xf", "tar", cwd=sources)
-            (sources / "generate.cmake").write_text("cmake_minimum_required(VERSION 3.18)\ninclude(proto/message_structs.cmake)\n"
+            (sources / "generate.cmake").write_text("cmake_minimum_required(VERSION 4.4)\ninclude(proto/message_structs.cmake)\n"
                                                     "enf_message_structs(proto/enfilade.proto proto/message_structs.h)\n")
             must("cmake", "-P", "generate.cmake", cwd=sources)
         return sources

@@ -70,7 +70,7 @@ class StartTest(unittest.TestCase):
     def test_a_checkout_that_was_copied_or_moved_is_built_anew(self):
         first, copy, moved = (self.here / name for name in ("first", "a copy", "moved"))
         first.mkdir()
-        (first / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.20)\nproject(x NONE)\n"
+        (first / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(x NONE)\n"
                                               "add_custom_target(x ALL ${CMAKE_COMMAND} -E copy ${CMAKE_SOURCE_DIR}/text made)\n")
         (first / "text").write_text("one")
         build = 'build_in "$top/build/x"; build_in "$top/build/x"'

@@ -154,7 +154,7 @@ class EmbedTest(unittest.TestCase):
             flags = subprocess.run(["pkg-config", "--cflags", "--libs", "enfilade"], check=True, capture_output=True, text=True,
                                    env={**os.environ, "PKG_CONFIG_PATH": str(pc.parent)}).stdout.split()
             program = pathlib.Path(folder) / "workload"
-            compiler = ["clang", "-fsanitize=address,undefined"] if world.IS_SANITIZED else ["cc"]
+            compiler = ["clang-22", "-fsanitize=address,undefined"] if world.IS_SANITIZED else ["cc"]
             subprocess.run([*compiler, "-Wall", "-Wextra", "-Werror", str(EXAMPLE), *flags, "-o", str(program)], check=True)
             said = subprocess.run([str(program), str(self.w.config()), "unlock-db"], capture_output=True, text=True, timeout=120,
                                   env={**os.environ, "LD_LIBRARY_PATH": str(pc.parent.parent)})

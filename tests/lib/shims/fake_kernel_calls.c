@@ -7,7 +7,6 @@
 #include <limits.h>
 #include <linux/sev-guest.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,6 @@
 #include <openssl/sha.h>
 #include <p11-kit/pkcs11.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,6 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEV_FILES_H
 
 #include "common/base/err.h"
-#include <stdbool.h>
 
 #define DEV_FILES_CLIENT "client.yaml"
 #define DEV_FILES_SIGNER "signer/client.yaml"

@@ -1,5 +1,5 @@
 # A project that embeds libenfilade: installed (-DWANT=VERSION), from a folder (-DFOLDER=) or from a git URL (-DURL=).
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 project(host C)
 
 # Things of its own whose names Enfilade has too.
