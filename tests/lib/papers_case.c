@@ -67,7 +67,7 @@ int case_close(void **state)
     papers_forget(&world.papers);
     visit_world_close(&world);
     (void)snprintf(command, sizeof(command), "rm -r %s", folder);
-    return system(command);
+    return system(command); /* NOLINT(bugprone-command-processor) */
 }
 
 int case_load(struct err *err)

@@ -77,7 +77,7 @@ static const char *said_from(uint64_t at, unsigned seconds)
         expiry_monitor_tick(&expiry_monitor, &node);
     assert_true(dup2(saved, STDERR_FILENO) >= 0);
     (void)close(saved);
-    rewind(log);
+    assert_int_equal(fseek(log, 0, SEEK_SET), 0);
     text[fread(text, 1, sizeof(text) - 1, log)] = '\0';
     (void)fclose(log);
     return text;

@@ -24,7 +24,7 @@ static void run(const char *command)
 {
     char line[600];
     (void)snprintf(line, sizeof(line), "cd %s && umask 077 && exec 2>/dev/null; %s", folder, command);
-    if (system(line) != 0)
+    if (system(line) != 0) /* NOLINT(bugprone-command-processor) */
         fail_msg("%s", command);
 }
 

@@ -27,7 +27,7 @@ static void shell(const char *format, const char *path)
 {
     char command[256];
     (void)snprintf(command, sizeof(command), format, path);
-    assert_int_equal(system(command), 0);
+    assert_int_equal(system(command), 0); /* NOLINT(bugprone-command-processor) */
 }
 
 static void put(const char *path, struct bytes text)

@@ -76,8 +76,9 @@ static void the_status_can_stop_it(void **state)
 {
     (void)state;
     struct status *s = &c.status->status;
-    struct withdrawal withdrawal = {.least_generation = 2};
-    s->halts = &(struct halt){.policy = "db-policy"};
+    static struct withdrawal withdrawal = {.least_generation = 2};
+    static struct halt halt = {.policy = "db-policy"};
+    s->halts = &halt;
     s->halt_count = 1;
     assert_refused(ERR_HALTED, "halted");
     s->halt_count = 0;
@@ -214,7 +215,7 @@ static void need_must_reach_the_policys(void **state)
 static void a_successor_is_reserved_while_it_could_take_its_own_slot(void **state)
 {
     (void)state;
-    struct successor_pair pairs[] = {{"n1", "n7"}, {"n4", "n7"}};
+    static struct successor_pair pairs[] = {{"n1", "n7"}, {"n4", "n7"}};
     c.roster->roster.successors = pairs;
     c.roster->roster.successor_count = 2;
     assert_refused(ERR_CHAIN, "n7 is reserved for the share of n1");
@@ -241,7 +242,7 @@ static void name_successors(struct successor_pair *pairs, size_t count)
 static void a_line_is_needed_where_stages_could_be_joined(void **state)
 {
     (void)state;
-    struct successor_pair pairs[] = {{"n4", "n8"}, {"n4", "n7"}};
+    static struct successor_pair pairs[] = {{"n4", "n8"}, {"n4", "n7"}};
     name_successors(pairs, 1);
     assert_refused(ERR_CONFIG, "add `succeeds: [n4]` to node n7");
     name_successors(pairs, 2);

@@ -118,7 +118,8 @@ static const struct root_owner *find_oldest(const struct prefix_policies *s, con
 
 bool prefix_policies_is_oldest(const struct prefix_policies *s, const struct root_owner *o)
 {
-    return find_oldest(s, o->key.public) == o;
+    const struct root_owner *oldest = find_oldest(s, o->key.public);
+    return oldest != NULL && oldest == o;
 }
 
 /* ---- policies */

@@ -106,7 +106,7 @@ static void restart_with(void **state, const char *edit)
     assert_int_equal(disconnect_node(state), 0);
     token_world_stop(&world);
     (void)snprintf(command, sizeof(command), "sed -i '%s' %s", edit, world.config);
-    assert_int_equal(system(command), 0);
+    assert_int_equal(system(command), 0); /* NOLINT(bugprone-command-processor) */
     token_world_start(&world);
     assert_int_equal(connect_node(state), 0);
 }

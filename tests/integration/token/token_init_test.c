@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/token_case.h"
+#include <assert.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -90,7 +91,7 @@ static unsigned files_in(const char *folder)
 {
     unsigned count = 0;
     DIR *d = opendir(folder);
-    assert_non_null(d);
+    assert(d != NULL);
     for (struct dirent *e = readdir(d); e != NULL; e = readdir(d))
         count += e->d_name[0] != '.';
     (void)closedir(d);
@@ -145,7 +146,7 @@ static void test_killed_in_place(void **state)
     char *named = strstr(line, "softhsm_conf: ");
     assert_non_null(named);
     memset(named, ' ', strcspn(named, "\n"));
-    rewind(f);
+    assert_int_equal(fseek(f, 0, SEEK_SET), 0);
     assert_true(fputs(line, f) >= 0);
     assert_int_equal(fclose(f), 0);
     assert_int_equal(setenv("SOFTHSM2_CONF", conf, 1), 0);

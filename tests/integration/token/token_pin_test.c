@@ -61,8 +61,6 @@ static int start(void **state)
     struct buf text;
     struct err err = {0};
     (void)state;
-    const char *module = getenv("ENFILADE_PIN_STATES_MODULE");
-    assert_non_null(module);
     assert_int_equal(case_start(state), 0);
     token_world_stop(&world);
     (void)snprintf(mood, sizeof(mood), "%s/mood", world.folder);
@@ -70,6 +68,8 @@ static int start(void **state)
     assert_int_equal(file_read(world.config, 4096, &text, &err), 0);
     const char *yaml = buf_cstr(&text), *at = strstr(yaml, WORLD_MODULE);
     assert_non_null(at);
+    const char *module = getenv("ENFILADE_PIN_STATES_MODULE");
+    assert_non_null(module);
     FILE *f = fopen(world.config, "we");
     assert_non_null(f);
     assert_true(fprintf(f, "%.*s%s%s", (int)(at - yaml), yaml, module, at + strlen(WORLD_MODULE)) > 0);

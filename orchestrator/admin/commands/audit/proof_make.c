@@ -370,8 +370,7 @@ static int write_all(struct making *m, struct err *err)
         if (m->sources[log].is_wanted)
             find_holder(m, log);
 
-    rewind(m->file);
-    if (ftruncate(fileno(m->file), 0) != 0 ||
+    if (fseek(m->file, 0, SEEK_SET) != 0 || ftruncate(fileno(m->file), 0) != 0 ||
         fprintf(m->file, PROOF_HEADER, q->given.policy, q->since_ms, q->until_ms) < 0)
         return file_fault(m->path, errno, "written", err);
     TRY(write_roots(m, err));
@@ -386,9 +385,8 @@ static int write_all(struct making *m, struct err *err)
         if (m->sources[m->log].holder != NULL)
             TRY(write_entries(m, err));
 
-    if (fflush(m->file) != 0 || fsync(fileno(m->file)) != 0)
+    if (fflush(m->file) != 0 || fsync(fileno(m->file)) != 0 || fseek(m->file, 0, SEEK_SET) != 0)
         return file_fault(m->path, errno, "written", err);
-    rewind(m->file);
     if (m->proof != NULL)
         proof_free(m->proof);
     m->proof = NULL;
