@@ -5,13 +5,12 @@
 #include "common/documents/login.h"
 #include "node/base/node.h"
 
-enum caller_right {                            /* further bits beside enum login_right; LoggedIn never shows them */
-                    CALLER_INTRODUCED = 0x100, /* it knows the hash of a root, or has logged in */
-                    CALLER_MEMBER = 0x200,     /* its TLS certificate belongs to an unrevoked node of the roster */
-                    CALLER_LOCAL = 0x400,      /* it uses the control socket */
-                    CALLER_WORKLOAD = 0x800,   /* it may begin a visit: an unrevoked device, or an admitted guest */
-                    CALLER_GUEST = 0x1000,     /* it is a workload with a self-signed certificate */
-};
+/* Further bits beside enum login_right. LoggedIn never shows them. */
+constexpr unsigned CALLER_INTRODUCED = 0x100; /* it knows the hash of a root, or has logged in */
+constexpr unsigned CALLER_MEMBER = 0x200;     /* its TLS certificate belongs to an unrevoked node of the roster */
+constexpr unsigned CALLER_LOCAL = 0x400;      /* it uses the control socket */
+constexpr unsigned CALLER_WORKLOAD = 0x800;   /* it may begin a visit: an unrevoked device, or an admitted guest */
+constexpr unsigned CALLER_GUEST = 0x1000;     /* it is a workload with a self-signed certificate */
 #define CALLER_LOGIN_RIGHTS 0xffu
 
 struct caller {

@@ -24,7 +24,7 @@ struct access { /* what the other end of a TLS connection has proved */
  * key has no rights). */
 MUST_CHECK int access_prove(const struct node *n, const struct message *m, struct access *a);
 bool access_has_expired(const struct node *n, const struct access *a);
-/* Returns bits of enum login_right and enum caller_right. */
+/* Returns bits of enum login_right and the further ones of caller.h. */
 unsigned access_rights(const struct node *n, const struct access *a, bool admits_guests);
 /* The same, but it may leave out rights that this request cannot use. */
 unsigned access_rights_for(const struct node *n, const struct access *a, bool admits_guests, enum message_type request);

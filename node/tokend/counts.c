@@ -288,7 +288,8 @@ const char *counts_fault(void)
         return "there is no place for the record";
 
     struct record r;
-    if (record_close(&r, record_open(&r)) != 0 || counts.shared->has_failed)
+    const int rc = record_open(&r);
+    if (record_close(&r, rc) != 0 || counts.shared->has_failed)
         return "the record cannot be written";
 
     char since[CLOCK_TEXT_LEN + 1];
