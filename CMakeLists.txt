@@ -69,6 +69,7 @@ if(WERROR)
 endif()
 if(SANITIZE)
   add_compile_options(-fsanitize=${SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
+  add_compile_options($<$<C_COMPILER_ID:Clang>:-fno-sanitize=function>) # protobuf-c casts the type of its init functions
   add_link_options(-fsanitize=${SANITIZE})
 else()
   if(NOT CMAKE_C_FLAGS MATCHES "_FORTIFY_SOURCE")
