@@ -96,6 +96,35 @@ as_user() {
     fi
 }
 
+# What deploy/toolchain installs. A machine's own tools need only GCC's first number and CMake's first two, as in CMakeLists.txt.
+# shellcheck disable=SC2034 # deploy/toolchain reads them
+GCC_VERSION=16.2.0 BINUTILS_VERSION=2.46.1 CMAKE_VERSION=4.4.4
+
+# has_toolchain: are the compiler and the CMake that a build would use new enough?
+has_toolchain() {
+    local cmake
+    cmake=$(cmake --version 2>/dev/null | sed -n 's/^cmake version //p') || return 1
+    printf '%s\n' "${CMAKE_VERSION%.*}" "$cmake" | sort -CV &&
+        printf '#if __GNUC__ < %s && __clang_major__ < 22\n#error\n#endif\n' "${GCC_VERSION%%.*}" | ${CC:-cc} -E - >/dev/null 2>&1
+}
+
+# toolchain_need: where the machine's own compiler or CMake is too old or missing, puts those of deploy/toolchain first on PATH
+toolchain_need() {
+    local needed="the build needs GCC ${GCC_VERSION%%.*} or Clang 22, and CMake ${CMAKE_VERSION%.*}"
+    ! has_toolchain || return 0
+    "$top/deploy/toolchain" || die "$needed: put them on PATH as cc and cmake, or let deploy/toolchain install them" 2
+    PATH=$top/build/toolchain/bin:$PATH
+    has_toolchain || die "$needed, but ${CC:-cc} is older or does not run; CC names the compiler" 2
+}
+
+# toolchain_copy DIR: makes DIR a copy of build/toolchain, for a system that has no micromamba
+toolchain_copy() {
+    "$top/deploy/toolchain"
+    rm -rf "$1"
+    mkdir -p "$1"
+    cp -a "$top/build/toolchain/." "$1"
+}
+
 # is_moved DIR: was this build folder configured at another place, for other sources or for another tool than ninja?
 is_moved() {
     local cache=$1/CMakeCache.txt

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# start_test: tests deploy/lib.sh without root, without sudo, with a sudo that refuses, and in a checkout that was moved.
+# start_test: tests deploy/lib.sh without root, without sudo, with a sudo that refuses, with old tools, and in a checkout that was moved.
 import os
 import pathlib
 import shutil
@@ -66,6 +66,27 @@ class StartTest(unittest.TestCase):
         self.assertIn("a terminal is required", said)
         self.assertIn(f"as root: apt-get update && apt-get install --no-install-recommends {MISSING}", said)
         self.assertNotIn("went on", said)
+
+    def toolchain_need(self, **programs):
+        """In a clone that has no build/toolchain, and with this machine's tools unless they are played."""
+        top = self.here / "clone"
+        top.mkdir()
+        (top / "deploy").symlink_to(TOP / "deploy")
+        own = {name: f'exec "{shutil.which(name)}" "$@"' for name in ("cc", "cmake")}
+        return self.shell("toolchain_need; echo went on", top, own | {"micromamba": "exit 1"} | programs)
+
+    def test_tools_that_are_new_enough_are_used(self):
+        self.assertEqual(self.toolchain_need(cmake="echo cmake version 4.10.0"), (0, "went on\n"))
+
+    def test_an_old_cmake_stops_it_if_no_other_can_be_installed(self):
+        code, said = self.toolchain_need(cmake="echo cmake version 4.3.4")
+        self.assertEqual(code, 2, said)
+        self.assertRegex(said, r"micromamba could not install.*\n.*needs GCC 16 or Clang 22, and CMake 4\.4: .*\n\Z")
+
+    def test_an_old_compiler_stops_it_too(self):
+        code, said = self.toolchain_need(cc=f'exec "{shutil.which("cc")}" -U__GNUC__ -D__GNUC__=15 "$@"')
+        self.assertEqual(code, 2, said)
+        self.assertIn("needs GCC 16", said)
 
     def test_a_checkout_that_was_copied_or_moved_is_built_anew(self):
         first, copy, moved = (self.here / name for name in ("first", "a copy", "moved"))
