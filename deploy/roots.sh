@@ -89,10 +89,11 @@ copy_sources() {
     chmod -R u=rwX,go=rX,a-s "$1"
 }
 
-# root_build ROOT DIR [NAME=VALUE…] COMMAND…: runs a build in that directory of the root, without a network
+# root_build ROOT DIR [NAME=VALUE…] COMMAND…: runs a build in that directory of the root, with deploy/toolchain's tools and without a network
 root_build() {
-    logged "$1.log" root_run --net "$1" env -C "$2" CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DEPEND=1 CCACHE_MAXSIZE=400M \
-        ${CCACHE_DISABLE:+CCACHE_DISABLE=1} "${@:3}"
+    toolchain_copy "$1/toolchain"
+    logged "$1.log" root_run --net "$1" env -C "$2" PATH=/toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+        CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DEPEND=1 CCACHE_MAXSIZE=400M ${CCACHE_DISABLE:+CCACHE_DISABLE=1} "${@:3}"
 }
 
 # deliver DIR SUFFIX FILE…: copies the files there, and lists all files there that have this suffix in SHA256SUMS

@@ -139,6 +139,7 @@ class Builds(unittest.TestCase):
         self.assertEqual(set(symbols), set(map(build_id, programs)))
         for program in programs:
             self.assertNotIn(".debug_info", output("readelf", "--sections", "--wide", program), program)
+            self.assertNotRegex(output("readelf", "--dynamic", program), "RPATH|RUNPATH|libgcc_s|libatomic", program)
             done = subprocess.run([TOP / "tests/check_program", "protections", symbols[build_id(program)]], capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, f"{program}: {done.stdout}{done.stderr}")
 
@@ -158,10 +159,12 @@ class Builds(unittest.TestCase):
         out, debug = results / "debs" / release, results / "debug/debs" / release
         packages = sorted(out.glob("*.deb"))
         self.assertEqual(printed.splitlines(), list(map(str, packages)))
-        self.assertEqual({file.name for file in out.iterdir()} - {file.name for file in packages}, {"SHA256SUMS", f"debian-{release}.buildinfo"})
+        self.assertEqual({file.name for file in out.iterdir()} - {file.name for file in packages},
+                         {"SHA256SUMS", f"debian-{release}.buildinfo", "toolchain.packages"})
 
         record = (out / f"debian-{release}.buildinfo").read_text()
-        self.assertIn("\n gcc (= ", record)
+        self.assertIn("\n libc6-dev (= ", record)
+        self.assertRegex((out / "toolchain.packages").read_text(), "(?m)^gcc_impl_")
         for directory in (out, debug):
             self.check_sums(directory, "*.deb")
             for digest in (directory / "SHA256SUMS").read_text().split()[::2]:
@@ -179,7 +182,8 @@ class Builds(unittest.TestCase):
         out, debug = results / "archives", results / "debug/archives"
         (archive,), (symbols,) = out.glob("*.tar.gz"), debug.glob("*.tar.gz")
         self.assertEqual(printed, output("sha256sum", archive))
-        self.assertRegex((out / f"linux-{architecture}.packages").read_text(), r"(?m)^gcc\t\d")
+        self.assertRegex((out / f"linux-{architecture}.packages").read_text(), rf"(?m)^libc6-dev:{architecture}\t\d")
+        self.assertRegex((out / "toolchain.packages").read_text(), "(?m)^cmake-")
         for directory in (out, debug):
             self.check_sums(directory, "*.tar.gz")
 
