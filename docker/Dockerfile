@@ -1,5 +1,6 @@
 # Dockerfile: the images "node" (all programs of a node and of its administrators) and "workload" (the thin client and the example).
 # BASE is any image of Debian 12 or 13; docker/base-image makes one where no registry is reached. Needs no BuildKit.
+#   deploy/toolchain
 #   docker build -f docker/Dockerfile --target node -t enfilade:local .
 #   docker build -f docker/Dockerfile --target workload -t enfilade-workload:local .
 ARG BASE=debian:bookworm-slim
@@ -17,6 +18,8 @@ RUN apt-get update -qq \
  && apt-get satisfy -y -qq --no-install-recommends $(sed -n 's/^build //p' /src/deploy/packages) \
         ccache dpkg-dev >/dev/null \
  && rm -rf /var/lib/apt/lists/*_*
+COPY build/toolchain /toolchain
+ENV PATH=/toolchain/bin:$PATH
 COPY --from=earlier /var/local /var/local
 COPY CMakeLists.txt /src/
 COPY common /src/common

@@ -45,10 +45,16 @@ class DockerScriptsTest(unittest.TestCase):
         (self.engine / "containers").write_text("c0ffee\n")
         (self.engine / "calls").touch()
 
+        self.top = self.engine / "clone"  # its deploy/toolchain installs nothing
+        (self.top / "deploy").mkdir(parents=True)
+        (self.top / "deploy/toolchain").symlink_to("/bin/true")
+        for name in ("CMakeLists.txt", "common", "docker", "node", "orchestrator", "proto"):
+            (self.top / name).symlink_to(TOP / name)
+
     def start(self, script, *arguments):
         """In a process group of its own, as a shell starts it for somebody at a terminal."""
         env = {"PATH": str(self.engine), "ENGINE": str(self.engine), "HOME": str(self.engine)}
-        child = subprocess.Popen([TOP / "docker" / script, *arguments], env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        child = subprocess.Popen([self.top / "docker" / script, *arguments], env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                  text=True, start_new_session=True)
         self.addCleanup(child.stdout.close)
         self.addCleanup(self.end, child)
