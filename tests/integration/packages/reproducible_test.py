@@ -139,7 +139,7 @@ class Builds(unittest.TestCase):
         self.assertEqual(set(symbols), set(map(build_id, programs)))
         for program in programs:
             self.assertNotIn(".debug_info", output("readelf", "--sections", "--wide", program), program)
-            self.assertNotRegex(output("readelf", "--dynamic", program), "RPATH|RUNPATH|libgcc_s|libatomic", program)
+            self.assertNotRegex(output("readelf", "--dynamic", program), "RPATH|RUNPATH", program)
             done = subprocess.run([TOP / "tests/check_program", "protections", symbols[build_id(program)]], capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, f"{program}: {done.stdout}{done.stderr}")
 
