@@ -62,7 +62,9 @@ def build(clone, script, target):
     results = work / clone / "build"
     shutil.rmtree(results, ignore_errors=True)
     env = {"ENFILADE_ROOTS": str(TOP / "build/debian")} | os.environ | settings | {"LOCPATH": str(work), "CCACHE_DISABLE": "1"}
-    return results, output(work / clone / "deploy" / script, target, env=env, umask=umask)
+    printed = output(work / clone / "deploy" / script, target, env=env, umask=umask)
+    shutil.rmtree(results / "toolchain")  # it is no result, and its files name their directory
+    return results, printed
 
 
 def files_in(directory):
