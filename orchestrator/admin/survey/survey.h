@@ -50,6 +50,7 @@ struct survey_node {
     bool has_no_address; /* it is not reachable, because this machine could not look up its name */
     struct message *view, *status, *health, *audit, *endings, *exposures; /* NULL where it did not answer */
     struct message *payloads;                                             /* likewise; its lists are sorted */
+    int first_error; /* of the first request that it did not answer, or 0 */
     bool ignores_payload_requests;
     enum survey_node_state state;
     char why[SURVEY_TEXT_MAX]; /* for a state other than SURVEY_SERVING */

@@ -190,8 +190,10 @@ static void ask(struct survey *s, enum message_type type, enum message_type expe
         if (questions[i] == NULL)
             continue;
         *(struct message **)((char *)n + offset) = asked->answer;
-        if (asked->answer == NULL && n->why[0] == '\0')
+        if (asked->answer == NULL && n->why[0] == '\0') {
+            n->first_error = asked->err.code;
             WORDS_COPY(n->why, asked->err.text);
+        }
         asked->answer = NULL;
     }
     free((void *)questions);

@@ -27,8 +27,7 @@ static bool is_shown_by_most(const struct survey *s, uint64_t time_ms)
  * causes, and has a finding already. */
 static void find_in_silence(struct survey *s, const struct survey_node *n)
 {
-    const int code = s->remote->nodes[n - s->nodes]->err.code;
-    const bool differs = !n->clocks_differ && (code == ERR_CLOCK || code == ERR_EXPIRED);
+    const bool differs = !n->clocks_differ && (n->first_error == ERR_CLOCK || n->first_error == ERR_EXPIRED);
     if (differs && is_shown_by_most(s, s->now_ms))
         findings_add(s, FINDING_CLOCK_DIFFERENT, n, "%s has a clock that differs from this machine's: " NODE_IS_WRONG,
                      n->entry->name);
