@@ -38,6 +38,12 @@ STORIES = {
     "administrator": ["guides/break-glass", "leaving/administrator", "leaving/approver"],
     "signer": ["leaving/signer"],
 }
+# A node reports a refusal until it learns of another node's later grant, within 15 seconds. `command` keeps these calls out of the record.
+SETTLING = """for _ in $(seq 30); do
+    [[ $(command enfilade network status --all --json 2>&1) == *'"workload-refused"'* ]] || break
+    sleep 1
+done
+"""
 # These follow each page, and compare the state that it has left.
 INSPECTION = """enfilade network status --all
 enfilade secret list --all
@@ -83,7 +89,7 @@ def record_development(pages, release):
             if any(guides_test.commands(page)):
                 records = new_records(name)
                 if "enfilade dev stop" not in page.read_text():
-                    page.write_text(page.read_text() + f"```sh\nset +e; trap - ERR\n{INSPECTION}```\n")
+                    page.write_text(page.read_text() + f"```sh\nset +e; trap - ERR\n{SETTLING}{INSPECTION}```\n")
                 with mock.patch.dict(os.environ, BASH_ENV=str(RECORDER), RECORDS=str(records)), mock.patch.object(guides_test, "LAST_STATUS", ""):
                     _, output = guides_test.run(page, pathlib.Path(prefix))
                 assert "FAILED: " not in output, f"{name} fails with the programs of {release}:\n{output}"

@@ -142,7 +142,7 @@ class Restores(unittest.TestCase):
         self.save_data("n1", self.here / "mixed")
         for node in NODES:
             w.kill(node)
-            shutil.move(w.etc(node), self.here / node)
+            w.etc(node).rename(w.dir / f"{node}-aside")
 
         self.restore()
         self.put("shop/db", "drill")
@@ -154,7 +154,7 @@ class Restores(unittest.TestCase):
         shutil.copytree(w.home("alice") / ".config/enfilade/cache", self.here / "mixed/cache-alice")
         self.lose(*NODES)
         for node in NODES:
-            shutil.move(self.here / node, w.etc(node))
+            (w.dir / f"{node}-aside").rename(w.etc(node))
         self.on_all(lambda node: w.node(node, "start"))
         w.invitation = w.on("c1", "invite").out.strip()
 
