@@ -228,8 +228,9 @@ class Founder(unittest.TestCase):
         self.propose()
         self.assert_refused("founder's inventory")
 
-    def test_a_lower_level(self):
-        self.found_again("status", lambda text: text.replace("network-level: 6", "network-level: 5"))
+    def test_a_higher_level(self):
+        """The signer corrects a lower one at once."""
+        self.found_again("status", lambda text: text.replace("network-level: 6", "network-level: 7"))
         self.propose()
         self.assert_refused("founder's status")
 

@@ -58,7 +58,7 @@ class Obsolete(unittest.TestCase):
         self.people = [f"{self.policy}-{name}" for name in ("alice", "bob")]
         keys = [self.enfilade("document", "key", "--name", name, f"{name}.pem").strip() for name in self.people]
         self.enfilade("policy", "new", "--defaults", "--name", self.policy, "--approvers", ",".join(keys), "--approvals", 2,
-                      "--out", f"policies/{self.policy}.yaml")
+                      "--workloads", "*", "--evidence", "none", "--out", f"policies/{self.policy}.yaml")
         self.apply_policies()
         self.names = [f"shop/{self.policy}-{letter}" for letter in "abc"]
         for name in self.names:
