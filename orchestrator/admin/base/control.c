@@ -1,5 +1,6 @@
 /* control: a loop of its own per question. */
 #include "orchestrator/admin/base/control.h"
+#include "common/base/cleanup.h"
 #include "common/net/conn.h"
 #include <fcntl.h>
 #include <limits.h>
@@ -104,4 +105,15 @@ struct message *control_get(const char *socket_path, enum message_type type, enu
 {
     struct message question = {.type = type}, *answer = NULL;
     return control_ask(socket_path, &question, expected, &answer, err) == 0 ? answer : NULL;
+}
+
+uint64_t control_status_version(const char *socket_path)
+{
+    struct err ignored = {0};
+    CLEANUP_POINTER(message_free)
+    struct message *m = control_get(socket_path, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
+    for (size_t i = 0; m != NULL && i < m->status.documents.count; i++)
+        if (bytes_is(m->status.documents.at[i].type, "status"))
+            return m->status.documents.at[i].version;
+    return 0;
 }

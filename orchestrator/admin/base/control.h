@@ -13,5 +13,7 @@ MUST_CHECK int control_ask(const char *socket_path, const struct message *questi
 /* The same for a question without fields. NULL: it failed. */
 struct message *control_get(const char *socket_path, enum message_type type, enum message_type expected,
                             struct err *err);
+/* Returns the version of the node's status document, or 0 if it has none or does not answer. */
+uint64_t control_status_version(const char *socket_path);
 
 #endif

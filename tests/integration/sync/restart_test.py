@@ -129,41 +129,16 @@ class Restart(unittest.TestCase):
         self.r.await_everywhere(merged)
         self.assertNotIn(wording.DROPS_REVOCATION, str(self.w.status()["c1"]))
 
-    def test_commands_on_a_host_continue_from_the_networks_documents(self):
-        policy = self.r.signed(self.r.next_text("n1", "policy", "plain"), "policy", "owner-dba")
-        self.r.publish("n1", policy)
-        for _ in range(2):
-            self.r.publish("n1", self.r.signed(self.r.next_text("n1", "status"), "status"))
-        newest = self.revoke_at("n1", "c")
-        self.r.await_everywhere(policy, newest)
-
-        done = self.sign_status_on_c1("--revoke-device", "d")
-        self.assertIn("newer documents from node c1", done.err)
-        self.assertEqual(self.w.policy.read_text(), policy)
-        signed = (self.w.served / "status.note").read_text()
-        self.assertRegex(signed, r"id: c\b")
-        until(lambda: all(self.r.has(node, signed) for node in HSM), 10, "the revocation reaches all nodes")
-
-        self.w.localnet("stop")
-        self.w.localnet("start", "c1")
-        self.assertIn("has not caught up", self.sign_status_on_c1(code=4).err)
-        self.assertEqual((self.w.served / "status.note").read_text(), signed)
-        self.w.localnet("stop", "c1")
-        self.assertIn(wording.MAYBE_OUT_OF_DATE, self.sign_status_on_c1().err)
-        self.w.localnet("start")
-        self.r.await_everywhere((self.w.served / "status.note").read_text())
-
-    def test_commands_on_a_host_refuse_a_directory_that_contradicts_the_node(self):
-        """The directory has a revocation that the network lacks, and the network has a higher version."""
-        file, base = self.w.served / "status.note", self.r.next_text("n1", "status")
-        newer = self.r.signed(many_devices.next_version_text(base + "\n"), "status")
-        self.r.publish("n1", newer)
+    def test_a_host_signs_no_status_that_its_node_would_ignore(self):
+        file = self.w.served / "status.note"
+        before, newer = file.read_text(), self.revoke_at("n1", "c")
         self.r.await_everywhere(newer)
-        own = self.r.signed(revoking(base, "e"), "status")
-        file.write_text(own)
-        self.assertIn(f"{wording.DROPS_REVOCATION} workload e", self.sign_status_on_c1(code=5).err)
-        self.assertEqual(file.read_text(), own)
+        self.assertIn("c1 has a newer status", self.sign_status_on_c1("--halt-network", code=2).err)
+        self.assertEqual(file.read_text(), before)
+
         file.write_text(newer)
+        self.sign_status_on_c1()
+        self.r.await_everywhere(file.read_text())
 
 
 if __name__ == "__main__":

@@ -1,12 +1,10 @@
 /* ceremony: manages the keys, signatures and directories of a test network. */
 #include "orchestrator/admin/commands/files/ceremony.h"
-#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/base/path.h"
-#include "orchestrator/admin/commands/files/dev_files.h"
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/documents/depot.h"
 #include <stdarg.h>
@@ -143,28 +141,21 @@ static uint64_t status_version_at(const struct ceremony *c, const char *node)
 {
     char socket[PATH_MAX];
     struct err ignored = {0};
-    if (ceremony_path(c, socket, &ignored, "nodes/%s/state/control", node) != 0)
-        return 0;
-
-    CLEANUP_POINTER(message_free) struct message *m = control_get(socket, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
-    for (size_t i = 0; m != NULL && i < m->status.documents.count; i++)
-        if (bytes_is(m->status.documents.at[i].type, document_type_name(DOCUMENT_STATUS)))
-            return m->status.documents.at[i].version;
-    return 0;
+    return ceremony_path(c, socket, &ignored, "nodes/%s/state/control", node) == 0 ? control_status_version(socket) : 0;
 }
 
 /* The signer of `enfilade dev` publishes only to the nodes. They would ignore a status that follows an older one. */
 static int check_nodes_are_not_ahead(const struct ceremony *c, struct err *err)
 {
     const struct document *roster = shelf_roster(c->shelf), *last = shelf_last_status(c->shelf);
-    if (roster == NULL || last == NULL || !path_exists(c->folder, "../" DEV_FILES_SIGNER))
+    if (roster == NULL || last == NULL || !path_exists(c->folder, "../" CEREMONY_DEV_SIGNER))
         return 0;
 
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++)
         if (status_version_at(c, n->name) > last->version)
             return err_set(err, ERR_USAGE,
                            "%s has a newer status than %s, so the nodes would ignore one that is signed there. Use "
-                           "`enfilade document status --config %s/../" DEV_FILES_SIGNER "` in place of --network",
+                           "`enfilade document status --config %s/../" CEREMONY_DEV_SIGNER "` in place of --network",
                            n->name, c->folder, c->folder);
     return 0;
 }

@@ -18,6 +18,7 @@
 
 #define CEREMONY_ROOT_KEYS 3
 #define CEREMONY_ROOT_THRESHOLD 2
+#define CEREMONY_DEV_SIGNER "signer/client.yaml" /* beside DIR, if `enfilade dev` has made it */
 
 struct ceremony {
     const char *folder;

@@ -130,7 +130,7 @@ static int check_serving(struct starting *s, struct err *err)
 static int start_missing(struct starting *s, struct err *err)
 {
     char path[CLI_PROGRAM_MAX];
-    const char *const config = "../" DEV_FILES_SIGNER;
+    const char *const config = "../" CEREMONY_DEV_SIGNER;
     const struct user_command signer = {
         .words = {cli_program("enfilade", path), "signer", "--config", config}, .directory = "net", .out = SIGNER_LOG};
 

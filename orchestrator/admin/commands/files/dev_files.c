@@ -160,8 +160,8 @@ static int write_configurations(struct err *err)
     int rc = 0;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = "net"}, &l, err));
 
-    if (!path_exists(".", DEV_FILES_SIGNER))
-        rc = remote_config_write(&(struct remote_config){DEV_FILES_SIGNER, l.shelf, .key = "../net/keys/status.pem"},
+    if (!path_exists(".", CEREMONY_DEV_SIGNER))
+        rc = remote_config_write(&(struct remote_config){CEREMONY_DEV_SIGNER, l.shelf, .key = "../net/keys/status.pem"},
                                  err);
     if (rc == 0 && !path_exists(".", DEV_FILES_CLIENT))
         rc = write_client(l.shelf, err);
@@ -180,7 +180,7 @@ int dev_files_create(struct err *err)
     else /* the workload's certificate lasts one year */
         TRY(enroll_renew("net/ca/device-ca.pem", "net/ca/device-ca.key", DEVICE ".pem", NULL, DEVICE ".pem", err));
 
-    if (path_exists(".", DEV_FILES_SIGNER) && path_exists(".", DEV_FILES_CLIENT))
+    if (path_exists(".", CEREMONY_DEV_SIGNER) && path_exists(".", DEV_FILES_CLIENT))
         return 0;
     return write_configurations(err);
 }

@@ -7,10 +7,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEV_FILES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEV_FILES_H
 
-#include "common/base/err.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
 
 #define DEV_FILES_CLIENT "client.yaml"
-#define DEV_FILES_SIGNER "signer/client.yaml"
 
 /* Makes the directory the current one, and waits for a lock on it, which is held until *ret_lock is closed. With
  * `creates`, a new or empty directory is accepted. ERR_USAGE: it has other contents, or other users control it. */

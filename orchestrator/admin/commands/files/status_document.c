@@ -1,6 +1,7 @@
 /* status_document: `enfilade document status`, which signs the next status. */
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/files/withdrawal_report.h"
 #include "orchestrator/admin/guard/guard_report.h"
@@ -212,6 +213,22 @@ static int report_nothing_withdrawn(struct err *err)
                    "For a secret with a name, use `enfilade secret withdraw`");
 }
 
+/* If another host has signed since, a revocation from this directory would be reported as done and never take effect.
+ */
+static int check_node_is_not_ahead(const struct loader *l, struct err *err)
+{
+    const struct document *last = shelf_last_status(l->shelf);
+    for (size_t i = 0; last != NULL && i < l->config->node_count; i++) {
+        const struct client_node *n = &l->config->nodes[i];
+        if (n->control != NULL && control_status_version(n->control) > last->version)
+            return err_set(err, ERR_USAGE,
+                           "%s has a newer status than this host's directory, so the nodes would ignore one that is "
+                           "signed here. Use a connected configuration, or run this on the host that signed the newest",
+                           n->node);
+    }
+    return 0;
+}
+
 static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)
 {
     if (g->key == NULL)
@@ -224,6 +241,8 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
     TRY(loader_add_statuses(l, g->out, err));
     if (!g->changes.first && shelf_last_status(l->shelf) == NULL)
         TRY(check_new(l->shelf, &l->skipped, err));
+    if (!g->changes.first && !g->is_offline)
+        TRY(check_node_is_not_ahead(l, err));
 
     TRY(add_revocations(g, l->shelf, err));
     bool withdraws_nothing = false;
