@@ -29,7 +29,7 @@ class Guard(Case):
 
     @classmethod
     def put(cls, name, policy):
-        cls.w.on("frank", "secret", "put", name, "--policy", policy, stdin=b"open sesame")
+        cls.w.on("frank", "secret", "put", name, "--policy", policy, "--earlier", "keep", stdin=b"open sesame")
 
     def without_n1(self, *options, who="dave", code=0):
         kept = self.w.described["nodes"]

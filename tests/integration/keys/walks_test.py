@@ -117,7 +117,7 @@ class Sign(Case):
                 (token_keys.sh(w, "enfilade sign state --in message"), 2, "holds a secret to open"),
                 (token_keys.sh(w, "enfilade sign tls --digest 00"), 2, "--digest"),
                 (token_keys.sh(w, "enfilade sign tls --in nowhere"), 2, "--in nowhere"),
-                (token_keys.seal(w, "wrong", *use, w.owner_key), 2, "a private key"),
+                (token_keys.seal(w, "wrong", *use, w.owner_key), 2, "not a public key"),
                 (token_keys.seal(w, "wrong", *use, w.dir / "tls.pem", "--self"), 2, "cannot be combined"),
                 (token_keys.ceremony(w, "tls", "sign", "--remove"), 2, "stop it first")):
             with self.subTest(words):

@@ -110,7 +110,6 @@ class Removal(unittest.TestCase):
 
     def step_7_a_restored_network_has_the_removal(self):
         w, nodes, shared = self.w, [*NODES, "c2"], backups.storage(self.w, "shared")
-        shared.mkdir()
         for node in nodes:
             w.node(node, "backup", w.dir / f"keys-{node}")
         w.node("c1", "backup", "--data-only", shared)
