@@ -40,7 +40,7 @@ def setUpModule():
 
 
 def put(name, value, policy="plain"):
-    owner.run("secret", "put", name, "--policy", policy, stdin=value.encode())
+    owner.run("secret", "put", name, "--policy", policy, "--earlier", "keep", stdin=value.encode())
 
 
 def visits():

@@ -10,6 +10,7 @@
 #include "common/ledger/entry.h"
 #include "node/ledger/tree.h"
 #include "node/store/salts.h"
+#include "node/store/store_migrate.h"
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,8 +73,16 @@ static int append(struct tree *tree, struct store_txn *t, const struct given *g,
     return rc;
 }
 
+static int convert_nothing(struct store_txn *, struct bytes, struct buf *, struct err *)
+{
+    return 0;
+}
+
 static int fill(struct store *s, const struct given *g, struct err *err)
 {
+    /* A store that got entries before its first migration would count as one of release 0.1, which is not pruned. */
+    TRY(store_migrate(s, (const store_batch[]){convert_nothing}, err));
+
     struct tree tree = {.store = s};
     TRY(tree_reload(&tree, err));
     for (uint64_t done = 0; done < g->count;) {
