@@ -125,7 +125,7 @@ class Drop(Case):
         cache = next(w.home("frank").rglob("status.note")).parent
         for status in w.home("alice").rglob("status*.note"):
             shutil.copy(status, cache)
-        self.assertIn("revoked workloads could return", w.on("frank", "plan", "--restore", w.home("early"), code=None).err)
+        self.assertIn("revoked workloads could return", w.on("frank", "plan", "--restore", backups.storage(w, "early"), code=None).err)
 
         for node in NODES:
             w.kill(node)

@@ -88,7 +88,7 @@ class Keys(Case):
         w.kill("c1", ["signer"])
         self.replace("status", "c1", "karl")
         change = self.planned()
-        self.assertIn("`enfilade change apply carried --key KEY`", w.on("c1", "plan", "--out", "carried").out)
+        self.assertIn("`enfilade change apply carried --key KEY`", w.on("c1", "plan", "--allow-removals", "--out", "carried").out)
         self.assert_signers(change, root_role=(2, ["alice", "bob", "heidi"]))
         w.sign("alice")
         self.assertIn("is not finished", w.on("bob", "change", "sign", change["id"], "--wait", "1s", code=4).err)

@@ -110,8 +110,8 @@ class Reseal(unittest.TestCase):
             shutil.copy(path, self.payloads if path.suffix == ".payload" else self.w.served)
         world.until(lambda: not any(lost for *_, lost in self.margins().values()), 20, "nothing leans on n2")
         self.assertEqual(self.outcomes(), ["done before"] * 3 + ["unchanged"])
-        for _ in range(2):
-            self.w.run("document", "status", "--network", self.w.net, "--withdraw-older")
+        for code in (0, 2):  # the second finds nothing to withdraw
+            self.w.run("document", "status", "--network", self.w.net, "--withdraw-older", code=code)
         self.assertEqual(sorted(re.findall(r"least_generation: (\d)", (self.w.served / "status.note").read_text())), ["2", "2", "3"])
         self.w.localnet("kill", "n1")
         for number, secret in (SECRETS | {2: "newer"}).items():
