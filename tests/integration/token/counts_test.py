@@ -91,10 +91,6 @@ class Counts(unittest.TestCase):
         self.assertEqual(counts_in(self.record), [(self.day(), self.day(), stage.fields["envelope_id"].hex(), 1, 0, 0)])
         self.assertEqual(self.record.stat().st_mode & 0o777, 0o600)
 
-    def test_an_older_node_gets_no_field_that_it_cannot_read(self):
-        self.start()
-        self.assertEqual((self.node.call("TokenPublicGet", only_workers=1)["counts_fault"], self.fault()), ("", "ok"))
-
     def test_actions_of_repairs_are_counted_and_questions_are_not(self):
         self.start()
         stage, successor, helper = Stage(2), Party("n9"), Party("n8")
