@@ -13,12 +13,19 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #define NS_PER_S 1000000000
 #define NS_PER_MS 1000000
 #define STOPPED_WAIT_MS 300 /* the shortest timeout while the clocks are stopped, so that waiting threads are idle */
+
+/* ASan's allocator reads the clock, also while dlsym looks for the real function. */
+static int ask_kernel(clockid_t id, struct timespec *ret)
+{
+    return (int)syscall(SYS_clock_gettime, id, ret);
+}
 
 static _Atomic int64_t never = INT64_MAX, *stop_ns = &never;
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
@@ -31,6 +38,7 @@ __attribute__((constructor)) static void load(void)
 {
     if (real_clock_gettime != NULL)
         return;
+    real_clock_gettime = ask_kernel;
     *(void **)&real_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
     *(void **)&real_epoll_pwait = dlsym(RTLD_NEXT, "epoll_pwait");
     *(void **)&real_poll = dlsym(RTLD_NEXT, "poll");
