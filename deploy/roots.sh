@@ -93,7 +93,7 @@ copy_sources() {
 root_build() {
     toolchain_copy "$1/toolchain"
     logged "$1.log" root_run --net "$1" env -C "$2" PATH=/toolchain/bin:/usr/sbin:/usr/bin:/sbin:/bin \
-        CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=/root/.cache/ccache CCACHE_DEPEND=1 CCACHE_MAXSIZE=400M ${CCACHE_DISABLE:+CCACHE_DISABLE=1} "${@:3}"
+        CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=/var/cache/ccache CCACHE_DEPEND=1 CCACHE_MAXSIZE=400M ${CCACHE_DISABLE:+CCACHE_DISABLE=1} "${@:3}"
 }
 
 # deliver DIR SUFFIX FILE…: copies the files there, and lists all files there that have this suffix in SHA256SUMS

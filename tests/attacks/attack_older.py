@@ -6,6 +6,7 @@ import socketserver
 import ssl
 import threading
 import unittest
+from unittest import mock
 
 from cryptography.hazmat.primitives import serialization
 
@@ -32,11 +33,9 @@ def offer(level):
 
 class Line(logins.Line):
     def __init__(self, w, node, certificate, level):
-        def tune(context):
-            context.set_alpn_protos([name.encode() for name in offer(level)])
-
         self.w = w
-        wire.Connection.__init__(self, f"{w.address(node)}:{world.PORT}", None, *certificate, tune=tune if level > 1 else None)
+        with mock.patch.object(wire, "ALPN", offer(level)[0].encode() if level > 1 else None):
+            wire.Connection.__init__(self, f"{w.address(node)}:{world.PORT}", None, *certificate)
         self.key_hash = wire.spki_hash(self.certificate)
 
 

@@ -176,7 +176,7 @@ GROUPS = {
     "recovery": ("integration/recovery/commands_test.py", [
         Row("Recovery.test_a_request_with_another_key", "RECOVERY_REQUEST", "thief, self.text", EXIT_0)]),
     "removals": ("integration/names/records_test.py", [
-        Row("Records.test_a_removed_envelope", "REMOVED_VERSION", "(done.code, done.out)", r"\(0, 'one'\) != "),
+        Row("Records.test_a_removed_envelope", "REMOVED_VERSION", 'assertIn("denial"', "'denial' not found"),
         Row("Records.test_the_thief_of_the_key", "DESTROY_NEEDS_ROLE", 'destroy="now"', "^'ok' != 'threshold'")]),
     "repair": ("attacks/attack_repair.py", [
         Row("Repair.test_the_policy_and_its_owner_decide", "REPAIR_ALLOWED", '["forbidden"]', ACCEPTED),

@@ -56,7 +56,7 @@ class Offline(unittest.TestCase):
         self.assertIn(line, draft.read_text())
         for wrong in (line * 2, line.replace("n2", "n9"), line.replace(" 2001", ""), line[:-2] + "\n", line.replace("2001", "A/b")):
             draft.write_text(self.roster.replace(line, wrong))
-            self.assertIn("this comment has a meaning", self.w.sign(draft, "roster", code=2).err)
+            self.assertIn("key-attestation", self.w.sign(draft, "roster", code=2).err)
 
     def test_the_owner_needs_the_file_only_if_the_policy_requires_it(self):
         self.assertNotIn("warning", self.seal("attested", "n2"))

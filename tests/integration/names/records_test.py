@@ -186,7 +186,7 @@ class Records(unittest.TestCase):
         warm = self.workload_with("warm", envelope)
         self.assertEqual(self.get(name, config=warm).code, 2)
 
-        # A workload that opens an envelope by its id asks for no record, so only the nodes stop it.
+        # A workload that opens an envelope by its id asks for no record at first, so a node must deny it before it gets any share.
         operation = {"name": "unlock", "envelope": self.secret(name)["id"].hex(), "owner": self.w.owner}
         by_id = self.workload_with("by-id", envelope, config_servers=[], operations=[operation])
         done = self.w.run("open", "unlock", "--config", by_id, code=None)

@@ -10,7 +10,7 @@ import yaml
 import founded
 import releases
 import world
-from enfilade_ref import client, secret
+from enfilade_ref import client, secret, wire
 from finding_names import findings_named
 from story import story
 
@@ -36,7 +36,7 @@ def network(name):
 
 class Checks(unittest.TestCase):
     def open_as(self, release, workload, name):
-        with mock.patch.object(secret, "LEVEL", release):
+        with mock.patch.object(wire, "ALPN", b"enfilade/%d" % release):
             return secret.Reader(self.w.etc(workload) / "client.yaml", name).open()[0]
 
     def status(self, *options, who="alice"):

@@ -164,7 +164,8 @@ class Connection(Stream):
         context = SSL.Context(SSL.TLS_CLIENT_METHOD)
         context.set_min_proto_version(least)
         context.set_max_proto_version(most)
-        context.set_alpn_protos([ALPN])
+        if ALPN is not None:
+            context.set_alpn_protos([ALPN])
         if certificate is not None:
             context.use_certificate(tls_certificate(certificate))
             context.use_privatekey(tls_key(key))
