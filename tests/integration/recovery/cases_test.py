@@ -16,7 +16,7 @@ PAGES = sorted(f"{directory}/{page.stem}" for directory in ENTRY_POINTS for page
 def is_registered(file, function):
     """A file runs as a whole, unless its line in CMakeLists.txt chooses cases from a list."""
     listed = (file.parent / "CMakeLists.txt").read_text()
-    if f" {file.name} ARGS " in listed:
+    if re.search(rf"foreach\(.*\n.* {file.name} ARGS ", listed):
         return function.startswith("test_") and function.removeprefix("test_") in re.findall(r"\w+", listed)
     return f" {file.name} " in listed and function.startswith(("test_", "step_"))
 
