@@ -7,14 +7,12 @@ from unittest import mock
 
 import builds
 import founded
-import logins
 import many_envelopes
 import testnet
 import world
 from replicas import text_hash
 from story import story
 from team_nodes import NODES, TeamNodes, text_of
-from world import until
 
 
 @story
