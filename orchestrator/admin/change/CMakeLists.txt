@@ -10,7 +10,6 @@ target_sources(enf_admin PRIVATE
   change_drop.c
   change_ending.c
   change_guard.c
-  change_impact.c
   change_leaver.c
   change_leaving.c
   change_halts.c
@@ -29,33 +28,6 @@ target_sources(enf_admin PRIVATE
   change_team.c
   change_waiting.c
   change_words.c
-  describe.c
-  describe_access.c
-  describe_afterwards.c
-  describe_approvers.c
-  describe_attestation.c
-  describe_certificates.c
-  describe_evidence.c
-  describe_former.c
-  describe_hardware.c
-  describe_in_force.c
-  describe_key.c
-  describe_leaver.c
-  describe_leaving_keys.c
-  describe_lint.c
-  describe_new_values.c
-  describe_old_policies.c
-  describe_owners.c
-  describe_pcrs.c
-  describe_policy.c
-  describe_prefixes.c
-  describe_published.c
-  describe_root.c
-  describe_short.c
-  describe_signers.c
-  describe_stricter.c
-  describe_teams.c
-  describe_workloads.c
   key_impact.c
   own_removal.c
   restore_losses.c

@@ -95,7 +95,7 @@ Workload %s leaves the inventory, so its name can be used ag
 
 def functions():
     """Yields the name and the body of each function that takes part in a description."""
-    for directory in ("change", "commands/plan"):
+    for directory in ("change", "describe", "commands/plan"):
         for path in sorted((TOP / "orchestrator/admin" / directory).rglob("*.c")):
             yield from re.findall(r"(?ms)^\w[^\n(;]*?(\w+)\([^;{]*\)\n\{\n(.*?)^\}", path.read_text())
 

@@ -9,8 +9,8 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_team.h"
-#include "orchestrator/admin/change/describe_published.h"
 #include "orchestrator/admin/commands/audit/follow.h"
+#include "orchestrator/admin/describe/describe_published.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include <inttypes.h>
 #include <unistd.h>

@@ -2,9 +2,9 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_pending.h"
-#include "orchestrator/admin/change/describe_published.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/describe/describe_published.h"
 #include <string.h>
 
 /* ---- policies */

@@ -33,4 +33,3 @@ target_sources(enfilade-admin PRIVATE
 add_subdirectory(change)
 add_subdirectory(connect)
 add_subdirectory(edit)
-add_subdirectory(signer)

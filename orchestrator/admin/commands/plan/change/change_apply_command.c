@@ -5,9 +5,9 @@
 #include "orchestrator/admin/change/change_apply.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_guard.h"
-#include "orchestrator/admin/change/change_impact.h"
 #include "orchestrator/admin/change/change_lost.h"
 #include "orchestrator/admin/commands/plan/change/change_session.h"
+#include "orchestrator/admin/describe/change_impact.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/cli.h"
 #include <unistd.h>

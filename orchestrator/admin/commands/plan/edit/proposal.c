@@ -12,7 +12,7 @@
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_signatures.h"
-#include "orchestrator/admin/change/describe.h"
+#include "orchestrator/admin/describe/describe.h"
 #include "orchestrator/cli/shell_word.h"
 #include <stdio.h>
 #include <string.h>

@@ -1,0 +1,428 @@
+/* change_impact: puts the guard's findings, and the repairs that it has predicted, into sentences. */
+#include "orchestrator/admin/describe/change_impact.h"
+#include "common/admission/tolerance.h"
+#include "common/base/cleanup.h"
+#include "common/base/macros.h"
+#include "common/base/minmax.h"
+#include "common/documents/shelf_parts.h"
+#include "common/documents/succession.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/change/change_repair.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/cli/description.h"
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+struct describing {
+    const struct change *change;
+    struct change_words *words;
+    struct buf *list; /* NULL unless the versions that close are collected */
+    struct change_repairs repairs;
+    json_t *reduced; /* {EFFECT: {SECRET: {VERSION: true}}}, for a grouped description */
+    size_t closed_count, removed_count, reduced_count, spared_count;
+    size_t unlisted_count;
+};
+
+/* ---- one version */
+
+static struct description name_secret(const struct guard_version *v)
+{
+    const struct document *d = v->envelope;
+    struct description name = {""};
+    description_add(&name, "", "%s of %s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
+                    v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner");
+    return name;
+}
+
+/* Adds the line "Secret shop/db of frank WHAT (version 2)." */
+__attribute__((format(printf, 4, 5))) static void add_line(struct change_words *w, enum words_section section,
+                                                           const struct guard_version *v, const char *format, ...)
+{
+    char what[2 * ERR_TEXT_MAX];
+    va_list ap;
+    va_start(ap, format);
+    (void)vsnprintf(what, sizeof(what), format, ap);
+    va_end(ap);
+
+    change_words_add(w, section, "Secret %s %s (version %" PRIu64 ").", name_secret(v).text, what,
+                     v->envelope->version);
+}
+
+static int predict_repair(void *arg, const struct guard_version *v, const struct chain_world *w,
+                          const struct document **ret, struct err *err)
+{
+    struct describing *k = arg;
+    struct err why = {0};
+    TRY(change_repair_predict(&k->repairs, w, ret, &why, err));
+    if (why.code != 0 && k->repairs.impossible_count <= GUARD_NAMED_MAX)
+        add_line(k->words, WORDS_REPAIR, v, "cannot be repaired: %s", why.text);
+    return 0;
+}
+
+static void describe_closing(struct describing *k, const struct guard_version *v)
+{
+    k->unlisted_count += !change_guard_allows(k->change, v->envelope);
+    if (k->list != NULL)
+        change_guard_list_add(k->list, v->envelope);
+    k->closed_count++;
+    if (k->closed_count <= GUARD_NAMED_MAX)
+        add_line(k->words, WORDS_SECRETS, v, "%s%s: %s", v->effect == IMPACT_UNVERIFIED ? "may close" : "closes",
+                 v->effect == IMPACT_OUTAGE ? " until more nodes serve" : "", v->why.text);
+    if (v->effect == IMPACT_CLOSED)
+        describe_stranded_key(v->envelope, k->words);
+}
+
+static void describe_reduced(struct describing *k, const struct guard_version *v, int margin, const char *remedy)
+{
+    k->reduced_count++;
+    if (k->reduced_count > GUARD_NAMED_MAX)
+        return;
+
+    struct description effect = {""}, version = {""};
+    if (margin < v->failures.before)
+        description_add(&effect, "", "tolerates %d node failures instead of %d, until %s", margin, v->failures.before,
+                        remedy);
+    else
+        description_add(&effect, "", "tolerates %d node failure%s, and lacks a member until %s", margin,
+                        margin == 1 ? "" : "s", remedy);
+    if (!k->words->is_grouped) {
+        add_line(k->words, WORDS_SECRETS, v, "%s", effect.text);
+        return;
+    }
+
+    description_add(&version, "", "%" PRIu64, v->envelope->version);
+    json_auto_t *part = json_pack("{s{s{sb}}}", effect.text, name_secret(v).text, version.text, true);
+    k->words->lines[WORDS_SECRETS].failed |= json_object_update_recursive(k->reduced, part) != 0;
+}
+
+static bool loses_mirrors(const struct guard_version *v)
+{
+    return v->failures.after >= 0 && v->failures.after < v->failures.now;
+}
+
+static void describe_version(void *arg, const struct guard_version *v)
+{
+    struct describing *k = arg;
+    if (v->is_removed) {
+        if (v->effect == IMPACT_NONE)
+            return;
+        k->removed_count++;
+        if (k->removed_count <= GUARD_NAMED_MAX)
+            add_line(k->words, WORDS_SECRETS, v,
+                     "has a removed or withdrawn version that can no longer be restored afterwards: %s", v->why.text);
+    } else if (v->effect != IMPACT_NONE) {
+        describe_closing(k, v);
+    } else if (change_guard_lists(k->change, v->envelope)) {
+        k->spared_count++;
+        if (k->spared_count <= GUARD_NAMED_MAX)
+            add_line(k->words, WORDS_SECRETS, v, "would stay open now, but the change allows it to close");
+    } else if (v->margin_now >= 0 && v->margin_after < 0) { /* it lacks only mirrors now, so the guard is silent */
+        k->words->outage_count++;
+        k->closed_count++;
+        if (k->closed_count <= GUARD_NAMED_MAX)
+            add_line(k->words, WORDS_SECRETS, v, "closes for good, unless members that are down come back");
+    } else if (v->loses_member && v->margin_after >= 0) {
+        describe_reduced(k, v, v->failures.after,
+                         v->envelope->envelope.key.use == KEY_USE_NONE
+                             ? "its owner reseals it"
+                             : "its owner puts the key's lines again, with one from any node that gets the key");
+    } else if (v->margin_unrepaired >= 0 && v->margin_unrepaired < v->margin_before) {
+        describe_reduced(k, v, v->failures.unrepaired, "a repair has rebuilt the missing share");
+    } else if (loses_mirrors(v)) {
+        describe_reduced(k, v, v->failures.after, "its members have more mirrors");
+    }
+}
+
+/* Secrets that stay open are named or counted if they lose a member, get repaired, or may close. */
+static bool wants_versions(void *arg, const struct guard_version *sample)
+{
+    const struct describing *k = arg;
+    const struct envelope *e = &sample->envelope->envelope;
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
+        for (size_t i = 0; i < s->count; i++)
+            if (change_repair_successor(k->change, s->members[i].node) != NULL)
+                return true;
+    return sample->loses_member || loses_mirrors(sample) || change_guard_list_count(k->change) > 0;
+}
+
+/* ---- the whole change */
+
+static void count_others(struct change_words *w, enum words_section section, size_t count, const char *what)
+{
+    if (count > GUARD_NAMED_MAX)
+        change_words_add(w, section, "%zu more versions %s.", count - GUARD_NAMED_MAX, what);
+}
+
+static struct description list_versions(json_t *versions)
+{
+    struct description numbers = {""}, text = {""};
+    for (EACH_MEMBER(i, versions))
+        description_add(&numbers, ", ", "%s", json_object_iter_key(i));
+    description_add(&text, "", "version%s %s", description_plural(json_object_size(versions)), numbers.text);
+    return text;
+}
+
+static void describe_effect(const char *effect, json_t *secrets, struct change_words *w)
+{
+    if (json_object_size(secrets) == 1) {
+        void *only = json_object_iter(secrets);
+        change_words_add(w, WORDS_SECRETS, "Secret %s %s (%s).", json_object_iter_key(only), effect,
+                         list_versions(json_object_iter_value(only)).text);
+        return;
+    }
+
+    CLEANUP(buf_done) struct buf list;
+    buf_init(&list, DOCUMENT_MAX);
+    for (EACH_MEMBER(i, secrets))
+        buf_printf(&list, "%s%s (%s)", list.len > 0 ? ", " : "", json_object_iter_key(i),
+                   list_versions(json_object_iter_value(i)).text);
+    change_words_add(w, WORDS_SECRETS, "Each of these secrets %s: %.*s.", effect, PRINTF_BYTES(list));
+    w->lines[WORDS_SECRETS].failed |= !buf_ok(&list);
+}
+
+static void describe_rest(const struct describing *k, const struct guard_report *report)
+{
+    struct change_words *w = k->words;
+    for (EACH_MEMBER(i, k->reduced))
+        describe_effect(json_object_iter_key(i), json_object_iter_value(i), w);
+    count_others(w, WORDS_SECRETS, k->closed_count, "close");
+    count_others(w, WORDS_SECRETS, k->removed_count, "can no longer be restored");
+    count_others(w, WORDS_SECRETS, k->spared_count, "are allowed to close");
+    count_others(w, WORDS_SECRETS, k->reduced_count, "lose redundancy");
+    count_others(w, WORDS_REPAIR, k->repairs.impossible_count, "cannot be repaired");
+    change_repair_describe(&k->repairs, w);
+
+    struct bytes line;
+    for (struct cursor c = {buf_view(&report->lines[GUARD_NETWORK].text)}; cursor_line(&c, &line) == 0;)
+        change_words_add(w, WORDS_SECRETS, "Warning: %.*s.", PRINTF_BYTES(line));
+    if (k->unlisted_count > 0)
+        change_words_add(w, WORDS_SECRETS,
+                         "The change does not list %zu of the versions that close, so the signer service would wait.",
+                         k->unlisted_count);
+    if (report->is_offline && k->change->restore_since_ms == 0) /* restore_losses reads the backups */
+        change_words_add(w, WORDS_SECRETS,
+                         "Without a connection, only the secrets on this machine were checked, and no HSM.");
+
+    w->outage_count += report->count;
+    w->is_unchecked = report->unknown.code != 0;
+}
+
+static void describe_list(const struct change *c, struct change_words *w)
+{
+    if (change_guard_list_count(c) > 0)
+        change_words_add(w, WORDS_SECRETS, "Versions that the change allows to close: %zu.",
+                         change_guard_list_count(c));
+    else if (c->may_close.len > 0 && change_guard_allows_earlier(c))
+        change_words_add(w, WORDS_SECRETS, "The change allows every version to close that was stored before it.");
+}
+
+static void describe_early_removals(const struct change *c, size_t phases_done, const struct shelf *live,
+                                    struct change_words *w)
+{
+    if (!change_repair_is_allowed(live))
+        return;
+
+    const struct roster *roster = &change_find(c, phases_done, DOCUMENT_ROSTER, "")->roster;
+    for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
+        if (change_repair_removes_early(c, n) &&
+            !status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
+            change_words_add(w, WORDS_SECRETS,
+                             "Node %s did not answer, so it is removed and revoked at once, before its shares have "
+                             "moved, and cannot start again. To wait for it instead, do not sign, and run `enfilade "
+                             "node start` on %s. Once it serves, the proposer runs their command again.",
+                             n->name, n->name);
+}
+
+/* Only a node with shares waits for its successor. Nobody should keep a revoked one. */
+static void describe_replaced_servers(const struct document *before, const struct document *after,
+                                      const struct shelf *live, struct change_words *w)
+{
+    bool adds_node = false;
+    for (const struct roster_node *n = after->roster.nodes; n < after->roster.nodes + after->roster.count; n++)
+        adds_node |= (n->roles & NODE_HSM) == 0 && roster_find(before, bytes_str(n->name)) == NULL;
+
+    for (const struct roster_node *n = before->roster.nodes;
+         adds_node && n < before->roster.nodes + before->roster.count; n++) {
+        if ((n->roles & NODE_HSM) != 0 || roster_find(after, bytes_str(n->name)) != NULL)
+            continue;
+
+        struct description advice = {""};
+        if (!status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
+            description_add(&advice, "",
+                            " If %s still works, add the new one first, and run `enfilade remove %s` once that serves.",
+                            n->name, n->name);
+        change_words_add(w, WORDS_WARNINGS,
+                         "Node %s leaves at once, with any signer that it runs, even if the new server never starts.%s",
+                         n->name, advice.text);
+    }
+}
+
+static bool is_new_mirror(const struct document *before, const struct roster_node *n)
+{
+    return (n->roles & NODE_MIRROR) != 0 && roster_find(before, bytes_str(n->name)) == NULL;
+}
+
+/* Adds the new mirrors to `names` if they raise a quorum, and returns how many it has added. */
+static size_t add_new_mirrors(const struct document *before, const struct document *after, struct description *names)
+{
+    struct description all = *names;
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    size_t new_count = 0, count = 0;
+    for (const struct roster_node *n = after->roster.nodes; n < after->roster.nodes + after->roster.count; n++) {
+        if (!is_new_mirror(before, n))
+            continue;
+        description_add(&all, ", ", "%s", n->name);
+        count = roster_mirrors(after, bytes_str(n->name), mirrors);
+        new_count++;
+    }
+
+    const size_t old_count = count - min_size(count, new_count);
+    const bool raises_quorum =
+        committee_quorum(count) > committee_quorum(old_count) ||
+        committee_quorum_for(AUDIT_MAJORITY, count) > committee_quorum_for(AUDIT_MAJORITY, old_count);
+    if (!raises_quorum)
+        return 0;
+    *names = all;
+    return new_count;
+}
+
+/* The guard assumes that new nodes work. They cannot answer before they are added, so nobody knows that. */
+static void describe_new_mirrors(const struct change *c, size_t phases_done, struct change_words *w)
+{
+    struct description names = {""};
+    size_t count = 0;
+    for (size_t i = phases_done; i < c->phase_count; i++) {
+        count +=
+            add_new_mirrors(change_find(c, i, DOCUMENT_ROSTER, ""), change_find(c, i + 1, DOCUMENT_ROSTER, ""), &names);
+        if (count == 0 || (w->is_grouped && i + 1 < c->phase_count))
+            continue;
+
+        change_words_add(
+            w, WORDS_WEAKER,
+            "Until %s serve%s, all secrets may tolerate fewer node failures, because more mirrors must cosign.",
+            names.text, count == 1 ? "s" : "");
+        names.text[0] = '\0';
+        count = 0;
+    }
+}
+
+static void check_policies(const struct change *c, struct change_words *w)
+{
+    for (size_t i = 0; i < c->document_count; i++) {
+        const struct document *d = c->documents[i].next;
+        struct tolerance t = {.margin = 0};
+        if (d->type == DOCUMENT_POLICY)
+            tolerance_add_policy(&t, d, change_find(c, c->phase_count, DOCUMENT_ROSTER, ""));
+        if (t.margin < 0)
+            change_words_add(w, WORDS_SECRETS, "Policy %s has too few nodes: %s.", d->name, t.why);
+    }
+}
+
+static bool concerns_secrets(const struct change *c)
+{
+    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
+        for (size_t i = 0; i < phase->document_count; i++)
+            if (phase->documents[i].next->type == DOCUMENT_ROSTER || phase->documents[i].next->type == DOCUMENT_POLICY)
+                return true;
+        for (size_t i = 0; i < phase->edit_count; i++)
+            if (phase->edits[i].kind == CHANGE_REVOKE_NODE || phase->edits[i].kind == CHANGE_HALT_POLICY)
+                return true;
+    }
+    return false;
+}
+
+/* The root role's signature lets the next status omit whatever this one omits, so compare it with the current one. */
+static void check_lift(const struct change *c, const struct loader *live, struct change_words *w)
+{
+    const struct document *lifting = c->documents[c->document_count - 1].next;
+    struct document *current = NULL;
+    struct buf text = {0};
+    struct err why = {0};
+
+    int rc =
+        change_lifting_status(shelf_last_status(live->shelf), c->phases->edits, c->phases->edit_count, &text, &why);
+    if (rc == 0)
+        rc = document_parse(buf_view(&text), "the current status", &current, &why);
+    if (rc == 0) {
+        shelf_share_parts(live->shelf, current->parts);
+        rc = succession_status(current, lifting, &c->base_root->root, &c->base_root->root, &why);
+    }
+
+    if (rc == ERR_THRESHOLD)
+        change_words_add(w, WORDS_WEAKER,
+                         "The status has changed since this was planned. The signer service keeps what is new, but a "
+                         "stolen status key could omit it, because the status to sign %.*s.",
+                         (int)strcspn(why.text, ":"), why.text);
+
+    document_unref(current);
+    buf_done(&text);
+}
+
+int change_impact(const struct change *c, size_t phases_done, const struct loader *live, struct change_words *w,
+                  struct buf *list, struct err *err)
+{
+    if (change_lifts_halts(c))
+        check_lift(c, live, w);
+    describe_revoked_keys(c, live, w);
+    if (!concerns_secrets(c))
+        return 0;
+
+    check_policies(c, w);
+    if (!change_guard_has_policies(shelf_last_status(live->shelf))) {
+        w->omits_secrets = w->is_grouped;
+        if (!w->omits_secrets)
+            change_words_add(w, WORDS_SECRETS, "There are none yet, because the network has no policy.");
+        return 0;
+    }
+
+    const size_t repair_phase = change_repair_phase(c);
+    json_auto_t *reduced = json_object();
+    struct describing k = {
+        .change = c, .words = w, .list = list, .reduced = reduced, .repairs = {.change = c, .remote = live->remote}};
+    const struct guard_question q = {.documents = live,
+                                     .counts_stops = true,
+                                     .counts_failures = true,
+                                     .predict_repair = w->skips_repair ? NULL : predict_repair,
+                                     .repair_phase = repair_phase > phases_done ? repair_phase - phases_done : 0,
+                                     .wants_versions = wants_versions,
+                                     .on_version = describe_version,
+                                     .arg = &k};
+    struct guard_report report;
+    describe_early_removals(c, phases_done, live->shelf, w);
+    describe_new_mirrors(c, phases_done, w);
+    describe_replaced_servers(change_find(c, phases_done, DOCUMENT_ROSTER, ""),
+                              change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), live->shelf, w);
+    describe_list(c, w);
+    int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
+    if (rc == 0)
+        describe_rest(&k, &report);
+
+    guard_report_done(&report);
+    change_repair_done(&k.repairs);
+    return rc;
+}
+
+int change_impact_list_closing(const struct loader *live, struct change **c, struct err *err)
+{
+    struct change *listing = NULL;
+    struct change_words words;
+    struct buf list;
+    change_words_init(&words);
+    change_guard_list_init(&list);
+
+    int rc = change_impact(*c, 0, live, &words, &list, err);
+    if (rc == 0 && list.len > 0)
+        rc = change_guard_list_attach(*c, &list, &listing, err);
+    buf_done(&list);
+    change_words_done(&words);
+
+    if (rc != 0 || listing != NULL) {
+        change_free(*c);
+        *c = listing;
+    }
+    return rc;
+}

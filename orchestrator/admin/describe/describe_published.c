@@ -1,0 +1,183 @@
+/* describe_published: uses a change's sentences, except for statuses and teams, which a change describes as edits. */
+#include "orchestrator/admin/describe/describe_published.h"
+#include "common/base/cleanup.h"
+#include "common/documents/lifetime.h"
+#include "common/documents/revoked.h"
+#include "common/documents/team.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/publish/members.h"
+#include "orchestrator/admin/remote/remote_secret.h"
+#include <inttypes.h>
+
+#define LOOKUPS_MAX 64u /* names of withdrawn secrets that are fetched for one status */
+
+/* ---- statuses */
+
+struct comparison { /* finds what `status` has and `other` lacks */
+    const struct document *status, *other;
+    struct remote *remote;
+    const char *adverb;
+    struct change_words *words;
+    struct bytes removed_policies;
+    size_t lookup_count;
+};
+
+static void add_row(const struct comparison *k, const char *verb, const char *kind, const char *name)
+{
+    change_words_add(k->words, WORDS_CHANGES, "The status %s %s %s %s.", k->adverb, verb, kind, name);
+}
+
+static int compare_device(void *arg, const char *id)
+{
+    const struct comparison *k = arg;
+    if (status_revokes(k->other, REVOKED_DEVICE, bytes_str(id)))
+        return 0;
+
+    if (revoked_is_member_id(id))
+        add_row(k, "revokes", "member", members_name_of(shelf_root(k->remote->shelf), id));
+    else
+        add_row(k, "revokes", revoked_is_hash_id(id) || revoked_is_policy_id(id) ? "the hash" : "workload", id);
+    return 0;
+}
+
+static int compare_withdrawal(void *arg, const struct withdrawal *row)
+{
+    struct comparison *k = arg;
+    uint64_t least = 0;
+    TRY(revoked_least_generation(k->other, row->owner, row->envelope, &least, NULL));
+    if (least >= row->least_generation)
+        return 0;
+
+    CLEANUP(remote_secret_done) struct remote_secret s = {.count = 0};
+    if (k->lookup_count++ < LOOKUPS_MAX)
+        (void)!remote_secret_get_latest(k->remote, row->owner, row->envelope, &s, NULL, &(struct err){0});
+    const char *name = s.latest != NULL ? s.latest->envelope.secret_name : "";
+
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(row->envelope), id);
+    change_words_add(k->words, WORDS_CHANGES,
+                     "The status %s withdraws the versions below %" PRIu64 " of %s with the id %s.", k->adverb,
+                     row->least_generation, name[0] != '\0' ? name : "the secret", id);
+    return 0;
+}
+
+static void compare_revocation(struct comparison *k, const struct revocation *row)
+{
+    const bool is_node = row->kind == REVOKED_NODE;
+    char hash[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(row->hash), hash);
+
+    if (row->kind == REVOKED_DEVICE)
+        (void)compare_device(k, row->id);
+    else if (!status_revokes(k->other, row->kind, is_node ? bytes_str(row->id) : BYTES_OF(row->hash)))
+        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : hash);
+}
+
+static void add_halt(const struct comparison *k, const struct halt *h, const char *name)
+{
+    bool is_removal = false;
+    struct bytes policy;
+    for (struct cursor c = {k->removed_policies}; cursor_line(&c, &policy) == 0;)
+        is_removal |= bytes_is(policy, h->policy);
+
+    if (is_removal)
+        change_words_add(k->words, WORDS_CHANGES, "The policy %s was removed.", h->policy);
+    else
+        add_row(k, "has", "a halt of", name);
+}
+
+static int compare_lists(struct comparison k, struct err *err)
+{
+    const struct status *s = &k.status->status;
+    for (size_t i = 0; i < s->halt_count; i++) {
+        char name[NAME_MAX_LEN + 8];
+        change_halt_name(&s->halts[i], name);
+        if (!change_has_halt(k.other, name))
+            add_halt(&k, &s->halts[i], name);
+    }
+
+    for (const struct status_entry *e = s->documents; e < s->documents + s->document_count; e++)
+        if (status_find_entry(&k.other->status, e->type, bytes_str(e->name)) == NULL)
+            add_row(&k, "lists", document_type_name(e->type), e->name);
+
+    for (size_t i = 0; i < s->revocation_count; i++)
+        compare_revocation(&k, &s->revocations[i]);
+    for (size_t i = 0; i < s->withdrawal_count; i++)
+        TRY(compare_withdrawal(&k, &s->withdrawals[i]));
+    return revoked_each_in_parts(k.status, k.other, &(struct revoked_visits){compare_device, compare_withdrawal, &k},
+                                 err);
+}
+
+static int describe_status(const struct document *before, const struct document *next, struct bytes removed,
+                           struct remote *r, struct change_words *w, struct err *err)
+{
+    if (next->status.clock_resets != before->status.clock_resets)
+        change_words_add(w, WORDS_CHANGES, "The clock was reset.");
+
+    TRY(compare_lists((struct comparison){next, before, r, "now", w, removed, 0}, err));
+    return compare_lists((struct comparison){before, next, r, "no longer", w, BYTES_NONE, 0}, err);
+}
+
+/* ---- teams */
+
+const char *describe_published_member(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < root->owner_count; i++)
+        if (change_keys_include(&root->owners[i].key, 1, key))
+            return root->owners[i].key.name;
+    for (size_t i = 0; i < root->team_line_count; i++)
+        if (change_keys_include(&root->team_lines[i].key, 1, key))
+            return root->team_lines[i].key.name;
+    return NULL;
+}
+
+/* A change only appends lines, but a root that was written by hand can also replace grants. */
+static void compare_teams(const struct document *root, const struct root *other, const char *adverb,
+                          struct change_words *w)
+{
+    for (size_t i = 0; i < root->root.team_line_count; i++) {
+        const struct team_line *line = &root->root.team_lines[i];
+        if (i < other->team_line_count && team_lines_are_same(line, &other->team_lines[i]))
+            continue;
+
+        const bool is_granted = line->has_grant && team_grant_is_valid(root, line);
+        const char *granter = is_granted ? describe_published_member(&root->root, line->granter) : NULL;
+        change_words_add(w, WORDS_CHANGES, "The team of the names %s* %s lists %s as %s%s%s.", line->prefix, adverb,
+                         describe_key(root, &line->key).text, team_role_name(line->role),
+                         granter != NULL ? ", with the signature of " : "", granter != NULL ? granter : "");
+    }
+}
+
+/* ---- all types */
+
+static void describe_lifetime(uint64_t before_ms, uint64_t next_ms, struct change_words *w)
+{
+    if (next_ms > before_ms + HOUR_MS || before_ms > next_ms + HOUR_MS)
+        change_words_add(w, WORDS_CHANGES, "Its lifetime is %s than before.",
+                         next_ms > before_ms ? "longer" : "shorter");
+}
+
+int describe_published(const struct change_document *d, struct bytes removed, struct remote *r, struct change_words *w,
+                       struct err *err)
+{
+    const struct document *before = d->before, *next = d->next;
+    w->is_brief = true;
+    if (next->type == DOCUMENT_POLICY)
+        return describe_policy(NULL, d, w, err);
+    if (before == NULL)
+        return err_set(err, ERR_DOCUMENTS, "no earlier version was saved");
+
+    describe_lifetime(lifetime_of(before), lifetime_of(next), w);
+    if (next->type == DOCUMENT_STATUS)
+        return describe_status(before, next, removed, r, w, err);
+    if (next->type == DOCUMENT_ROSTER)
+        return describe_roster(NULL, d, w, err);
+    if (next->type == DOCUMENT_INVENTORY)
+        return describe_inventory(NULL, d, w, err);
+
+    describe_root(before, next, NULL, w);
+    compare_teams(before, &next->root, "no longer", w);
+    compare_teams(next, &before->root, "now", w);
+    return 0;
+}

@@ -1,0 +1,482 @@
+/* describe_workloads: says which workloads gain and lose which prefixes.
+ *
+ * A workload gains a prefix if a policy newly admits it, or if a policy that admits it newly protects that prefix. */
+#include "common/admission/tpm_policy.h"
+#include "common/documents/devices.h"
+#include "common/documents/policy_owners.h"
+#include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/policy_prefix.h"
+#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_devices.h"
+#include "orchestrator/admin/change/change_rows.h"
+#include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/describe/describe_compared.h"
+#include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/describe/describe_pcrs.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+#include <stdlib.h>
+#include <string.h>
+
+enum gain { GAIN_NAMED, GAIN_UNMEASURED, GAIN_UNNAMED, GAIN_OTHER_PCRS, GAINS };
+
+struct difference { /* the workloads of one policy */
+    struct access_names gained[GAINS], lost;
+    struct access_names kept;     /* listed only if the policy's prefixes change */
+    struct access_names granted;  /* of `gained`: those that are admitted because they are enrolled */
+    struct access_names enrolled; /* of `gained`: those that were enrolled before */
+};
+
+struct comparison {
+    const struct compared *both;
+    struct change_document inventories; /* from change_rows_compared */
+    struct difference *differences;     /* for each policy */
+    struct access_names unused;         /* new workloads that no policy admits */
+    json_t *stricter;                   /* for describe_stricter */
+    struct posted_requests requests;
+};
+
+/* ---- comparing */
+
+static bool admits_unenrolled(const struct document *policy)
+{
+    return policy != NULL && access_workloads_admission(&policy->policy, NULL, NULL) != ACCESS_REFUSED;
+}
+
+/* If a token is needed and enrolment is not, the change names the tokens' subjects instead of every workload. */
+static enum access_admission admission_of(const struct document *policy, const struct device *d)
+{
+    if (policy == NULL || d == NULL)
+        return ACCESS_REFUSED;
+
+    const enum access_admission admission = access_workloads_admission(&policy->policy, NULL, d);
+    if (admission == ACCESS_BY_FACTORS && admits_unenrolled(policy) && access_subjects_are_required(&policy->policy))
+        return ACCESS_REFUSED;
+    return admission;
+}
+
+static enum gain gain_of(enum access_admission admission, enum access_match match)
+{
+    if (match == MATCH_REFUSED)
+        return GAIN_OTHER_PCRS;
+    if (admission != ACCESS_BY_NAME)
+        return GAIN_UNNAMED;
+    return match == MATCH_ADMITTED ? GAIN_NAMED : GAIN_UNMEASURED;
+}
+
+static void add_gain(struct comparison *k, struct compared_policy *p, const struct device *d, bool was_enrolled)
+{
+    const struct document *policy = p->version[AFTER];
+    const enum access_admission admission = admission_of(policy, d);
+    const bool has_source = was_enrolled && describe_evidence_source(k->both, p, d->id) != NULL;
+    const enum access_match match = has_source ? MATCH_ADMITTED : describe_pcrs_match(&k->requests, policy, d);
+
+    struct difference *to = &k->differences[p - k->both->policies];
+    access_names_add(&to->gained[gain_of(admission, match)], d->id);
+    if (match == MATCH_REFUSED)
+        return;
+
+    if (!admits_unenrolled(policy) && (admission == ACCESS_BY_NAME || match == MATCH_ADMITTED))
+        access_names_add(&to->granted, d->id);
+    if (was_enrolled)
+        access_names_add(&to->enrolled, d->id);
+}
+
+static bool has_other_prefixes(const struct compared_policy *p)
+{
+    return !json_equal(p->prefixes[BEFORE], p->prefixes[AFTER]);
+}
+
+static bool has_tpm(const struct device *d)
+{
+    return !bytes_is_zero(BYTES_OF(d->ak_hash));
+}
+
+/* `before` and `after` are NULL where the workload is not enrolled. */
+static void compare_workload(struct comparison *k, const char *name, const struct device *before,
+                             const struct device *after)
+{
+    const struct compared *both = k->both;
+    const bool is_new = before == NULL;
+    const bool was_revoked = revoked_check_device(both->network[BEFORE].status, bytes_str(name), NULL) == ERR_REVOKED;
+    if (was_revoked)
+        before = NULL;
+    if (was_revoked && revoked_check_device(both->network[AFTER].status, bytes_str(name), NULL) != 0)
+        after = NULL;
+    if (change_has_edit(both->change, CHANGE_REVOKE_DEVICE, name))
+        after = NULL;
+
+    if (before != NULL && after != NULL && has_tpm(after) && !has_tpm(before))
+        (void)json_object_set_new(k->stricter, name, json_array());
+
+    bool is_used = false;
+    const bool is_same = before != NULL && after != NULL && hash_equal(before->ak_hash, after->ak_hash);
+    for (size_t i = 0; i < both->policy_count; i++) {
+        struct compared_policy *p = &both->policies[i];
+        if (is_same && !p->has_new_rules && !has_other_prefixes(p))
+            continue;
+
+        const bool was = admission_of(p->version[BEFORE], before) != ACCESS_REFUSED;
+        const bool is = admission_of(p->version[AFTER], after) != ACCESS_REFUSED;
+        is_used |= is;
+        if (was)
+            access_names_add(is ? &k->differences[i].kept : &k->differences[i].lost, name);
+        else if (is)
+            add_gain(k, p, after, before != NULL);
+    }
+
+    if (is_new && after != NULL && !is_used)
+        access_names_add(&k->unused, name);
+}
+
+static int on_changed_workload(void *arg, const struct device *before, const struct device *after)
+{
+    compare_workload(arg, after != NULL ? after->id : before->id, before, after);
+    return 0;
+}
+
+static bool has_row(const struct document *inventory, const struct device *d)
+{
+    struct device found;
+    return devices_by_key(inventory, d->key_hash, &found, NULL) == 0 && str_equal(found.id, d->id) &&
+           change_devices_have_same_keys(&found, d);
+}
+
+static int on_workload(void *arg, const struct device *d)
+{
+    struct comparison *k = arg;
+    const struct change_document *both = &k->inventories;
+    const bool is_changed = both->before != both->next && has_row(both->before, d) && !has_row(both->next, d);
+    if (!is_changed)
+        compare_workload(k, d->id, d, d);
+    return 0;
+}
+
+/* Can a workload gain or lose access although its row stays the same? */
+static bool concerns_workloads(const struct compared *both)
+{
+    for (size_t i = 0; i < both->policy_count; i++)
+        if (both->policies[i].has_new_rules || has_other_prefixes(&both->policies[i]))
+            return true;
+    return both->network[BEFORE].status != both->network[AFTER].status ||
+           change_has_edit(both->change, CHANGE_REVOKE_DEVICE, NULL);
+}
+
+/* Returns false if a part is missing. */
+static bool compare_workloads(struct comparison *k)
+{
+    const struct change *c = k->both->change;
+    const struct document *before = k->both->network[BEFORE].inventory, *after = k->both->network[AFTER].inventory;
+    k->inventories = (struct change_document){.next = (struct document *)after, .before = before};
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next == after && c->documents[i].before == before)
+            k->inventories = change_rows_compared(&c->documents[i]);
+
+    bool is_complete = !concerns_workloads(k->both) || devices_each(before, on_workload, k, NULL) == 0;
+    if (before != after)
+        is_complete &= change_devices_each(&k->inventories, on_changed_workload, k, NULL) == 0;
+    return is_complete;
+}
+
+/* ---- sentences */
+
+/* Returns the prefixes that the policy protects only on this side. */
+static json_t *prefixes_only_on(const struct compared_policy *p, enum side side)
+{
+    json_t *only = json_copy(p->prefixes[side]);
+    for (EACH_MEMBER(i, p->prefixes[side == BEFORE ? AFTER : BEFORE]))
+        (void)json_object_del(only, json_object_iter_key(i));
+    return only;
+}
+
+/* Such as "pay/ (policy pay)". */
+static struct description secrets_of(const struct document *policy, json_t *prefixes)
+{
+    struct description text = {""};
+    for (EACH_MEMBER(i, prefixes))
+        if (json_object_iter_key(i)[0] != '\0')
+            description_add(&text, ", ", "%s", json_object_iter_key(i));
+
+    const bool has_none = json_object_size(prefixes) == 0;
+    for (size_t i = 0; (has_none || json_object_get(prefixes, "") != NULL) && i < policy->policy.owner_count; i++)
+        description_add(&text, ", ", "the secrets of %s", change_key_name(policy->network, &policy->policy.owners[i]));
+    if (has_none)
+        description_add(&text, " ", "that are put under it");
+
+    const bool is_divided = access_subjects_check_name(&policy->policy, "", NULL) != 0;
+    description_add(&text, " ", "(policy %s%s)", policy->name, is_divided ? ", only below its own name" : "");
+    return text;
+}
+
+struct subject_comparison {
+    const struct document *other; /* the other version of the policy, or NULL */
+    const char *when, *secrets;
+    struct change_words *words;
+};
+
+static void describe_subject(void *arg, const char *subject)
+{
+    const struct subject_comparison *c = arg;
+    if (c->other == NULL || !access_subjects_include(&c->other->policy, subject))
+        change_words_add(c->words, WORDS_ACCESS, "%s can %s open %s.", access_subjects_describe(subject).text, c->when,
+                         c->secrets);
+}
+
+/* A new policy protects no stored version yet. */
+static void note_grants(const struct compared_policy *p, json_t *prefixes, const struct access_names *workloads,
+                        struct change_words *w)
+{
+    if (p->version[BEFORE] == NULL || workloads->count == 0)
+        return;
+
+    for (EACH_MEMBER(i, prefixes))
+        change_words_add_grant(w, access_names_describe(workloads).text, json_object_iter_key(i),
+                               p->version[AFTER]->name);
+}
+
+/* describe_afterwards names this step for a prefix that the change itself adds, or gives to a new owner. */
+static void describe_step(const struct compared *both, const struct compared_policy *p,
+                          const struct access_names *workloads, struct change_words *w)
+{
+    if (workloads->count == 0 || !w->is_short || both->in_force[AFTER].root->owner_count < 2)
+        return;
+
+    for (EACH_MEMBER(i, p->prefixes[AFTER])) {
+        const struct root_owner *o = prefix_policies_find_prefix(&both->in_force[BEFORE], json_object_iter_key(i));
+        if (o != NULL && policy_owners_find(p->version[AFTER], o->key.public) != NULL)
+            change_words_add(w, WORDS_AFTERWARDS,
+                             "If the prefix %s* was added after the enrolment of %s, run `enfilade enroll` there, so "
+                             "that it learns the owner.",
+                             json_object_iter_key(i), access_names_describe(workloads).text);
+    }
+}
+
+static void describe_gains(const struct compared *both, const struct compared_policy *p, const struct difference *d,
+                           struct change_words *w)
+{
+    const struct description secrets = secrets_of(p->version[AFTER], p->prefixes[AFTER]);
+    const bool is_opened = admits_unenrolled(p->version[AFTER]) && !admits_unenrolled(p->version[BEFORE]);
+
+    static const char *const phrases[GAINS][2] = {
+        [GAIN_NAMED] = {"can now open", ""},
+        [GAIN_UNMEASURED] = {"may open", ", but only with evidence that the policy accepts"},
+        [GAIN_UNNAMED] = {"can now open", ", by meeting its factors"},
+        [GAIN_OTHER_PCRS] = {"will be refused access to", ", which requires other PCR values than those enrolled"},
+    };
+    size_t gained_count = 0; /* with the refused ones, because they may boot other software */
+    for (enum gain g = 0; g < GAINS; g++) {
+        gained_count += d->gained[g].count;
+        if (d->gained[g].count > 0)
+            change_words_add(w, WORDS_ACCESS, "%s %s %s%s.", access_names_describe(&d->gained[g]).text, phrases[g][0],
+                             secrets.text, phrases[g][1]);
+    }
+    note_grants(p, p->prefixes[AFTER], &d->granted, w);
+
+    access_subjects_each(&p->version[AFTER]->policy, NULL, describe_subject,
+                         &(struct subject_comparison){p->version[BEFORE], "now", secrets.text, w});
+    if (is_opened && !access_subjects_are_required(&p->version[AFTER]->policy))
+        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can now open %s, by meeting its factors.",
+                         secrets.text);
+
+    /* Any edit of a policy may admit more, unless it takes workloads out. */
+    w->gives_access |= gained_count > 0 || is_opened || (p->has_new_rules && d->lost.count == 0);
+
+    /* The signers of `add` have typed the names, and a fitted policy has those of the old one. The first change has no
+     * earlier state to weaken. */
+    const bool is_expected = w->is_short || (w->is_grouped && both->change->base_root->root.is_founding);
+    const size_t typed_count = is_expected ? d->gained[GAIN_NAMED].count + d->gained[GAIN_UNMEASURED].count : 0;
+    if (gained_count > typed_count || is_opened)
+        change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
+    if (p->has_new_rules && policy_devices_admits_nobody(p->version[AFTER]))
+        change_words_add(w, WORDS_ACCESS, "No workload can open %s until one is added to it.", secrets.text);
+}
+
+static void describe_losses(const struct compared_policy *p, const struct difference *d, struct change_words *w)
+{
+    const struct description secrets = secrets_of(p->version[BEFORE], p->prefixes[BEFORE]);
+    const bool is_old = policy_prefix_of(p->version[BEFORE]).is_old;
+    if (d->lost.count > 0)
+        change_words_add(w, WORDS_ACCESS, "%s can no longer open %s%s.", access_names_describe(&d->lost).text,
+                         secrets.text, is_old ? ", as far as values are still under that old policy" : "");
+    access_subjects_each(&p->version[BEFORE]->policy, NULL, describe_subject,
+                         &(struct subject_comparison){p->version[AFTER], "no longer", secrets.text, w});
+    if (admits_unenrolled(p->version[BEFORE]) && !admits_unenrolled(p->version[AFTER]))
+        change_words_add(w, WORDS_ACCESS, "Callers that are not enrolled can no longer open %s.", secrets.text);
+}
+
+struct readers {
+    const struct compared *both;
+    const struct policy *policy; /* after the change */
+    bool is_found, has_unread_version;
+};
+
+static void note_reader(void *readers, const char *workload)
+{
+    struct readers *r = readers;
+    r->is_found |= !change_has_edit(r->both->change, CHANGE_REVOKE_DEVICE, workload);
+}
+
+/* `e` is NULL for a version under any template. */
+static bool keeps_reader(struct readers *r, const struct envelope *e)
+{
+    r->is_found = access_workloads_admission(r->policy, e, NULL) != ACCESS_REFUSED;
+    (void)access_workloads_each(&r->both->network[BEFORE], r->policy, e, note_reader, r);
+    return r->is_found;
+}
+
+static int check_layout(void *readers, struct document *sample, struct err *err)
+{
+    struct readers *r = readers;
+    (void)err;
+    r->has_unread_version |=
+        str_equal(sample->envelope.policy_name, r->policy->name) && !keeps_reader(r, &sample->envelope);
+    return 0;
+}
+
+static bool leaves_unread_version(const struct compared *both, const struct document *policy)
+{
+    struct readers r = {both, &policy->policy, false, false};
+    const char *name = policy->name;
+    const bool has_reader = keeps_reader(&r, NULL);
+    if (has_reader && policy->policy.template_count == 1)
+        return false;
+
+    if (both->remote == NULL ||
+        remote_envelopes_each_layout(both->remote, &name, 1, check_layout, &r, &(struct err){0}) != 0)
+        return !has_reader;
+    return r.has_unread_version;
+}
+
+/* This needs no --force, because a stolen workload must go at once, and another one can be added later. */
+static void describe_last_workload(const struct compared *both, const struct compared_policy *p,
+                                   const struct difference *d, struct change_words *w)
+{
+    const struct document *policy = p->version[AFTER];
+    const struct description secrets = secrets_of(policy, p->prefixes[AFTER]);
+    if (d->lost.count == 0)
+        return;
+
+    if (access_subjects_check_name(&policy->policy, "", NULL) != 0)
+        change_words_add(w, WORDS_SECRETS,
+                         "What %s opens of %s becomes unavailable, because no workload opens another's secrets there.",
+                         access_names_describe(&d->lost).text, secrets.text);
+    else if (d->granted.count == 0 && leaves_unread_version(both, policy))
+        change_words_add(w, WORDS_SECRETS,
+                         "The stored values of %s become unavailable, because no workload is left that can open them. "
+                         "`enfilade add --workloads NAME --for policy/%s` adds one.",
+                         secrets.text, policy->name);
+}
+
+static bool has_new_owner(const struct compared *both, const struct document *policy, json_t *prefixes)
+{
+    const struct root *root = both->in_force[AFTER].root;
+    for (EACH_MEMBER(i, prefixes)) {
+        const struct root_owner *o = root_owner_of(root, json_object_iter_key(i));
+        if (o == NULL || policy_owners_find(policy, o->key.public) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Describes the callers that stay admitted while the policy gains or loses a prefix. */
+static void describe_moved(const struct compared *both, const struct compared_policy *p, const struct difference *d,
+                           enum side side, struct change_words *w)
+{
+    json_auto_t *prefixes = prefixes_only_on(p, side);
+    const bool keeps_guests = admits_unenrolled(p->version[BEFORE]) && admits_unenrolled(p->version[AFTER]);
+    if (json_object_size(prefixes) == 0 || (d->kept.count == 0 && !keeps_guests))
+        return;
+
+    const struct description secrets = secrets_of(p->version[side], prefixes);
+    const char *when = side == AFTER ? "now" : "no longer";
+    const bool is_pinned = side == BEFORE && has_new_owner(both, p->version[side], prefixes);
+    if (d->kept.count > 0)
+        change_words_add(
+            w, WORDS_ACCESS, "%s can %s open %s%s.", access_names_describe(&d->kept).text, when, secrets.text,
+            is_pinned ? ", except with the former owner's key, which enrolled workloads keep in client.yaml" : "");
+    if (keeps_guests)
+        change_words_add(w, WORDS_ACCESS, "The policy's callers that are not enrolled can %s open %s.", when,
+                         secrets.text);
+    if (side == BEFORE)
+        return;
+
+    change_words_add(w, WORDS_WEAKER, "More workloads can open %s.", secrets.text);
+    note_grants(p, prefixes, &d->kept, w);
+    w->gives_access = true;
+}
+
+/* The signatures that a change needs follow from its documents alone, so the list of signers lacks these owners. */
+static void describe_further_signers(const struct compared_policy *p, struct change_words *w)
+{
+    const struct policy_prefix claim = policy_prefix_of(p->version[AFTER]);
+    for (EACH_MEMBER(i, p->prefixes[AFTER]))
+        if (claim.is_claimed && !str_equal(claim.text, json_object_iter_key(i)))
+            change_words_add(w, WORDS_WARNINGS,
+                             "An owner of %s* must sign too, because policy %s protects versions of that prefix.",
+                             json_object_iter_key(i), p->version[AFTER]->name);
+}
+
+static bool is_checked(const struct compared *both, const struct compared_policy *p, enum side side)
+{
+    return tpm_policy_is_checked(&p->version[side]->policy, both->network[side].inventory, both->network[side].status);
+}
+
+/* describe_policy checks only the text, in which the name of a removed workload without a TPM still counts. Lifting
+ * its revocation, or enrolling another under that name, ends the protection without any edit. */
+static void describe_returning_name(const struct compared *both, const struct compared_policy *p,
+                                    struct change_words *w)
+{
+    if (!tpm_policy_is_checked(&p->version[BEFORE]->policy, NULL, NULL) && is_checked(both, p, BEFORE) &&
+        !is_checked(both, p, AFTER))
+        describe_policy_unchecked(p->version[AFTER], w);
+}
+
+static void describe_policy_difference(const struct compared *both, struct compared_policy *p,
+                                       const struct difference *d, struct change_words *w)
+{
+    if (p->version[AFTER] != NULL) {
+        describe_gains(both, p, d, w);
+        describe_step(both, p, &d->enrolled, w);
+    }
+    if (p->version[AFTER] != NULL && p->has_new_rules)
+        describe_evidence(both, p, w);
+    if (p->version[BEFORE] != NULL)
+        describe_losses(p, d, w);
+    if (p->version[BEFORE] == NULL || p->version[AFTER] == NULL)
+        return;
+
+    describe_last_workload(both, p, d, w);
+    describe_returning_name(both, p, w);
+    if (p->version[AFTER] != p->version[BEFORE])
+        describe_further_signers(p, w);
+    for (enum side side = BEFORE; side < SIDES; side++)
+        describe_moved(both, p, d, side, w);
+}
+
+void describe_workloads(const struct compared *both, struct change_words *w)
+{
+    json_auto_t *stricter = json_object();
+    struct comparison k = {.both = both, .stricter = stricter, .requests.remote = both->remote};
+    k.differences = alloc_zeroed(both->policy_count + 1, sizeof(*k.differences));
+    const bool is_complete = compare_workloads(&k);
+
+    const size_t said_len = w->lines[WORDS_ACCESS].len;
+    for (size_t i = 0; i < both->policy_count; i++)
+        describe_policy_difference(both, &both->policies[i], &k.differences[i], w);
+    describe_stricter(both, stricter, w);
+
+    w->has_unlisted_versions &= w->lines[WORDS_ACCESS].len > said_len;
+    if (w->has_unlisted_versions)
+        change_words_add(w, WORDS_ACCESS,
+                         "The stored versions could not be listed, so these policies may protect further prefixes.");
+    if (k.unused.count > 0)
+        change_words_add(w, WORDS_ACCESS, "No policy admits %s yet.", access_names_describe(&k.unused).text);
+    if (!is_complete)
+        change_words_add(w, WORDS_ACCESS, "This machine lacks a part of the inventory, so workloads may be missing.");
+
+    free(k.differences);
+    remote_items_done(&k.requests.items);
+}
