@@ -5,7 +5,7 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/empty_stage.h"
 #include <string.h>
 
 #define OPEN_PLACEHOLDER "" /* no workload has this name */
@@ -164,8 +164,8 @@ static bool add_placeholders(json_t *factor)
             is_done &= add_placeholders(json_array_get(children, i));
             continue;
         }
-        is_done &= json_array_set_new(children, i, make_name_factor(PRECHECK_NOBODY)) == 0;
-        is_done &= json_array_insert_new(children, i + 1, make_name_factor(PRECHECK_NOBODY_ELSE)) == 0;
+        is_done &= json_array_set_new(children, i, make_name_factor(EMPTY_STAGE_NAME)) == 0;
+        is_done &= json_array_insert_new(children, i + 1, make_name_factor(EMPTY_STAGE_OTHER_NAME)) == 0;
     }
     return is_done;
 }
@@ -198,8 +198,8 @@ bool policy_entries_remove(json_t *rules, const char *workload)
 
 static bool open_placeholders(json_t *factor)
 {
-    json_auto_t *first = make_name_factor(PRECHECK_NOBODY);
-    json_auto_t *second = make_name_factor(PRECHECK_NOBODY_ELSE);
+    json_auto_t *first = make_name_factor(EMPTY_STAGE_NAME);
+    json_auto_t *second = make_name_factor(EMPTY_STAGE_OTHER_NAME);
     json_t *all = json_object_get(factor, "all"), *children = children_of(factor);
     bool is_done = first != NULL && second != NULL;
     for (size_t i = 0; i < json_array_size(children); i++) {

@@ -7,14 +7,14 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/empty_stage.h"
 
 #define KEY_OPERATION "sign"
 
 json_t *policy_first_rules(const struct policy_first *first)
 {
-    json_auto_t *nobody = json_pack("{s[{s{s[s]}}{s{s[s]}}]}", "all", "device_name", "patterns", PRECHECK_NOBODY,
-                                    "device_name", "patterns", PRECHECK_NOBODY_ELSE);
+    json_auto_t *nobody = json_pack("{s[{s{s[s]}}{s{s[s]}}]}", "all", "device_name", "patterns", EMPTY_STAGE_NAME,
+                                    "device_name", "patterns", EMPTY_STAGE_OTHER_NAME);
     json_t *factors = first->factors != NULL ? first->factors : nobody;
 
     json_auto_t *rules =

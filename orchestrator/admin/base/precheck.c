@@ -7,6 +7,7 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/admin/base/time_zones.h"
@@ -99,7 +100,7 @@ bool precheck_stage_is_empty(const struct document *policy, const struct policy_
     const size_t count = factors_leaves(&s->factors, leaves);
     for (size_t i = 0; i < count; i++) {
         const struct device_name_terms *t = leaves[i]->type == &device_name_factor ? leaves[i]->terms : NULL;
-        if (t != NULL && t->count == 1 && str_equal(t->patterns[0].head, PRECHECK_NOBODY_ELSE))
+        if (t != NULL && t->count == 1 && str_equal(t->patterns[0].head, EMPTY_STAGE_OTHER_NAME))
             return solver_can_meet(&s->factors, NULL, time_zones_span(policy)) == ANSWER_NO;
     }
     return false;

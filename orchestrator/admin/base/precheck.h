@@ -27,9 +27,7 @@ bool precheck_filter_allows(struct trait_filter f, const char *name);
 /* Must the members of stages a and b differ in this trait? */
 bool precheck_keeps_apart(const struct policy_template *t, size_t a, size_t b, enum trait trait);
 
-/* A stage that has no workload yet demands both of these names. That is no mistake, although nobody can pass it. */
-#define PRECHECK_NOBODY "nobody"
-#define PRECHECK_NOBODY_ELSE "nobody-else"
+/* Such a stage is no mistake, although nobody can pass it. */
 bool precheck_stage_is_empty(const struct document *policy, const struct policy_stage *s);
 
 /* Does a stage ask for evidence of this format, or of any if it is NULL? */

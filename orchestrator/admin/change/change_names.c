@@ -7,7 +7,7 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
-#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -241,7 +241,7 @@ static size_t add_entries(const struct listing *k, const char *policy, json_t *e
     size_t count = 0;
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
-        const bool is_placeholder = str_equal(name, PRECHECK_NOBODY) || str_equal(name, PRECHECK_NOBODY_ELSE);
+        const bool is_placeholder = str_equal(name, EMPTY_STAGE_NAME) || str_equal(name, EMPTY_STAGE_OTHER_NAME);
         if (is_placeholder || json_equal(json_object_iter_value(i), json_object_get(others, name)))
             continue;
         add_subject(k, "workload ", name, json_object_get(others, name) == NULL ? verb : "update in policy", policy);

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 #include <string.h>
@@ -143,7 +144,7 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
         const char *name = json_object_iter_key(i);
         const bool is_old =
             json_equal(json_object_get(compared_entries(p, BEFORE), name), json_object_iter_value(i)) != 0;
-        if (!is_old && !str_equal(name, PRECHECK_NOBODY) && !str_equal(name, PRECHECK_NOBODY_ELSE))
+        if (!is_old && !str_equal(name, EMPTY_STAGE_NAME) && !str_equal(name, EMPTY_STAGE_OTHER_NAME))
             compare_entry(k, p, name, &found, w);
     }
 

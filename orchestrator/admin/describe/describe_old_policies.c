@@ -9,7 +9,7 @@
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
-#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 
 #define MOVING "until an owner has put or resealed them, and has withdrawn them (manual: Fit a policy to the network)"
@@ -86,7 +86,7 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
 
 static bool is_placeholder(const char *name)
 {
-    return str_equal(name, PRECHECK_NOBODY) || str_equal(name, PRECHECK_NOBODY_ELSE);
+    return str_equal(name, EMPTY_STAGE_NAME) || str_equal(name, EMPTY_STAGE_OTHER_NAME);
 }
 
 static bool includes_values(const json_t *list, const json_t *part)

@@ -6,6 +6,7 @@ target_sources(enf_admin PRIVATE
   enroll_file.c
   fork_guard.c
   host_names.c
+  identity_files.c
   join_ca.c
   join_defaults.c
   join_device.c

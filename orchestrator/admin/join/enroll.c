@@ -9,6 +9,7 @@
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/join/identity_files.h"
 #include "orchestrator/documents/depot.h"
 #include <string.h>
 #include <unistd.h>
@@ -26,15 +27,6 @@ static int load_certificate(const char *path, struct buf *ret_der, struct err *e
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
     return 0;
-}
-
-int enroll_save_certificate(struct bytes der, const char *path, struct err *err)
-{
-    CLEANUP(buf_done) struct buf pem;
-    int rc = identity_cert_to_pem(der, &pem);
-    if (rc != 0)
-        return err_set(err, rc, "the certificate cannot be written as PEM");
-    return file_write(path, buf_view(&pem), 0644, err);
 }
 
 /* A certificate ends with its CA at the latest, because it would not verify after that. */
@@ -78,7 +70,7 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
 {
     CLEANUP(buf_done) struct buf leaf;
     TRY(enroll_issue(ca, ca_key, id, spki, ENROLL_CERTIFICATE_MS, needs_inventory, &leaf, err));
-    return enroll_save_certificate(buf_view(&leaf), out_certificate, err);
+    return identity_files_save_certificate(buf_view(&leaf), out_certificate, err);
 }
 
 static int certify_by_file(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
@@ -155,22 +147,6 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
 
     identity_key_free(key);
     buf_done(&spki);
-    return rc;
-}
-
-int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err)
-{
-    void *key = NULL;
-    if (access(path, F_OK) == 0)
-        return identity_key_load(path, ret_key, err);
-
-    if (identity_key_new(&key) != 0)
-        return err_set(err, ERR_INTERNAL, "cannot generate a key");
-    int rc = identity_key_save(key, path, err);
-    if (rc == 0)
-        *ret_key = key;
-    else
-        identity_key_free(key);
     return rc;
 }
 

@@ -13,10 +13,6 @@
  * the certificate counts only while the inventory lists its key. Call buf_done(ret_der) also after an error. */
 MUST_CHECK int enroll_issue(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, uint64_t span_ms,
                             bool needs_inventory, struct buf *ret_der, struct err *err);
-MUST_CHECK int enroll_save_certificate(struct bytes der, const char *path, struct err *err); /* as PEM */
-
-/* Loads a P-256 key, or generates and saves one if the file does not exist. Free it with identity_key_free. */
-MUST_CHECK int enroll_load_or_make_key(const char *path, void **ret_key, struct err *err);
 
 /* Issues a certificate with the name and key of `certificate`, and with new dates. `inventory` may be NULL.
  *

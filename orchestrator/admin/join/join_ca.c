@@ -8,6 +8,7 @@
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/admin/join/identity_files.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/remote/remote.h"
 #include <stdio.h>
@@ -21,7 +22,7 @@ static int make_certificate(void *key, const char *network, const char *path, st
     uint64_t now_ms = clock_system_now_ms();
     (void)snprintf(name, sizeof(name), "%.40s-device-ca", network);
     TRY(identity_self_signed(key, name, now_ms - BACK_MS, now_ms + LIFETIME_MS, ret_der, err));
-    return enroll_save_certificate(buf_view(ret_der), path, err);
+    return identity_files_save_certificate(buf_view(ret_der), path, err);
 }
 
 static int load_or_make(const char *network, const char *directory, struct buf *ret_der, struct err *err)
@@ -32,7 +33,7 @@ static int load_or_make(const char *network, const char *directory, struct buf *
         return identity_cert_load(path.text, ret_der, err);
 
     TRY(file_make_folder(directory, 0700, err));
-    TRY(enroll_load_or_make_key(path_in(directory, JOIN_CA_KEY).text, &key, err));
+    TRY(identity_files_load_or_make_key(path_in(directory, JOIN_CA_KEY).text, &key, err));
     int rc = make_certificate(key, network, path.text, ret_der, err);
     identity_key_free(key);
     return rc;

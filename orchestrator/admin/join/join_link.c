@@ -36,7 +36,7 @@ static bool leave_founding_root(struct join_link *l)
         return false;
 
     memcpy(next.root_hash, root->hash, HASH_LEN);
-    if (remote_open(&(struct remote_source){.invitation = &next, .is_quiet = true}, &r, &ignored) != 0)
+    if (remote_open(&(struct remote_source){.invitation = &next, .is_quiet = true}, NULL, &r, &ignored) != 0)
         return false;
 
     remote_close(l->remote);
@@ -49,7 +49,7 @@ int join_link_open(const struct invitation *invitation, struct join_link *ret, s
 {
     *ret = (struct join_link){.opened_ms = clock_system_monotonic_ms()};
     memcpy(ret->root_hash, invitation->root_hash, HASH_LEN);
-    TRY(remote_open(&(struct remote_source){.invitation = invitation, .is_quiet = true}, &ret->remote, err));
+    TRY(remote_open(&(struct remote_source){.invitation = invitation, .is_quiet = true}, NULL, &ret->remote, err));
     (void)leave_founding_root(ret);
     return 0;
 }

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_KEY_USER_KEY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_KEY_USER_KEY_H
 
-#include "common/crypto/signature.h"
+#include "orchestrator/admin/remote/remote_key.h"
 
 /* For the `.notes` of a command that takes a KEY. */
 #define USER_KEY_HELP                                                                                                  \
@@ -13,12 +13,6 @@
 struct user_key_source { /* the command-line options; each may be NULL */
     const char *key;
     const char *module, *token, *label, *pin_file;
-};
-
-struct user_key {
-    struct ed25519_signer signer;
-    void (*close)(void *holder);
-    bool is_fido2; /* set by a backend */
 };
 
 /* Opens a KEY. It may ask for a passphrase or PIN on the terminal. ERR_USAGE, ERR_CONFIG, ERR_NOT_FOUND, ERR_TOKEN,

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_cache.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
@@ -400,7 +401,7 @@ static int sync_remote(struct loader *l, struct err *err)
                                          .key_name = source->key_name};
     struct err why = {0};
     if (l->remote == NULL) {
-        int rc = remote_open(&remote, &l->remote, &why);
+        int rc = remote_login_open(&remote, &l->remote, &why);
         if (rc != 0)
             return err_set(err, rc, "%s", why.text);
 

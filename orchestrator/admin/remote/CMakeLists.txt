@@ -21,6 +21,7 @@ target_sources(enf_admin PRIVATE
   remote_files.c
   remote_items.c
   remote_listed.c
+  remote_login.c
   remote_old_workloads.c
   remote_open.c
   remote_pages.c

@@ -3,14 +3,17 @@
 #include "common/base/minmax.h"
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include <inttypes.h>
 #include <string.h>
 
 int build_nodes_connect(struct build_login *login, struct remote **ret, struct err *err)
 {
     if (login->invitation == NULL)
-        return remote_open(&(struct remote_source){.config = cli_config(login->config), .key = login->key}, ret, err);
+        return remote_login_open(&(struct remote_source){.config = cli_config(login->config), .key = login->key}, ret,
+                                 err);
     if (login->key == NULL || login->config != NULL)
         return err_set(err, ERR_USAGE, "--invitation requires --key, and excludes --config");
 
@@ -18,7 +21,8 @@ int build_nodes_connect(struct build_login *login, struct remote **ret, struct e
     TRY(secret_setup(err));
     TRY(user_key_open(login->key, &login->own_key, err));
     TRY(invitation_parse(login->invitation, &invitation, err));
-    return remote_open(&(struct remote_source){.invitation = &invitation, .opened_key = &login->own_key}, ret, err);
+    return remote_login_open(&(struct remote_source){.invitation = &invitation, .opened_key = &login->own_key}, ret,
+                             err);
 }
 
 bool build_nodes_read(const struct remote *r, const struct msg_piece *item, struct build_statement *ret)

@@ -1,4 +1,4 @@
-/* remote: a person's connections to all nodes of a network, and the requests that are sent over them.
+/* remote: the connections to all nodes of a network, and the requests that are sent over them.
  *
  * All calls block, and use one thread. A node is dialled and logged in to when it is first asked, and again after its
  * connection was lost, so a service can keep one remote for months. Nodes are verified by the roster. What they answer
@@ -10,8 +10,8 @@
 
 #include "common/base/clock.h"
 #include "common/documents/login.h"
-#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/invitation.h"
+#include "orchestrator/admin/remote/remote_key.h"
 #include "orchestrator/base/config.h"
 #include "proto/message.h"
 
@@ -82,9 +82,11 @@ struct remote {
 };
 
 /* With `config` it reads the cache and opens the key, which may ask for a passphrase, and contacts no node. With
- * `invitation` it fetches the roots and the roster from the invitation's addresses. Errors: those of config_load and
- * user_key_open; ERR_CONFIG if the configuration is not connected; ERR_UNAVAILABLE. */
-MUST_CHECK int remote_open(const struct remote_source *source, struct remote **ret, struct err *err);
+ * `invitation` it fetches the roots and the roster from the invitation's addresses. Only a remote with `backends` can
+ * log in; remote_login_open passes those of people's keys. Errors: those of config_load and of the backends;
+ * ERR_CONFIG if the configuration is not connected; ERR_UNAVAILABLE. */
+MUST_CHECK int remote_open(const struct remote_source *source, const struct remote_key_backends *backends,
+                           struct remote **ret, struct err *err);
 /* Logs in with this key from now on. It is borrowed. */
 void remote_use_key(struct remote *r, const struct user_key *key);
 void remote_close(struct remote *r); /* NULL is fine */

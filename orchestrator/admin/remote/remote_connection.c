@@ -75,15 +75,21 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
 
 /* ---- the login */
 
+void remote_connection_tell_root(const struct remote *r)
+{
+    if (r->private->backends != NULL)
+        r->private->backends->on_root(shelf_root(r->shelf));
+}
+
 static int sign_login(struct remote *r, const uint8_t key_hash[HASH_LEN], struct err *err)
 {
     struct remote_private *p = r->private;
     char text[LOGIN_TEXT_MAX];
     uint64_t expires_ms = now_ms() + REMOTE_LOGIN_MS;
-    TRY(user_key_sign(r->key, login_text(r->network, key_hash, expires_ms, text), &p->login_signature, err));
-    p->login.login = (struct msg_login){.key = BYTES_OF(r->key->signer.public),
-                                        .expires_ms = expires_ms,
-                                        .signature = signature_view(&p->login_signature)};
+    const struct ed25519_signer *signer = &r->key->signer;
+    TRY(signer->sign(signer->holder, login_text(r->network, key_hash, expires_ms, text), &p->login_signature, err));
+    p->login.login = (struct msg_login){
+        .key = BYTES_OF(signer->public), .expires_ms = expires_ms, .signature = signature_view(&p->login_signature)};
     return 0;
 }
 

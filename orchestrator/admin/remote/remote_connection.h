@@ -32,5 +32,7 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
 /* `entry` is borrowed. Returns NULL if memory runs out. */
 struct remote_node *remote_node_new(struct remote *r, const struct roster_node *entry);
 void remote_node_free(struct remote_node *n); /* NULL is fine */
+/* Passes the current root to the backends of the keys, if the remote has any. */
+void remote_connection_tell_root(const struct remote *r);
 
 #endif

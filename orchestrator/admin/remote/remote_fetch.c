@@ -6,7 +6,7 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_roots.h"
@@ -133,7 +133,7 @@ static bool may_gain_signature(const struct document *policy)
     const bool lacks_first_key = !policy_owners_first_key_has_signed(policy, policy->policy.owners->public);
     return policy_owners_lacks_signature(policy) ||
            (lacks_first_key &&
-            memmem(policy->text.p, policy->text.len, PRECHECK_NOBODY_ELSE, strlen(PRECHECK_NOBODY_ELSE)) != NULL);
+            memmem(policy->text.p, policy->text.len, EMPTY_STAGE_OTHER_NAME, strlen(EMPTY_STAGE_OTHER_NAME)) != NULL);
 }
 
 /* An owner's signature does not change a policy's hash, so a View does not show that one was added. */

@@ -1,11 +1,11 @@
 /* remote_open: opens a remote from a configuration or an invitation, and closes it. */
 #include "common/net/identity.h"
-#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_busy.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/base/loop.h"
+#include <assert.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -101,7 +101,7 @@ static int open_key(struct remote *r, const struct remote_source *source, struct
     if (r->key != NULL || key == NULL || source->skips_key)
         return 0;
 
-    const int rc = user_key_open_shared(key, &r->private->own_key, err);
+    const int rc = r->private->backends->open(key, &r->private->own_key, err);
     if (rc == ERR_NOT_FOUND && source->signs_status && source->key == NULL)
         return err_set(err, rc,
                        "the key %s is missing. Run this command as root on another signer's host, or give a status key "
@@ -164,8 +164,11 @@ static int open_any(struct remote *r, const struct remote_source *source, struct
     return 0;
 }
 
-int remote_open(const struct remote_source *source, struct remote **ret, struct err *err)
+int remote_open(const struct remote_source *source, const struct remote_key_backends *backends, struct remote **ret,
+                struct err *err)
 {
+    assert(backends != NULL || (source->config == NULL && source->opened_key == NULL));
+
     struct remote *r = calloc(1, sizeof(*r));
     if (r != NULL)
         r->private = calloc(1, sizeof(*r->private));
@@ -174,13 +177,14 @@ int remote_open(const struct remote_source *source, struct remote **ret, struct 
         return err_nomem(err);
     }
 
+    r->private->backends = backends;
     int rc = open_any(r, source, err);
     if (rc != 0) {
         remote_close(r);
         return rc;
     }
 
-    hardware_key_follow(shelf_root(r->shelf));
+    remote_connection_tell_root(r);
     *ret = r;
     return 0;
 }
@@ -199,7 +203,8 @@ void remote_close(struct remote *r)
     remote_state_done(&state);
     document_unref(p->roster);
     message_free(p->node_login);
-    user_key_close(&p->own_key);
+    if (p->backends != NULL)
+        p->backends->close(&p->own_key);
     buf_done(&p->tls_leaf);
     identity_key_free(p->tls_key);
     if (r->config == NULL)

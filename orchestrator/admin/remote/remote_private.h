@@ -45,6 +45,7 @@ struct remote_private {
 
     void *tls_key; /* EVP_PKEY *, for this process only */
     struct buf tls_leaf;
+    const struct remote_key_backends *backends; /* NULL: it never logs in */
     struct user_key own_key;
     uint8_t root_hash[HASH_LEN]; /* the pinned one */
 

@@ -5,7 +5,6 @@
 #include "common/dial/want_hints.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_cache.h"
 #include "orchestrator/admin/remote/remote_clock.h"
 #include "orchestrator/admin/remote/remote_config.h"
@@ -371,7 +370,7 @@ static int sync_voters(struct remote *r, struct err *err)
         collect_views(r, waits_for_all);
         TRY(follow_selection(r, err));
         TRY(remote_fetch_listed(r, agreed_root_version(r), err));
-        hardware_key_follow(shelf_root(r->shelf));
+        remote_connection_tell_root(r);
         census = assess(r);
 
         if (census.unasked > 0 && attempt + 1 < ATTEMPTS_MAX)

@@ -6,9 +6,11 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_draft.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/admin/remote/remote_cache.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include "orchestrator/admin/signer/signer_changes.h"
@@ -340,7 +342,7 @@ static int start(struct signer *s, const struct remote_source *source, const cha
     s->changes.status_span_ms = s->status_span_ms;
 
     TRY(signer_lease_init(&s->lease, err));
-    TRY(remote_open(source, &s->remote, err));
+    TRY(remote_login_open(source, &s->remote, err));
     remote_voters_include_revoked(s->remote, true);
     if (s->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the signer needs a status key: give --key, or set `key` in %s", source->config);

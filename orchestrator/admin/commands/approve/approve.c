@@ -10,6 +10,7 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/base/loop.h"
 #include <stdlib.h>
 #include <string.h>
@@ -236,7 +237,7 @@ static int open_remote(const struct approve_run *d, struct remote **ret, struct 
 {
     const struct remote_source source = {
         .config = cli_config(d->config_path), .opened_key = &d->user_key, .is_quiet = true, .is_selective = true};
-    return remote_open(&source, ret, err);
+    return remote_login_open(&source, ret, err);
 }
 
 /* The cached roster may be so old that it lacks the HSM nodes. After a failure, those that it has may still answer.

@@ -14,6 +14,7 @@
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/key/hardware_key.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/admin/remote/remote_voters.h"
 #include <stdlib.h>
@@ -366,7 +367,7 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
 
     const struct remote_source source = {
         .config = cli_config(g->config), .key = g->key, .is_quiet = true, .is_selective = true};
-    TRY(remote_open(&source, &d->remote, err));
+    TRY(remote_login_open(&source, &d->remote, err));
     remote_voters_include_revoked(d->remote, true); /* whoever can revoke a node must not be able to hide its log */
     f->network = d->remote->network;
     if (d->remote->key != NULL && until_ms == UINT64_MAX)

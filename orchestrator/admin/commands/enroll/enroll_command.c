@@ -3,16 +3,17 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
-#include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/commands/enroll/enrollee.h"
-#include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/admin/join/identity_files.h"
 #include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/join_link.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/remote/remote_busy.h"
+#include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/own_program.h"
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/documents/restored_copy.h"
 #include <ctype.h>
@@ -306,7 +307,7 @@ static bool take_certificate(void *arg, struct bytes der)
     struct certificate_search *s = arg;
     if (has_seen(s->enrolment, der) || !enrollee_accepts_certificate(&s->enrolment->me, newest_root(s->enrolment), der))
         return false;
-    s->rc = enroll_save_certificate(der, s->enrolment->me.certificate.text, s->err);
+    s->rc = identity_files_save_certificate(der, s->enrolment->me.certificate.text, s->err);
     return true;
 }
 

@@ -5,7 +5,7 @@
 #include "common/base/file.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/join/enroll.h"
+#include "orchestrator/admin/join/identity_files.h"
 #include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/attest/tpm.h"
@@ -263,7 +263,7 @@ int enrollee_read_keys(struct enrollee *e, struct err *err)
     if (e->asks_for_tpm)
         TRY(read_requested_tpm(e, err));
 
-    TRY(enroll_load_or_make_key(e->key.text, &key, err));
+    TRY(identity_files_load_or_make_key(e->key.text, &key, err));
     int rc = identity_spki(key, &e->workload.keys.spki);
     identity_key_free(key);
     if (rc != 0)
@@ -367,7 +367,7 @@ int enrollee_sign_certificate(struct enrollee *e, struct err *err)
     TRY(rc);
 
     (void)snprintf(e->self_signed.text, PATH_MAX, "%.*s.new", PATH_MAX - 5, e->certificate.text);
-    return enroll_save_certificate(buf_view(&der), e->self_signed.text, err);
+    return identity_files_save_certificate(buf_view(&der), e->self_signed.text, err);
 }
 
 void enrollee_drop_self_signed(struct enrollee *e)

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/host/background.h"
 #include "orchestrator/admin/host/user.h"
 #include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
 #include <errno.h>
@@ -177,7 +178,7 @@ static int start_programs(struct err *err)
     struct starting s = {.remote = NULL};
     int rc = dev_nodes_open(&s.nodes, err);
     if (rc == 0)
-        rc = remote_open(&(struct remote_source){.config = DEV_FILES_CLIENT, .is_quiet = true}, &s.remote, err);
+        rc = remote_login_open(&(struct remote_source){.config = DEV_FILES_CLIENT, .is_quiet = true}, &s.remote, err);
     if (rc == 0)
         rc = await_serving(&s, err);
 

@@ -3,6 +3,7 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/cli.h"
 
 struct arguments {
@@ -43,7 +44,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct remote *r = NULL;
     TRY(cli_value(text_name(name, "NAME", err), err));
 
-    TRY(remote_open(&(struct remote_source){.config = config}, &r, err));
+    TRY(remote_login_open(&(struct remote_source){.config = config}, &r, err));
     int rc = certify(r, config, name, a, err);
     remote_close(r);
     return rc;

@@ -21,6 +21,7 @@
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/loader/backup_list.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "proto/status_get.h"
 #include <fcntl.h>
 #include <inttypes.h>
@@ -148,7 +149,7 @@ static int open_remote(struct saving *s, struct err *err)
     const bool lacks_key = !host_has(s->host, HOST_STATUS_KEY); /* the backup's unit hides it */
     const struct remote_source source = {.config = config.text, .skips_key = lacks_key, .is_quiet = true};
     const bool is_first_use = s->remote == NULL && s->remote_error.code == 0;
-    if (is_first_use && remote_open(&source, &s->remote, &s->remote_error) == 0)
+    if (is_first_use && remote_login_open(&source, &s->remote, &s->remote_error) == 0)
         (void)!remote_sync(s->remote, NULL); /* any node that answers will do */
 
     if (s->remote == NULL)

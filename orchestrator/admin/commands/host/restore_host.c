@@ -18,6 +18,7 @@
 #include "orchestrator/admin/join/fork_guard.h"
 #include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/loader/backup_directory.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -95,8 +96,9 @@ static int check_majority_is_lost(const struct host *h, struct err *err)
     struct remote *r = NULL;
     struct err why = {0};
     node_command_progress(h->command, "checking which nodes answer");
-    bool has_majority = remote_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &r, &why) == 0 &&
-                        remote_sync(r, &why) == 0;
+    bool has_majority =
+        remote_login_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &r, &why) == 0 &&
+        remote_sync(r, &why) == 0;
     remote_close(r);
 
     if (has_majority)

@@ -19,6 +19,7 @@
 #include "orchestrator/admin/commands/plan/returning_node.h"
 #include "orchestrator/admin/describe/change_impact.h"
 #include "orchestrator/admin/guard/guard_report.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/members.h"

@@ -1,6 +1,7 @@
 /* object: `enfilade policy object`, with which an owner stops the repairs of their secrets under one policy. */
 #include "common/base/cleanup.h"
 #include "common/documents/objection.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/cli.h"

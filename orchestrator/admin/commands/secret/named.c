@@ -6,6 +6,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/warnings.h"
 #include <signal.h>
 #include <string.h>
@@ -23,7 +24,7 @@ int named_open(const struct named_options *o, struct remote **ret, struct err *e
     const struct remote_source source = {
         .config = cli_config(o->config), .key = o->key, .is_quiet = o->json, .is_selective = o->is_selective};
     (void)signal(SIGPIPE, SIG_IGN);
-    return remote_open(&source, ret, err);
+    return remote_login_open(&source, ret, err);
 }
 
 int named_connect(const struct named_options *o, struct remote **ret, struct err *err)

@@ -3,6 +3,7 @@
 #include "common/documents/lifetime.h"
 #include "orchestrator/admin/commands/secret/sole_readers.h"
 #include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/warnings.h"

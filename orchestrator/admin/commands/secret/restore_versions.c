@@ -4,6 +4,7 @@
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/cli/warnings.h"
 #include <inttypes.h>
 

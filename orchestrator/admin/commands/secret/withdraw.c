@@ -2,6 +2,7 @@
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/admin/key/user_key.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024)

@@ -14,6 +14,7 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -164,7 +165,7 @@ static int survey(const char *config, const struct survey_options *o, struct err
 {
     CLEANUP(survey_old_workloads_done) struct old_workloads old = {.listed_ms = 0};
     struct remote *r = NULL;
-    int result = remote_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err);
+    int result = remote_login_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err);
     if (result == 0 && o->watch)
         result = watch(r, o, &old);
     else if (result == 0)

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/admin/commands/plan/change/late_signature.h"
 #include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <string.h>
 

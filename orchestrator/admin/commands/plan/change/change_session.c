@@ -21,6 +21,7 @@
 #include "orchestrator/admin/describe/describe_afterwards.h"
 #include "orchestrator/admin/describe/describe_in_force.h"
 #include "orchestrator/admin/describe/describe_short.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <inttypes.h>

@@ -12,6 +12,7 @@
 #include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
 #include <ctype.h>
@@ -100,7 +101,7 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
 
     memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
     const struct document *newest = shelf_root(c->remote->shelf);
-    bool is_same = remote_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
+    bool is_same = remote_login_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
                    (shelf_find_hash(r->shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
                     shelf_find_hash(r->shelf, DOCUMENT_ROOT, newest->hash) != NULL);
     remote_close(r);
@@ -278,7 +279,7 @@ static int try_login(struct connecting *c, struct err *err)
 {
     struct remote *r = NULL;
     struct err why = {0};
-    TRY(remote_open(&(struct remote_source){.config = c->config, .opened_key = &c->key}, &r, err));
+    TRY(remote_login_open(&(struct remote_source){.config = c->config, .opened_key = &c->key}, &r, err));
     int rc = remote_sync(r, &why);
 
     /* A right counts only if most of the nodes that answered grant it. */
@@ -344,7 +345,7 @@ static int set_up(struct connecting *c, const char *invitation, struct err *err)
     TRY(invitation_parse(invitation, &c->invitation, err));
     TRY(choose_name(c, err));
 
-    TRY(remote_open(&(struct remote_source){.invitation = &c->invitation}, &c->remote, err));
+    TRY(remote_login_open(&(struct remote_source){.invitation = &c->invitation}, &c->remote, err));
     (void)!remote_sync(c->remote, NULL); /* the first node to answer may be out of date; try_login reports problems */
     TRY(check_existing(c, err));
 

@@ -16,6 +16,7 @@
 #include "orchestrator/admin/commands/plan/edit/first_change.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
 #include "orchestrator/admin/join/join_lines.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/cli/dispatch.h"
 #include <stdlib.h>
 #include <string.h>

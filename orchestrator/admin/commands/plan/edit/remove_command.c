@@ -5,6 +5,7 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/plan/edit/edit_session.h"
+#include "orchestrator/admin/key/user_key.h"
 #include <stdlib.h>
 #include <string.h>
 

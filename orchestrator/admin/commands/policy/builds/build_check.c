@@ -6,6 +6,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/evidence/boot_image.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <inttypes.h>

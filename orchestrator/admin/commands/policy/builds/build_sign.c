@@ -6,6 +6,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/builds/build_values.h"
 #include "orchestrator/admin/commands/policy/evidence/expectation.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/cli/diagnostics.h"

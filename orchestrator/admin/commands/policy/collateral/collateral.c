@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/remote/build_nodes.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include <string.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
@@ -86,7 +87,7 @@ static int load_nodes(const char *path, bool needs_no_key, struct client_config 
 {
     TRY(config_load(path, ret, err));
     if ((*ret)->is_connected && ((*ret)->key != NULL || needs_no_key)) {
-        TRY(remote_open(&(struct remote_source){.config = path}, ret_remote, err));
+        TRY(remote_login_open(&(struct remote_source){.config = path}, ret_remote, err));
         (void)!remote_sync(*ret_remote, NULL); /* only for the roster; each node's failure is reported below */
         return 0;
     }

@@ -5,7 +5,9 @@
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/diagnostics.h"
 #include <stdio.h>
 #include <string.h>
@@ -84,7 +86,7 @@ static int check_token(struct publication *p, struct err *err)
 
 static int find_signer(struct publication *p, struct err *err)
 {
-    TRY(remote_open(&(struct remote_source){.config = cli_config(p->config), .key = p->key}, &p->remote, err));
+    TRY(remote_login_open(&(struct remote_source){.config = cli_config(p->config), .key = p->key}, &p->remote, err));
     if (p->remote->key == NULL)
         return err_set(err, ERR_USAGE, "the configuration names no key: give --key");
 

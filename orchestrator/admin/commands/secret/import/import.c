@@ -4,6 +4,7 @@
 #include "common/base/secret.h"
 #include "orchestrator/admin/commands/secret/import/env_file.h"
 #include "orchestrator/admin/commands/secret/import/import_store.h"
+#include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include <errno.h>
 #include <fcntl.h>

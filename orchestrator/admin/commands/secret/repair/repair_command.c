@@ -18,6 +18,7 @@
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/renew.h"
 #include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include <string.h>
 #include <unistd.h>
@@ -221,7 +222,7 @@ static int open_remote(struct invocation *c, struct err *err)
     if (c->network != NULL)
         TRY(connect_to_test_network(c->network, &c->test_config, err));
     source.config = c->network != NULL ? c->test_config.text : cli_config(source.config);
-    TRY(remote_open(&source, &c->remote, err));
+    TRY(remote_login_open(&source, &c->remote, err));
     if (c->network != NULL)
         send_documents(c->remote);
     return 0;

@@ -7,6 +7,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/reseal/next_policy.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/transfer_progress.h"
@@ -49,7 +50,7 @@ static int open_remote(const struct making *m, struct err *err)
     struct invitation invitation;
     const struct remote_source source = {.invitation = &invitation, .opened_key = m->terms->owner, .is_quiet = true};
     TRY(invitation_from_shelf(depot_shelf(m->e->depot), &invitation, err));
-    return remote_open(&source, m->terms->remote, err);
+    return remote_login_open(&source, m->terms->remote, err);
 }
 
 /* ---- planning */

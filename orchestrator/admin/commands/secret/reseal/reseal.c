@@ -9,6 +9,7 @@
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
@@ -108,7 +109,7 @@ static int connect_as_owner(struct batch *b, struct err *err)
     const struct remote_source source = {.invitation = &invitation, .opened_key = &b->owner, .is_quiet = b->json};
 
     TRY(invitation_from_shelf(depot_shelf(b->e->depot), &invitation, err));
-    TRY(remote_open(&source, &b->remote, err));
+    TRY(remote_login_open(&source, &b->remote, err));
     return remote_sync(b->remote, err);
 }
 
