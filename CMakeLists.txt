@@ -138,7 +138,7 @@ endif()
 # Only the files that name the version are compiled again when it changes.
 set(version ENFILADE_VERSION="${PROJECT_VERSION}")
 set_property(SOURCE orchestrator/cli/dispatch.c TARGET_DIRECTORY enf_cli APPEND PROPERTY COMPILE_DEFINITIONS ${version})
-set_property(SOURCE orchestrator/admin/commands/host/device_check.c TARGET_DIRECTORY enfilade APPEND PROPERTY COMPILE_DEFINITIONS ${version})
+set_property(SOURCE orchestrator/cli/device/device_check.c TARGET_DIRECTORY enfilade APPEND PROPERTY COMPILE_DEFINITIONS ${version})
 # The programs find one another beside themselves, here as after installation.
 set_target_properties(enfilade enfilade-admin PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 if(NOT CLIENT_ONLY)

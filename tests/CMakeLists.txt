@@ -1,6 +1,6 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 if(SANITIZE AND NOT LONG) # optimising these takes longer than the tests spend in them
-  foreach(target enfilade enfilade-admin enf_admin enf_cli enf_orchestrator enf_attest enf_node enf_tokend enf_carrier)
+  foreach(target enfilade enfilade-admin enf_admin enf_cli enf_client enf_orchestrator enf_attest enf_node enf_tokend enf_carrier)
     target_compile_options(${target} PRIVATE -O0)
   endforeach()
   foreach(target enfilade enfilade-admin enfilade-node enfilade-tokend) # so that no start has to relocate the sanitizers' tables

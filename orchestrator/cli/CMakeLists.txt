@@ -6,4 +6,6 @@ target_link_libraries(enf_cli PUBLIC enf_fields enf_orchestrator PkgConfig::JANS
 # The commands that a workload uses.
 target_sources(enfilade PRIVATE dry_run.c list.c open.c secret_value.c sign_decrypt.c walk_call.c walk_report.c)
 add_subdirectory(agent)
+add_subdirectory(device)
+add_subdirectory(enroll)
 add_subdirectory(run)

@@ -1,5 +1,5 @@
 /* invitation_fuzz: an invitation that is accepted prints as one shell-safe word, which means the same again. */
-#include "orchestrator/admin/remote/invitation.h"
+#include "orchestrator/client/remote/invitation.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* join_fuzz: a request that is accepted as a node's or a workload's means the same when it is written again. */
 #include "orchestrator/admin/join/join_lines.h"
-#include "orchestrator/admin/join/join_request.h"
-#include "orchestrator/admin/join/join_workload.h"
+#include "orchestrator/client/join/join_request.h"
+#include "orchestrator/client/join/join_workload.h"
 #include <stdlib.h>
 #include <string.h>
 

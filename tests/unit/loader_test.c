@@ -7,9 +7,9 @@
 #include <cmocka.h>
 
 #include "common/base/file.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/client/path.h"
 #include "orchestrator/documents/depot.h"
 #include "tests/lib/network.h"
 #include <ftw.h>

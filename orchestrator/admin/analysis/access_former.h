@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_FORMER_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_ACCESS_FORMER_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct access_history { /* who has operated a node with which seal key; a zeroed one is empty */
     struct buf keys;

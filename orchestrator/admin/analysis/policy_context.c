@@ -9,10 +9,10 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/base/template.h"
+#include "orchestrator/client/path.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -5,7 +5,7 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/base/empty_stage.h"
+#include "orchestrator/client/empty_stage.h"
 #include <string.h>
 
 #define OPEN_PLACEHOLDER "" /* no workload has this name */

@@ -7,7 +7,7 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/empty_stage.h"
+#include "orchestrator/client/empty_stage.h"
 
 #define KEY_OPERATION "sign"
 

@@ -1,15 +1,10 @@
 target_sources(enf_admin PRIVATE
   admin.c
   alloc.c
-  boot_log.c
-  config_edit.c
   consent_list.c
-  control.c
   denials.c
   html_text.c
   network_precheck.c
-  path.c
-  platform.c
   policy_location.c
   precheck.c
   spec.c

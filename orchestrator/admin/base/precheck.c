@@ -7,10 +7,10 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/admin/base/time_zones.h"
+#include "orchestrator/client/empty_stage.h"
 #include <stdio.h>
 #include <string.h>
 

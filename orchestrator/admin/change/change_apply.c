@@ -14,8 +14,8 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
-#include "orchestrator/admin/remote/remote_policies.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_voters.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "orchestrator/admin/change/change_claim.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
-#include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LEAVING_H
 
 #include "orchestrator/admin/change/change_pending.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Sets ret_is_leaving[i] for each node of `roster` that a pending change with all its signatures removes. A
  * change that still lacks signatures does not count, because any owner can propose one.

@@ -6,7 +6,7 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_repair.h"
-#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 
 #define KEPT_MS (7 * DAY_MS)

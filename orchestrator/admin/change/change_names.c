@@ -7,11 +7,11 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
-#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/join/roster_entry.h"
+#include "orchestrator/client/empty_stage.h"
 #include <stdio.h>
 
 #define GROUP_SIZE (SECRET_NAME_MAX + NAME_MAX_LEN)

@@ -11,8 +11,8 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/publish/members.h"
-#include "orchestrator/admin/remote/remote_early.h"
-#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/client/remote/remote_early.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

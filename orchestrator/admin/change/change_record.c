@@ -8,8 +8,8 @@
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/bridge_keys.h"
-#include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_voters.h"
 
 static const struct document *roster_after(const struct change *c, size_t phases)
 {

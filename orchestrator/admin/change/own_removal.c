@@ -2,8 +2,8 @@
 #include "orchestrator/admin/change/own_removal.h"
 #include "common/base/cleanup.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <string.h>
 

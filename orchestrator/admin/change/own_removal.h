@@ -6,7 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_OWN_REMOVAL_H
 
 #include "orchestrator/admin/change/change_pending.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Like change_pending_read, but is_from_role is set only for the changes that count and remove the remote's key from
  * some team. */

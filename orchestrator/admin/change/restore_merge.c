@@ -8,7 +8,7 @@
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/backup_directory.h"
-#include "orchestrator/admin/remote/remote_cache.h"
+#include "orchestrator/client/remote/remote_cache.h"
 #include <stdio.h>
 #include <string.h>
 

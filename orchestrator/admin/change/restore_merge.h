@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_MERGE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_MERGE_H
 
-#include "orchestrator/admin/remote/remote_state.h"
+#include "orchestrator/client/remote/remote_state.h"
 
 /* The files that the hosts and the holders exchange in that directory. */
 #define RESTORE_CHANGE_FILE "restore.change"

@@ -2,8 +2,8 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_PLAN_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_PLAN_H
 
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/path.h"
 
 struct restore_plan_options {
     const char *backups;     /* the directory of backups, into which each host has written its entry */

@@ -1,7 +1,6 @@
 add_subdirectory(approve)
 add_subdirectory(audit)
 add_subdirectory(emergency)
-add_subdirectory(enroll)
 add_subdirectory(files)
 add_subdirectory(host)
 add_subdirectory(plan)

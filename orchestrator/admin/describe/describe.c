@@ -14,12 +14,12 @@
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/cli/description.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/join/join_request.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>

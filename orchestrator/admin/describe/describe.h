@@ -7,7 +7,7 @@
 
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/change/change_words.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Fills all sections, except for what change_impact.h adds. `live` supplies the policies that the change leaves out.
  * `r` may be NULL. It is asked only for the signed envelopes of secrets, for workloads' requests, and for parts that

@@ -10,7 +10,7 @@
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 #include <stdlib.h>
 #include <string.h>
 

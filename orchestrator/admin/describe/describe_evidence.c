@@ -6,9 +6,9 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
-#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/describe/describe_compared.h"
+#include "orchestrator/client/empty_stage.h"
 #include <string.h>
 
 const char *describe_evidence_source(const struct compared *k, struct compared_policy *p, const char *workload)

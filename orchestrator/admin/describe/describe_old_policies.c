@@ -9,8 +9,8 @@
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
-#include "orchestrator/admin/base/empty_stage.h"
 #include "orchestrator/admin/describe/describe_compared.h"
+#include "orchestrator/client/empty_stage.h"
 
 #define MOVING "until an owner has put or resealed them, and has withdrawn them (manual: Fit a policy to the network)"
 

@@ -13,8 +13,8 @@
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/describe/describe_compared.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/join/join_request.h"
 #include <string.h>
 
 #define LINES_PER_NODE_MAX 2048u

@@ -5,7 +5,7 @@
 
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_words.h"
-#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/client/remote/remote_items.h"
 
 struct posted_requests {   /* set `remote`, and call remote_items_done in the end */
     struct remote *remote; /* NULL without a connection, and once the requests are listed */

@@ -3,8 +3,8 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/cli/description.h"
+#include "orchestrator/client/join/join_request.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -2,11 +2,11 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_HOST_HOST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_HOST_HOST_H
 
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/host/user.h"
-#include "orchestrator/admin/join/join_link.h"
 #include "orchestrator/admin/join/roster_entry.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/client/join/join_link.h"
+#include "orchestrator/client/path.h"
 
 /* Files in `etc` that record a command's progress. */
 #define HOST_PENDING "pending.entry" /* what the roster must list before the node starts */

@@ -1,11 +1,11 @@
 /* host_background: runs the same command lines as the units in deploy/systemd. */
 #include "orchestrator/admin/host/host_background.h"
 #include "common/base/clock.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/host/background.h"
 #include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_supervised.h"
+#include "orchestrator/client/control.h"
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>

@@ -4,9 +4,9 @@
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/net/address.h"
-#include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/host/host_dev.h"
-#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/client/config_edit.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>

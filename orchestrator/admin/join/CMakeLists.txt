@@ -3,21 +3,13 @@ target_sources(enf_admin PRIVATE
   attestation_source.c
   chip_option.c
   enroll.c
-  enroll_file.c
   fork_guard.c
   host_names.c
-  identity_files.c
   join_ca.c
-  join_defaults.c
   join_device.c
   join_fetch.c
-  join_items.c
   join_lines.c
-  join_link.c
-  join_request.c
-  join_workload.c
   next_roster.c
   node_command.c
   roster_entry.c
-  tpm_proof.c
 )

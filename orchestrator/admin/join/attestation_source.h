@@ -6,7 +6,7 @@
 
 #include "common/base/options.h"
 #include "common/key_attestation/key_attestation.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 #include "orchestrator/seal/seal.h"
 
 /* The option of the commands that seal, and its line in the help. */

@@ -9,7 +9,7 @@
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/join/identity_files.h"
+#include "orchestrator/client/join/identity_files.h"
 #include "orchestrator/documents/depot.h"
 #include <string.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_FORK_GUARD_H
 
 #include "orchestrator/admin/join/node_command.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Returns ERR_BUSY unless the node that the roster lists is down, because two running copies would fork its log.
  * Neither this function nor the next contacts a node that --down names. */

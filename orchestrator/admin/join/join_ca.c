@@ -6,11 +6,11 @@
 #include "common/base/file.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/join/enroll.h"
-#include "orchestrator/admin/join/identity_files.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/join/identity_files.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote.h"
 #include <stdio.h>
 
 #define LIFETIME_MS (DAY_MS * 365 * 20) /* twice that of the certificates that it issues */

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_JOIN_JOIN_CA_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_JOIN_JOIN_CA_H
 
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 
 /* These files are in the directory of the holder's client.yaml. */
 #define JOIN_CA_CERTIFICATE "device-ca.pem"

@@ -6,12 +6,12 @@
 #include "common/base/macros.h"
 #include "common/documents/parts_files.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/admin/join/join_ca.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/join/join_workload.h"
-#include "orchestrator/admin/join/tpm_proof.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/join/join_workload.h"
+#include "orchestrator/client/join/tpm_proof.h"
+#include "orchestrator/client/path.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
 /* join_fetch: finds the request that has a given fingerprint. */
 #include "common/base/mutant.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/join/join_request.h"
 #include <string.h>
 
 struct search {

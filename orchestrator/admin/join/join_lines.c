@@ -2,7 +2,7 @@
 #include "orchestrator/admin/join/join_lines.h"
 #include "common/base/cleanup.h"
 #include "common/base/normalize.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/net/address.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 #include <assert.h>
 
 #define GOSSIP_PORT 7700

@@ -1,5 +1,5 @@
 # The keys that people sign or recover with. Tokens need p11-kit's headers to build; its library is loaded only to parse a URI.
-target_sources(enf_admin PRIVATE hardware_key.c recovery_key.c terminal.c user_key.c user_key_pem.c user_key_ssh.c)
+target_sources(enf_admin PRIVATE hardware_key.c recovery_key.c user_key.c user_key_pem.c user_key_ssh.c)
 pkg_check_modules(PKCS11 QUIET p11-kit-1)
 if(PKCS11_FOUND)
   target_sources(enf_admin PRIVATE recovery_key_token.c token_selector.c token_session.c user_key_token.c)

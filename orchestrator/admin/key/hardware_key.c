@@ -3,7 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
-#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/client/terminal.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/crypto/key_file.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/client/terminal.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>

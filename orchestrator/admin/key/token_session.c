@@ -1,7 +1,7 @@
 /* token_session: takes the PIN from a file, the terminal or the reader's PIN pad. */
 #include "orchestrator/admin/key/token_session.h"
 #include "common/base/file.h"
-#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/client/terminal.h"
 #include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>

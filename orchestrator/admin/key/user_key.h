@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_KEY_USER_KEY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_KEY_USER_KEY_H
 
-#include "orchestrator/admin/remote/remote_key.h"
+#include "orchestrator/client/remote/remote_key.h"
 
 /* For the `.notes` of a command that takes a KEY. */
 #define USER_KEY_HELP                                                                                                  \

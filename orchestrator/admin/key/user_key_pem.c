@@ -1,7 +1,7 @@
 /* user_key_pem: signs with a key in a PEM or DER file, and asks for the passphrase if the file is encrypted. */
 #include "common/crypto/key_file.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/client/terminal.h"
 
 static int ask_passphrase(const char *path, struct secret **ret, struct err *err)
 {

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
-#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>

@@ -20,7 +20,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_LOADER_BACKUP_DIRECTORY_H
 
 #include "common/documents/document.h"
-#include "orchestrator/admin/base/path.h"
+#include "orchestrator/client/path.h"
 
 #define BACKUP_RECORDS "records"
 #define BACKUP_ENVELOPES "envelopes"

@@ -16,8 +16,8 @@
 #include "common/documents/team_lines.h"
 #include "common/documents/user_text.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/client/path.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>

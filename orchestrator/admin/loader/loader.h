@@ -9,8 +9,8 @@
 
 #include "common/documents/folder.h"
 #include "common/documents/shelf.h"
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/base/config.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* The option of every command that signs with a connected configuration, and its line in the help. */
 #define LOADER_OFFLINE_OPTION "offline"

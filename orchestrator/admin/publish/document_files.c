@@ -2,7 +2,7 @@
 #include "orchestrator/admin/publish/document_files.h"
 #include "common/base/yaml.h"
 #include "common/documents/parts_files.h"
-#include "orchestrator/admin/base/path.h"
+#include "orchestrator/client/path.h"
 #include "orchestrator/documents/depot.h"
 #include <inttypes.h>
 #include <stdio.h>

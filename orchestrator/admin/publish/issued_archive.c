@@ -8,7 +8,7 @@
 #include "common/documents/document.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/base/path.h"
+#include "orchestrator/client/path.h"
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>

@@ -2,10 +2,10 @@
 #include "orchestrator/admin/publish/issuing.h"
 #include "common/base/file.h"
 #include "common/documents/parts_files.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/document_files.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/client/path.h"
 #include "orchestrator/documents/depot.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -13,7 +13,7 @@
 #include "orchestrator/admin/publish/issued_archive.h"
 #include "orchestrator/admin/publish/lift_report.h"
 #include "orchestrator/admin/publish/next_revocations.h"
-#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,10 +8,10 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/client/path.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/file.h>

@@ -11,9 +11,9 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/signing.h"
-#include "orchestrator/admin/remote/remote_cache.h"
-#include "orchestrator/admin/remote/remote_clock.h"
-#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_cache.h"
+#include "orchestrator/client/remote/remote_clock.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,40 +1,22 @@
 target_sources(enf_admin PRIVATE
   bridge_keys.c
   build_nodes.c
-  invitation.c
   node_probe.c
-  own_address.c
   remote_actions.c
-  remote_ask.c
   remote_batches.c
-  remote_cache.c
   remote_chunks.c
-  remote_clock.c
   remote_collateral.c
-  remote_config.c
-  remote_connection.c
   remote_consents.c
-  remote_deltas.c
-  remote_early.c
   remote_envelopes.c
-  remote_fetch.c
   remote_files.c
-  remote_items.c
   remote_listed.c
   remote_login.c
   remote_old_workloads.c
-  remote_open.c
-  remote_pages.c
   remote_payload.c
-  remote_policies.c
   remote_publish.c
   remote_reserve.c
-  remote_roots.c
   remote_rosters.c
   remote_secret.c
-  remote_state.c
   remote_stored.c
-  remote_sync.c
-  remote_voters.c
   remote_withdrawn.c
 )

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_BUILD_NODES_H
 
 #include "common/evidence/build_statement.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct build_login { /* the options with which a person or a build job reaches the nodes */
     const char *config, *invitation, *key;

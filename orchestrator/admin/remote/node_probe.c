@@ -3,8 +3,8 @@
 #include "common/base/minmax.h"
 #include "common/dial/dial.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/own_address.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/client/remote/own_address.h"
 #include <signal.h>
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ACTIONS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ACTIONS_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct remote_action {
     char action[16];                  /* as in EntryDetails, such as "put" */

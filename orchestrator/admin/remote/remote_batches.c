@@ -6,9 +6,9 @@
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_connection.h"
-#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/client/remote/remote_connection.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_BATCHES_H
 
 #include "common/documents/secret_state.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 #include <string.h>
 
 struct remote_envelope { /* only a claim, until it was fetched */

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CHUNKS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CHUNKS_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct remote_chunks;
 

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_COLLATERAL_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_COLLATERAL_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Returns 0 only if every node has stored it, and otherwise the reason of the nodes that have not. `what` names the
  * item in that message. */

@@ -5,7 +5,7 @@
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_voters.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_CONSENTS_H
 
 #include "common/admission/successor.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct remote_consent {
     name_text node; /* whose operator has consented */

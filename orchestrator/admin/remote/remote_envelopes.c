@@ -9,10 +9,10 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/remote/remote_chunks.h"
 #include "orchestrator/admin/remote/remote_listed.h"
-#include "orchestrator/admin/remote/remote_pages.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote_pages.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_FILES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_FILES_H
 
-#include "orchestrator/admin/base/path.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct path remote_files_directory(const struct remote *r); /* "" if the remote has no cache */
 /* Returns a view of *ret, which is empty after a failure. Call buf_done on *ret. */

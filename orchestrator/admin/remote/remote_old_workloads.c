@@ -6,7 +6,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_early.h"
+#include "orchestrator/client/remote/remote_early.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>

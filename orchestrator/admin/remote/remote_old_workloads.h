@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_OLD_WORKLOADS_H
 
 #include "common/documents/devices.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* `d` is NULL for workloads that are not enrolled. `release` is the N of release 0.N. */
 typedef void (*remote_old_workloads_release_visit)(void *arg, const struct document *policy, const struct device *d,

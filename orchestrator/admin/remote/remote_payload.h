@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_PAYLOAD_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_PAYLOAD_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 #include <stdio.h>
 
 /* Call it before the envelope is published, logged in as its owner. `file` contains the payload. Another node replaces

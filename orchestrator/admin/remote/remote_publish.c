@@ -9,9 +9,9 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_cache.h"
-#include "orchestrator/admin/remote/remote_deltas.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_cache.h"
+#include "orchestrator/client/remote/remote_deltas.h"
+#include "orchestrator/client/remote/remote_voters.h"
 #include "orchestrator/documents/depot.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_PUBLISH_H
 
 #include "common/documents/parts.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct remote_reservation {
     const uint8_t *owner, *id; /* of the secret */

@@ -2,9 +2,9 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/restore_floor.h"
-#include "orchestrator/admin/remote/remote_connection.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/client/remote/remote_connection.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_REMOTE_REMOTE_ROSTERS_H
 
 #include "common/documents/past_nodes.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct remote_rosters { /* a zeroed one is empty */
     struct past_nodes past;

@@ -3,7 +3,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_early.h"
+#include "orchestrator/client/remote/remote_early.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -10,8 +10,8 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_lost.h"
-#include "orchestrator/admin/remote/remote.h"
-#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <string.h>
 
 #define REPORT_MS 10000u

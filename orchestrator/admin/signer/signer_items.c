@@ -5,7 +5,7 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,8 +5,8 @@
 #include "common/documents/audit_levels.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/node_probe.h"
-#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/survey/obstacle.h"
+#include "orchestrator/client/remote/remote_early.h"
 #include "proto/status_get.h"
 #include <inttypes.h>
 #include <stddef.h>

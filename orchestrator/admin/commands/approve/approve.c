@@ -8,10 +8,10 @@
 #include "orchestrator/admin/commands/approve/standing.h"
 #include "orchestrator/admin/commands/approve/watch.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/key/terminal.h"
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/client/remote/remote.h"
+#include "orchestrator/client/terminal.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_CHANGE_WATCH_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_APPROVE_CHANGE_WATCH_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 #define CHANGE_WATCH_MAX 4096u /* more than the owners' quota lets them post */
 

@@ -1,8 +1,8 @@
 /* question: reads the terminal only when it has input, and interprets each line. */
 #include "orchestrator/admin/commands/approve/question.h"
 #include "common/base/mutant.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/terminal.h"
 #include <poll.h>
 #include <string.h>
 #include <strings.h>

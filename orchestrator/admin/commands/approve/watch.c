@@ -8,8 +8,8 @@
 #include "orchestrator/admin/commands/approve/ending.h"
 #include "orchestrator/admin/commands/approve/question.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/terminal.h"
 #include <string.h>
 #include <unistd.h>
 

@@ -1,11 +1,11 @@
 /* attestation: `enfilade attestation verify` checks an HSM's statements, and `list` checks those of all nodes. */
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/join/attestation_files.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/client/path.h"
 #include <string.h>
 
 static void write_device_json(const struct key_statement *s, struct json *j)

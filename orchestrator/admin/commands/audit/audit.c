@@ -10,8 +10,8 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/progress.h"
-#include "orchestrator/admin/remote/remote_policies.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_voters.h"
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>

@@ -15,8 +15,8 @@
 #include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_login.h"
-#include "orchestrator/admin/remote/remote_policies.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_voters.h"
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

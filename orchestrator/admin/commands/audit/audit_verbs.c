@@ -5,10 +5,10 @@
 #include "common/base/unicode_line.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/boot_log.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/client/boot_log.h"
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>

@@ -7,11 +7,11 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/describe/describe_published.h"
-#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <inttypes.h>
 #include <unistd.h>
 

@@ -7,9 +7,9 @@
 #include "common/collateral/collateral_set.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/evidence.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/client/path.h"
 
 #define TURN_MS 2000u /* for one node in one round */
 

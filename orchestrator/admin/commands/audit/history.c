@@ -8,7 +8,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/node_access.h"
-#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include "proto/status_get.h"
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "common/base/word_list.h"
 #include "common/documents/login.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/control.h"
+#include "orchestrator/client/control.h"
 #include <stdlib.h>
 #include <string.h>
 

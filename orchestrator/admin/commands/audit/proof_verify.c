@@ -1,10 +1,10 @@
 /* proof_verify: reads the outsider's question from the options of `audit verify`. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/commands/audit/proof.h"
-#include "orchestrator/admin/remote/invitation.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/invitation.h"
 #include <errno.h>
 #include <unistd.h>
 

@@ -6,8 +6,8 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/restore_floor.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/path.h"
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>

@@ -5,11 +5,11 @@
 #include "orchestrator/admin/commands/emergency/old_policies.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
-#include "orchestrator/admin/remote/remote_clock.h"
-#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/remote/remote_clock.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)1 << 20)

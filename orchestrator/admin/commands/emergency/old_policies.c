@@ -3,7 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
-#include "orchestrator/admin/remote/remote_policies.h"
+#include "orchestrator/client/remote/remote_policies.h"
 
 static const struct document *find_policy(const struct shelf *s, const char *name)
 {

@@ -3,9 +3,9 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
-#include "orchestrator/admin/base/control.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/publish/issuing.h"
+#include "orchestrator/client/control.h"
+#include "orchestrator/client/path.h"
 #include "orchestrator/documents/depot.h"
 #include <stdarg.h>
 #include <stdio.h>

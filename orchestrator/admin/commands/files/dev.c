@@ -4,15 +4,15 @@
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/dev_files.h"
 #include "orchestrator/admin/commands/files/dev_nodes.h"
 #include "orchestrator/admin/host/background.h"
 #include "orchestrator/admin/host/user.h"
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote.h"
 #include <errno.h>
 #include <glob.h>
 #include <signal.h>

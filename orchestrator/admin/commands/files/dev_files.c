@@ -3,11 +3,11 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/files/network_init.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/enroll.h"
-#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEV_NODES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_FILES_DEV_NODES_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct dev_nodes { /* a zeroed one is empty */
     struct dev_node *at;

@@ -6,7 +6,7 @@
 #include "orchestrator/admin/commands/files/device_bulk.h"
 #include "orchestrator/admin/join/chip_option.h"
 #include "orchestrator/admin/join/enroll.h"
-#include "orchestrator/admin/join/tpm_proof.h"
+#include "orchestrator/client/join/tpm_proof.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -4,7 +4,6 @@
 #include "common/base/prefix.h"
 #include "common/documents/repair_record.h"
 #include "orchestrator/admin/base/network_precheck.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/key/user_key.h"
@@ -14,6 +13,7 @@
 #include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/client/path.h"
 #include <stdlib.h>
 #include <string.h>
 

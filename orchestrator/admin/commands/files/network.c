@@ -2,7 +2,6 @@
 #include "common/documents/folder.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -10,6 +9,7 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/publication.h"
+#include "orchestrator/client/path.h"
 #include <stdlib.h>
 
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)

@@ -2,9 +2,9 @@
 #include "orchestrator/admin/commands/files/network_files.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
-#include "orchestrator/admin/base/config_edit.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
+#include "orchestrator/client/config_edit.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/host/host.h"
-#include "orchestrator/admin/join/tpm_proof.h"
+#include "orchestrator/client/join/tpm_proof.h"
 
 struct network_options {
     const char *module;  /* the PKCS#11 library */

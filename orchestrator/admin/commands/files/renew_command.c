@@ -1,10 +1,10 @@
 /* renew_command: `enfilade renew` renews expiring documents with the keys on this host. */
 #include "common/base/minmax.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/path.h"
 #include <errno.h>
 #include <signal.h>
 #include <time.h>

@@ -1,7 +1,6 @@
 /* status_document: `enfilade document status`, which signs the next status. */
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/commands/files/withdrawal_report.h"
 #include "orchestrator/admin/guard/guard_report.h"
@@ -13,6 +12,7 @@
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/client/control.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -33,4 +33,3 @@ target_sources(enfilade-admin PRIVATE
   tpm_check_report.c
   vouch.c
 )
-target_sources(enfilade PRIVATE device_check.c device_evidence.c) # workloads run these

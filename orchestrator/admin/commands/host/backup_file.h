@@ -6,7 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_BACKUP_FILE_H
 
 #include "common/base/options.h"
-#include "orchestrator/admin/base/path.h"
+#include "orchestrator/client/path.h"
 #include <sys/types.h>
 
 struct backup_file {       /* Zero it first, and call backup_file_close also after a failure. */

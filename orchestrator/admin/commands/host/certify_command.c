@@ -2,9 +2,9 @@
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/join/join_device.h"
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct arguments {
     const char *config;

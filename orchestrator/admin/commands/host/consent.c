@@ -7,7 +7,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tpm_check.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 #include <string.h>
 
 static bool lacks_fingerprint(const char *party)

@@ -10,10 +10,10 @@
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/change/restore_plan.h"
 #include "orchestrator/admin/loader/backup_directory.h"
-#include "orchestrator/admin/remote/remote_state.h"
+#include "orchestrator/client/control.h"
+#include "orchestrator/client/remote/remote_state.h"
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>

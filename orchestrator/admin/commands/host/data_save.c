@@ -16,12 +16,12 @@
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/host/data_compare.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/loader/backup_list.h"
 #include "orchestrator/admin/remote/remote_login.h"
+#include "orchestrator/client/control.h"
 #include "proto/status_get.h"
 #include <fcntl.h>
 #include <inttypes.h>

@@ -10,8 +10,8 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/join/host_names.h"
-#include "orchestrator/admin/join/join_defaults.h"
 #include "orchestrator/admin/publish/lifetimes.h"
+#include "orchestrator/client/join/join_defaults.h"
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,9 +1,9 @@
 /* host_command: opens the host for a command. */
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "common/base/split.h"
-#include "orchestrator/admin/base/config_edit.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/cli/own_program.h"
+#include "orchestrator/client/config_edit.h"
+#include "orchestrator/client/control.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -6,10 +6,10 @@
 #include "orchestrator/admin/commands/host/older_roots.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/join/join_request.h"
-#include "orchestrator/admin/remote/own_address.h"
-#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/join/join_request.h"
+#include "orchestrator/client/remote/own_address.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

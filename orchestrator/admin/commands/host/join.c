@@ -11,7 +11,7 @@
 #include "orchestrator/admin/host/host_tokens.h"
 #include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/host_names.h"
-#include "orchestrator/admin/join/join_defaults.h"
+#include "orchestrator/client/join/join_defaults.h"
 
 static int check_options(const struct node_command *o, struct err *err)
 {

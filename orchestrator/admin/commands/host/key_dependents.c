@@ -3,9 +3,9 @@
 #include "common/base/file.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/guard/guard.h"
-#include "orchestrator/admin/remote/remote_config.h"
+#include "orchestrator/client/control.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* older_roots: compares the nodes' answers to Introduce. */
 #include "orchestrator/admin/commands/host/older_roots.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_roots.h"
+#include "orchestrator/client/remote/remote_roots.h"
 #include <stdlib.h>
 
 static size_t count_senders(const struct remote *r, const struct root_pages *chains, struct bytes note)

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_OLDER_ROOTS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_HOST_OLDER_ROOTS_H
 
-#include "orchestrator/admin/join/join_link.h"
+#include "orchestrator/client/join/join_link.h"
 
 /* Returns a new shelf with those roots and the link's first root, or NULL if there are none. Founding roots are left
  * out. */

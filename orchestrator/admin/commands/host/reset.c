@@ -14,7 +14,7 @@
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
 #include "orchestrator/admin/host/host_tpm_check.h"
-#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/client/terminal.h"
 #include <dirent.h>
 #include <fnmatch.h>
 #include <stdio.h>

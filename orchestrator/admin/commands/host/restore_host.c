@@ -16,9 +16,9 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/fork_guard.h"
-#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/admin/remote/remote_login.h"
+#include "orchestrator/client/join/join_request.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>

@@ -4,7 +4,6 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/admin/change/restore_merge.h"
@@ -12,8 +11,9 @@
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
 #include "orchestrator/admin/host/host_config.h"
-#include "orchestrator/admin/join/join_request.h"
-#include "orchestrator/admin/remote/invitation.h"
+#include "orchestrator/client/control.h"
+#include "orchestrator/client/join/join_request.h"
+#include "orchestrator/client/remote/invitation.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

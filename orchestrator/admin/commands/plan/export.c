@@ -15,7 +15,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>

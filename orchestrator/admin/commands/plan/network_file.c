@@ -5,7 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>

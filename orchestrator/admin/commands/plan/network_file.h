@@ -4,7 +4,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_PLAN_NETWORK_FILE_H
 
 #include "common/documents/document.h"
-#include "orchestrator/admin/base/path.h"
+#include "orchestrator/client/path.h"
 
 #define NETWORK_FILE_TYPE "network-file/v1"
 #define NETWORK_FILE_MAX (16u * 1024u * 1024u)

@@ -23,9 +23,9 @@
 #include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/members.h"
-#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/cli/shell_word.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -5,7 +5,7 @@
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
 #include "orchestrator/admin/commands/plan/plan.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 
 struct planned_policy {
     struct path path;

@@ -5,11 +5,11 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/join/join_device.h"
-#include "orchestrator/admin/join/join_items.h"
-#include "orchestrator/admin/join/join_workload.h"
-#include "orchestrator/admin/join/tpm_proof.h"
 #include "orchestrator/admin/publish/next_inventory.h"
-#include "orchestrator/admin/remote/remote_items.h"
+#include "orchestrator/client/join/join_items.h"
+#include "orchestrator/client/join/join_workload.h"
+#include "orchestrator/client/join/tpm_proof.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <string.h>
 

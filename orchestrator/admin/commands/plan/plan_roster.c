@@ -17,9 +17,9 @@
 #include "orchestrator/admin/commands/plan/plan_successors.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/join/fork_guard.h"
-#include "orchestrator/admin/join/join_items.h"
 #include "orchestrator/admin/join/next_roster.h"
 #include "orchestrator/admin/join/roster_entry.h"
+#include "orchestrator/client/join/join_items.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,7 +4,7 @@
 
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/change/change_words.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Checks each removed node that the change adds again, or whose revocation it lifts. r is NULL without a connection.
  *

@@ -4,7 +4,7 @@
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
-#include "orchestrator/admin/remote/remote_early.h"
+#include "orchestrator/client/remote/remote_early.h"
 #include <inttypes.h>
 
 bool earlier_is_withdrawn(const char *option)

@@ -5,8 +5,8 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/terminal.h"
 #include <string.h>
 #include <unistd.h>
 

@@ -2,11 +2,11 @@
 #include "common/base/clock.h"
 #include "common/documents/lifetime.h"
 #include "orchestrator/admin/commands/secret/sole_readers.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
-#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/remote/remote_policies.h"
+#include "orchestrator/client/terminal.h"
 #include <inttypes.h>
 
 #define PLAN_FRESH_MS 2000 /* after a longer wait for the value, the documents are fetched again */

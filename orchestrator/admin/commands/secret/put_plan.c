@@ -11,9 +11,9 @@
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/join/attestation_source.h"
-#include "orchestrator/admin/remote/remote_cache.h"
-#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/cli/shell_word.h"
+#include "orchestrator/client/remote/remote_cache.h"
+#include "orchestrator/client/remote/remote_early.h"
 #include "proto/status_get.h"
 #include <inttypes.h>
 #include <stdlib.h>

@@ -7,10 +7,10 @@
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/join/attestation_source.h"
-#include "orchestrator/admin/remote/remote_early.h"
 #include "orchestrator/admin/remote/remote_payload.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/cli/transfer_progress.h"
+#include "orchestrator/client/remote/remote_early.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_SHOW_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_SHOW_H
 
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Appends text to `out`, or keys to the open object if j is not NULL. It synchronises the remote again. Errors:
  * ERR_FULL, and those of survey_nodes_take. */

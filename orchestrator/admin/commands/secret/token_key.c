@@ -3,8 +3,8 @@
 #include "common/base/cleanup.h"
 #include "common/documents/roster_successors.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/client/terminal.h"
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>

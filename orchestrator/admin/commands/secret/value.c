@@ -4,8 +4,8 @@
 #include "common/base/io.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/secret/import/dialects.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/archive.h"
+#include "orchestrator/client/terminal.h"
 #include "orchestrator/fields/fields.h"
 #include "orchestrator/walk/payload_download.h"
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* withdraw: `enfilade secret rm`, `withdraw` and `destroy`, which close versions of a secret. */
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/client/terminal.h"
 #include <inttypes.h>
 
 #define OUTPUT_MAX ((size_t)256 * 1024)

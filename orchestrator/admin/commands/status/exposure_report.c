@@ -1,7 +1,7 @@
 /* exposure_report: formats the nodes' answers as text or JSON. */
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "common/base/macros.h"
-#include "orchestrator/admin/base/control.h"
+#include "orchestrator/client/control.h"
 #include <inttypes.h>
 #include <stdio.h>
 

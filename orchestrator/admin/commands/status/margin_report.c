@@ -2,9 +2,9 @@
 #include "orchestrator/admin/commands/status/margin_report.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/control.h"
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>

@@ -2,13 +2,13 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/margin_report.h"
 #include "orchestrator/admin/commands/status/network_watch.h"
 #include "orchestrator/admin/commands/status/survey_command.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/control.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "orchestrator/admin/commands/status/network_watch.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
-#include "orchestrator/admin/base/control.h"
 #include "orchestrator/admin/commands/status/health_report.h"
+#include "orchestrator/client/control.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -4,7 +4,6 @@
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/status/network_watch.h"
 #include "orchestrator/admin/commands/status/survey_json.h"
 #include "orchestrator/admin/commands/status/survey_page.h"
@@ -13,9 +12,10 @@
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/loader/loader.h"
-#include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -39,11 +39,11 @@
 #include "orchestrator/admin/commands/status/survey_workloads.h"
 #include "orchestrator/admin/join/join_device.h"
 #include "orchestrator/admin/publish/capacity.h"
-#include "orchestrator/admin/remote/remote_items.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/client/remote/remote_items.h"
 #include "proto/counts_state.h"
 #include <inttypes.h>
 #include <stdlib.h>

@@ -8,8 +8,8 @@
 #include "orchestrator/admin/change/change_lost.h"
 #include "orchestrator/admin/commands/plan/change/change_session.h"
 #include "orchestrator/admin/describe/change_impact.h"
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/client/remote/remote.h"
 #include <unistd.h>
 
 #define WAIT_MS 120000u

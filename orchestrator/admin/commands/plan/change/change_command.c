@@ -7,9 +7,9 @@
 #include "orchestrator/admin/commands/plan/change/change_record_command.h"
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
 #include "orchestrator/admin/commands/plan/change/late_signature.h"
-#include "orchestrator/admin/join/join_request.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/client/join/join_request.h"
 #include <string.h>
 
 struct arguments {

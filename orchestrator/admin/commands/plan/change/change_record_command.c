@@ -4,7 +4,7 @@
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/change/change_record.h"
-#include "orchestrator/admin/key/terminal.h"
+#include "orchestrator/client/terminal.h"
 #include <inttypes.h>
 #include <string.h>
 

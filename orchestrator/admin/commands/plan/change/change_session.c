@@ -22,8 +22,8 @@
 #include "orchestrator/admin/describe/describe_in_force.h"
 #include "orchestrator/admin/describe/describe_short.h"
 #include "orchestrator/admin/key/user_key.h"
-#include "orchestrator/admin/remote/remote_policies.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/client/remote/remote_policies.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>

@@ -16,9 +16,9 @@
 #include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/change/change_addresses.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/cli/shell_word.h"
+#include "orchestrator/client/terminal.h"
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -4,8 +4,8 @@
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/client/terminal.h"
 
 static bool awaits(const struct document *policy, const uint8_t *key)
 {

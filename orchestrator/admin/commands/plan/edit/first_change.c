@@ -7,7 +7,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/commands/plan/edit/network_edit.h"
-#include "orchestrator/admin/join/join_request.h"
+#include "orchestrator/client/join/join_request.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -2,9 +2,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_COLLATERAL_COLLATERAL_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_COLLATERAL_COLLATERAL_H
 
-#include "orchestrator/admin/base/control.h"
-#include "orchestrator/admin/remote/remote.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/control.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct collateral_job {
     const char *node, *socket;

@@ -5,7 +5,7 @@
 #include "common/base/yaml.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/uki.h"
-#include "orchestrator/admin/base/boot_log.h"
+#include "orchestrator/client/boot_log.h"
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>

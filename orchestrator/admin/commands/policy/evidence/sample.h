@@ -2,9 +2,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_EVIDENCE_SAMPLE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_POLICY_EVIDENCE_SAMPLE_H
 
-#include "orchestrator/admin/base/boot_log.h"
-#include "orchestrator/admin/base/path.h"
-#include "orchestrator/admin/base/platform.h"
+#include "orchestrator/client/boot_log.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/platform.h"
 #include "orchestrator/evidence/evidence_file.h"
 
 #define SAMPLE_PIECES_MAX 2

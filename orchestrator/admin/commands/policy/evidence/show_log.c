@@ -1,7 +1,7 @@
 /* show_log: replays each register, and compares the result with the evidence. */
 #include "orchestrator/admin/commands/policy/evidence/show_log.h"
-#include "orchestrator/admin/base/boot_log.h"
-#include "orchestrator/admin/base/path.h"
+#include "orchestrator/client/boot_log.h"
+#include "orchestrator/client/path.h"
 #include <jansson.h>
 #include <stdio.h>
 

@@ -1,13 +1,13 @@
 /* contribute: `enfilade recover contribute` opens a holder's shares and encrypts them to the request's key. */
 #include "common/base/mutant.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/recover/contribution.h"
 #include "orchestrator/admin/commands/secret/recover/recover_options.h"
 #include "orchestrator/admin/commands/secret/recover/request_summary.h"
 #include "orchestrator/admin/key/recovery_key.h"
-#include "orchestrator/admin/key/terminal.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/terminal.h"
 #include <ctype.h>
 #include <string.h>
 

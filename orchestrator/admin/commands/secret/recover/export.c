@@ -3,10 +3,10 @@
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/path.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
 #include <inttypes.h>

@@ -5,10 +5,10 @@
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/recover/contribution.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/client/path.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -4,10 +4,10 @@
 #include "common/crypto/note_keys.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/commands/secret/recover/request_summary.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/client/path.h"
 #include <string.h>
 #include <unistd.h>
 

@@ -7,7 +7,6 @@
 #include "common/documents/roster_successors.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/path.h"
 #include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_waiting.h"
@@ -17,9 +16,10 @@
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/renew.h"
-#include "orchestrator/admin/remote/remote_config.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/client/path.h"
+#include "orchestrator/client/remote/remote_config.h"
 #include <string.h>
 #include <unistd.h>
 

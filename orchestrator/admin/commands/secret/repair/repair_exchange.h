@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_EXCHANGE_H
 
 #include "common/admission/repair_route.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 struct repair_task {           /* one slot that needs a repair */
     struct document *envelope; /* a reference to the effective envelope */

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_FILES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_FILES_H
 
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Replaces the file of each secret's newest envelope with the nodes' copy, if that has the same text and other records.
  * Errors: those of envelope_index.h, remote_envelopes.h and file_write. */

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/admin/remote/remote_secret.h"
-#include "orchestrator/admin/remote/remote_voters.h"
+#include "orchestrator/client/remote/remote_voters.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_SEAL_SEAL_CONNECTED_H
 
 #include "orchestrator/admin/commands/secret/seal/seal_target.h"
-#include "orchestrator/admin/remote/remote.h"
+#include "orchestrator/client/remote/remote.h"
 
 /* Reserves the target's generation, or a higher one if an earlier attempt has used up that number, and describes what
  * the envelope replaces. ERR_USAGE: the nodes already have this generation or a later one, or it is withdrawn. */

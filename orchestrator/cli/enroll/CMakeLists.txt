@@ -1,0 +1,1 @@
+target_sources(enfilade PRIVATE enroll_command.c enrollee.c enrollee_config.c)
