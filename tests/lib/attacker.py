@@ -273,17 +273,23 @@ class Attacker:
             _, answer = connection.receive()
         return {documents.parse(note.parse(item["text"])[0]).type: note.parse(item["text"])[0] for item in answer["notes"]}
 
-    def alive(self, node):
-        """It runs: neither gone nor a process that has ended and was not waited for."""
+    def memory(self, node):
+        """Returns the node's bytes of anonymous memory, or None if it has ended. A process that crashes gives up its memory before its
+        connections close, but becomes a zombie only later, so its state would still say that it runs."""
         try:
-            stat = worlds.pathlib.Path(f"/proc/{self.world.pid(node)}/stat").read_text()
+            text = worlds.pathlib.Path(f"/proc/{self.world.pid(node)}/status").read_text()
         except OSError:
-            return False
-        return stat.rpartition(")")[2].split()[0] not in "ZX"
+            return None
+        found = re.search(r"RssAnon:\s+(\d+) kB", text)
+        return found and int(found[1]) * 1024
+
+    def alive(self, node):
+        return self.memory(node) is not None
 
     def resident(self, node):
-        text = (worlds.pathlib.Path("/proc") / str(self.world.pid(node)) / "status").read_text()
-        return int(re.search(r"RssAnon:\s+(\d+) kB", text)[1]) * 1024
+        size = self.memory(node)
+        must(size is not None, f"{node} has ended")
+        return size
 
     def answers(self, node):
         """An honest Begin is still answered, and the node does little else first. CPU time does not depend on the machine's load."""
