@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/rng.h"
+#include "common/documents/expiry.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
@@ -555,12 +556,16 @@ int gather_version(const struct gather_request *s, struct document **ret, struct
 
 /* ---- without waiting for a server */
 
-/* Approvers must not be asked, and a large payload not be downloaded, for a version that may be outdated. */
+/* Approvers must not be asked, and a large payload not be downloaded, for a version that may be outdated. An envelope
+ * that expires soon may have been renewed, and the walk would then end with a false warning. */
 static bool may_start_at_once(const struct gather_request *s)
 {
-    return s->config->server_count > 0 && shelf_last_status(depot_shelf(s->depot)) != NULL &&
-           has_enough(s, s->wanted) && !needs_approvals(s, s->wanted) &&
-           !payload_is_on_nodes(&secret_version_find(s->depot, s->wanted)->envelope);
+    if (s->config->server_count == 0 || shelf_last_status(depot_shelf(s->depot)) == NULL || !has_enough(s, s->wanted))
+        return false;
+
+    const struct document *d = secret_version_find(s->depot, s->wanted);
+    const bool expires_soon = expiry_step(d->issued_ms, d->expires_ms, now_ms()) != EXPIRY_FAR;
+    return !needs_approvals(s, s->wanted) && !payload_is_on_nodes(&d->envelope) && !expires_soon;
 }
 
 /* The server has probably replaced a chain that has expired. */

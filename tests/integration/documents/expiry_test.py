@@ -62,6 +62,10 @@ class EndingsTest(unittest.TestCase):
         self.w.jump(20)
         return self.endings() == []
 
+    def has_no_ending(self, node):
+        self.w.jump(20)
+        return not self.w.status()[node]["endings"]
+
     def opens(self):
         """-> the notices that the workload is given; a jump may cost it an attempt, which is no notice"""
         last = []
@@ -85,11 +89,15 @@ class EndingsTest(unittest.TestCase):
                 self.assertEqual(kinds(self.w.log("n3")).count("device"), step)
                 row = self.w.status()["n3"]
                 self.assertEqual(sorted(ending["type"] for ending in row["endings"]), ALL)
-        for kind in SIGNERS:
+        for kind in ("root", "roster", "inventory", "policy"):
             self.renew(kind)
         self.w.run("device", "renew", "--id", "web-1", "--network", self.w.net)
         self.w.run("document", "status", "--network", self.w.net)
         self.w.spread()
+        self.assertEqual(kinds(self.opens()), ["envelope"])
+
+        self.renew("envelope")  # No status names it, so the workload's stored documents still allow a walk.
+        until(lambda: self.has_no_ending("c1"), 20, "the configuration server has the renewed envelope")
         self.assertEqual(self.opens(), "")
         self.w.jump(DAY)  # nodes that the device did not call know its old certificate until that has ended
         until(self.nothing_ends, 20, "nothing ends any more")
