@@ -47,11 +47,11 @@ class Applications(setup_page.Network):
         self.add(name, next(self.numbers))
         self.do(name, f"connect {self.do('alice', 'invite').out.strip()}")
 
-    def new_node(self, name, operator, options=""):
+    def new_node(self, name, operator, options="", region=None):
         host = self.add(name, 10 + int(name[1:]))
         host.run("apt-get install enfilade-node")
         invitation = self.do("alice", "invite").out.strip()
-        self.do(name, f"node join {invitation} --address {host.address} --region at-{name} --operator {operator} {options}")
+        self.do(name, f"node join {invitation} --address {host.address} --region {region or f'at-{name}'} --operator {operator} {options}")
 
     def attempt(self, command, who="alice"):
         return self.do(who, command, stdin=self.typed_for(f"enfilade {command}"), code=None, seconds=90)

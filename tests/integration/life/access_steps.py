@@ -55,6 +55,7 @@ def end_prefix(people, prefix, own_policy):
     own, removed = record.own(prefix), record.of_prefix(prefix, "old", "further", *["own"] * (own_policy != "keep"))
     for secret in [secret for secret in record.current if record.policy_of(secret).prefix == prefix]:
         people.discard(secret)
+    record.forget_hidden(own, *removed)
 
     def effect(_):
         record.policies[own].kind = "ended"
@@ -75,6 +76,29 @@ def copy_policy(people, prefix, new_policy):
         record.policies[new_policy] = dataclasses.replace(record.policies[source], kind="further", kernels=dict(record.policies[source].kernels))
         people.store(prefix + new_policy, new_policy)
     return Request("plan exported/network.yaml", effect, proposer="alice")
+
+
+def demand_regions(people, further):
+    """The nodes that answer must now be in two regions. The stored versions keep their members, so they may depend on one of them."""
+    record, policy = people.record, people.record.policies[further]
+    require(not policy.min_regions and not record.replacement)
+    people.net.export("alice")
+    people.net["alice"].run(rf"sed -i 's/^    need: .*/&\n    min_regions: 2/' exported/policies/{further}.yaml")
+    require("--allow-outage" not in people.refusal("plan exported/network.yaml"))
+
+    def effect(_):
+        policy.min_regions, policy.tolerance = 2, 0  # The next put says if new values tolerate more.
+    return Request("plan exported/network.yaml", effect, proposer="alice")
+
+
+def end_regions(people, further):
+    """No node may fail for good while a policy has no spare node, so the random steps need a way back."""
+    record = people.record
+    require(record.policies[further].min_regions and not record.replacement)
+    for secret in [secret for secret, versions in record.versions.items() if any(version.policy == further for version in versions)]:
+        people.discard(secret)
+    record.forget_hidden(further)
+    return Request(f"remove policy/{further}", lambda _: record.policies.pop(further))
 
 
 def fit(people, prefix):
@@ -332,6 +356,7 @@ def put(people, secret):
     record = people.record
     prefix = re.sub("[^/]+$", "", secret)
     require(secret in record.current or (len(record.current) < SECRETS_MAX and prefix in record.owners))
+    require(secret in record.current or all(version.policy == record.own(prefix) for version in record.hidden.get(secret, ())))
     is_further = secret in record.current and record.policy_of(secret).kind == "further"
     people.store(secret, record.current[secret].policy if is_further else record.own(prefix))
 
@@ -347,7 +372,7 @@ def move(people, stored, earlier):
     people.net.do(record.staying(rules.prefix)[0], f"secret put {stored} --policy {others[0]}", stdin=b"never stored", code=2)
     people.store(stored, others[0], f"--policy {others[0]} --earlier {earlier}")
     if earlier == "withdraw":
-        record.withdraw(stored, before)
+        record.withdraw(stored)
     for workload in sorted(record.openers(stored, before))[:earlier == "keep"]:
         assert people.net.opens(workload, stored, f"--version {before.number}").out == before.value, people.net.transcript[-1]
 
@@ -366,11 +391,32 @@ def roll_back(people, stored):
 def renew(people, stored):
     """The owner puts a new value, and withdraws the earlier ones."""
     record = people.record
-    require(not record.replacement)
-    before = record.current[stored]
     put(people, stored)
     people.do(record.staying(record.policy_of(stored).prefix)[0], f"secret withdraw {stored} --before {record.current[stored].number}")
-    record.withdraw(stored, before)
+    record.withdraw(stored)
+
+
+def remove_secret(people, stored):
+    people.remove(stored)
+
+
+def restore(people, hidden):
+    """All withdrawn and removed versions must open again, whichever nodes were replaced meanwhile."""
+    record = people.record
+    versions = sorted(record.stored_versions(hidden), key=lambda version: version.number)
+    owner = record.staying(record.policies[versions[0].policy].prefix)[0]
+    done = people.do(owner, f"secret restore {hidden} --from {versions[0].number}", code=None)
+    if asked := re.search(r"`enfilade (change sign \w+)`", done.out + done.err):
+        allow("weaker version returns", len({version.policy for version in versions}) > 1, done)
+        assert any("is applied" in people.do(who, asked[1], code=None).out for who in ADMINISTRATORS), people.net.transcript[-1]
+    else:
+        assert done.code == 0, f"{hidden} cannot be restored:\n{done.out}{done.err}"
+
+    restored, record.versions[hidden] = record.hidden.pop(hidden), versions
+    record.current.setdefault(hidden, versions[-1])
+    for version in restored:
+        for workload in sorted(record.openers(hidden, version))[:1]:
+            assert people.net.opens(workload, hidden, f"--version {version.number}").out == version.value, people.net.transcript[-1]
 
 
 # ---- emergencies

@@ -36,12 +36,13 @@ def check_access(people):
 
 
 def check_closed(people):
-    """A copied key and a withdrawn version open nothing. Network.opens tries the replaced keys."""
+    """A copied key, a withdrawn version and a removed one open nothing. Network.opens tries the replaced keys."""
     record = people.record
     for workload, secret in itertools.product(record.copied_keys, record.current):
         assert people.net.opens(workload, secret, COPY).code != 0, f"a copy of the key of {workload} opens {secret}"
-    for workload, (secret, number) in itertools.product(record.kernels, record.withdrawn.items()):
-        assert people.net.opens(workload, secret, f"--version {number}").code != 0, f"{workload} opens the withdrawn version {number} of {secret}"
+    for workload, (secret, versions) in itertools.product(record.kernels, record.hidden.items()):
+        number = versions[-1].number
+        assert people.net.opens(workload, secret, f"--version {number}").code != 0, f"{workload} opens the withdrawn or removed version {number} of {secret}"
 
 
 def check_status(record, report, closed):

@@ -40,6 +40,14 @@ LISTS = {
                     "put shop/further"],
     "replaced_approver": ["add_prefix glass/ carol", "grant web-1 glass/", "add_approvers glass/", "without n3 replace_approver glass/"],
 
+    # Every stored version keeps its shares, and everybody counts failures in the same way
+    "removed_version": ["remove_secret shop/db", "replace_node n1 n5", "settle", "replace_node n2 n6", "settle", "replace_node n3 n7", "settle",
+                        "restore shop/db"],
+    "withdrawn_version": ["renew shop/db", "replace_node n1 n5", "renew shop/db", "settle", "replace_node n2 n6", "settle", "restore shop/db",
+                          "roll_back shop/db"],
+    "rolled_back": ["put shop/db", "replace_node n1 n5", "put shop/db", "wait 1", "roll_back shop/db", "repair"],
+    "two_regions": ["copy_policy shop/ further", "demand_regions further", "put shop/further", "end_regions further"],
+
     # A network that shrinks
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
     "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],
@@ -59,5 +67,6 @@ if __name__ == "__main__":
     life = Life(os.environ.get("ENFILADE_SEED", "1"), is_first_day=steps[0] == FROM_FIRST_DAY[0])
     for step in steps:
         life.take(step)
+    life.audit.check()
     if sys.argv[1] == "given_up":
         check_given_up(life.people)

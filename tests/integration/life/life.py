@@ -11,16 +11,20 @@ import os
 import time
 
 import access_steps
+import audit
 import checks
 import node_steps
 import setup_page
+import tolerance
 from people import People, require
 
+AUDIT_PERIOD = 20  # steps
 ROSTER = ("add_node", "remove_node", "replace_node", "give_up", "repair", "recover")
-CHANGES_REDUNDANCY = (*ROSTER, "fit", "roll_back")
+CHANGES_REDUNDANCY = (*ROSTER, "fit", "roll_back", "restore", "demand_regions")
 EXISTING = {"prefix": lambda record: record.owners, "target": lambda record: record.targets(), "workload": lambda record: record.kernels,
             "revoked": lambda record: record.revoked, "dropped": lambda record: record.dropped, "stored": lambda record: record.current,
-            "node": lambda record: record.nodes}  # A parameter with one of these names takes one of these values.
+            "further": lambda record: [name for name, policy in record.policies.items() if policy.kind == "further"],
+            "hidden": lambda record: record.hidden, "node": lambda record: record.nodes}  # A parameter with one of these names takes one of these values.
 
 
 def function_of(kind):
@@ -40,6 +44,8 @@ class Life:
             self.people = People(is_first_day)
         self.record, self.seed, self.is_thorough, self.steps = self.people.record, seed, is_thorough, []
         self.start_s = time.monotonic()
+        self.people.configure_nodes()
+        self.audit = audit.Audit(self.people)
 
     def act(self, step):
         """Returns the kind of step that has taken effect, if any."""
@@ -67,8 +73,12 @@ class Life:
             kind = self.act(step)
             print(f"{len(self.steps) + 1}: {step} ({time.monotonic() - self.start_s:.0f} s)", flush=True)
             checks.check_all(self.people)
+            self.audit.note_documents()
+            tolerance.compare(self.people, tries_the_limit=kind in CHANGES_REDUNDANCY)
             if kind in CHANGES_REDUNDANCY and not self.record.failed:
                 checks.check_redundancy(self.people, self.is_thorough)
+            if len(self.steps) % AUDIT_PERIOD == AUDIT_PERIOD - 1:
+                self.audit.check()
         except AssertionError as error:
             listed = "".join(f'    "{text}",\n' for text in [*self.steps, step])
             raise AssertionError(f"{error}\n\nENFILADE_SEED={self.seed}, after these steps:\n{listed}") from error

@@ -1,4 +1,4 @@
-# node_steps: the steps that add, replace, break and mend nodes. They have the form of access_steps.
+# node_steps: the steps that add, replace, break and repair nodes. They have the form of access_steps.
 import json
 import re
 
@@ -14,10 +14,14 @@ TROUBLES = ("is not applied yet", "is unreachable", r"n\d+ is revoked", "no chan
 READ_BACK = ("replace_node", "give_up", "add_auditor", "remove_auditor")  # The record can learn the results of these steps from the network.
 
 
-def join(people, node, operator, is_signer=False):
+def region_of(people, node):
+    return next(row["region"] for row in people.report()["nodes"] if row["node"] == node)
+
+
+def join(people, node, operator, is_signer=False, region=None):
     if node not in people.record.joined:
         people.record.joined.add(node)
-        people.net.new_node(node, operator, "--status-key" * is_signer)
+        people.net.new_node(node, operator, "--status-key" * is_signer, region)
 
 
 def add_node(people, new_node, operator):
@@ -48,8 +52,7 @@ def move_signer(people, node):
     """The node runs the standby signer from now on."""
     record = people.record
     require(node not in record.signers)
-    region, = (row["region"] for row in people.report()["nodes"] if row["node"] == node)
-    place = f"--address {people.net[node].address} --region {region} --operator {record.nodes[node]}"
+    place = f"--address {people.net[node].address} --region {region_of(people, node)} --operator {record.nodes[node]}"
     people.do(node, f"node join {people.invitation()} {place} --status-key")
     return Request(f"add --only-signers c1,{node}", lambda _: setattr(record, "signers", {"c1", node}))
 
@@ -85,7 +88,7 @@ def replace_node(people, node, new_node):
     require(new_node not in {*record.nodes, *record.former_nodes} and (not record.replacement or record.replacement[0] == node))
     require(not record.replacement or record.replacement[1] != new_node)
     is_signer = node in record.signers
-    join(people, new_node, operator, is_signer)
+    join(people, new_node, operator, is_signer, region_of(people, node))
 
     def effect(_):
         earlier = record.replacement
@@ -97,7 +100,7 @@ def replace_node(people, node, new_node):
                     change.states = {"cancelled", "outdated"}
             forget_node(people, earlier[1])
         until(lambda: has_ended(people) or "`enfilade repair`" in people.do("c1", "change apply --wait 1s", code=None).err, 20, "the signer decides")
-        if has_ended(people):  # The old node had no share of a readable version.
+        if has_ended(people):  # The old node had no share of a stored version.
             await_removal(people)
     return Request(f"add --replace {node}={new_node} --nodes {new_node}={operator}" + f" --signers {new_node}" * is_signer, effect)
 
@@ -111,6 +114,12 @@ def repair(people):
         holders = set(re.findall(r"share of ([\w-]+):", done.out))  # A version can lack a removed member, and still have a spare.
         allow("share without a successor", record.fragile() or (holders and holders <= set(record.former_nodes)), done)
     await_removal(people)
+
+
+def settle(people):
+    """People repair if the replacement waits for that. Whether it does depends on the members that `put` has chosen."""
+    if people.record.replacement:
+        repair(people)
 
 
 def await_removal(people):

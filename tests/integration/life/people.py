@@ -14,10 +14,12 @@ import words
 from allowed import allow
 from applications import ADMINISTRATORS, Applications
 from follower import Follower
-from record import ANY_STATE, Change, Record, Version
+from record import ANY_STATE, Change, Opening, Record, Version
 from world import until
 
 PEOPLE = (*ADMINISTRATORS, "ivan")
+PAGE = re.sub("--region (north|south)", "--region east", setup_page.PAGE)  # A policy that demands two regions then depends on n1.
+NODE_SETTINGS = "metrics_listen: 127.0.0.1:7800\nlimits: {frontier_s: 1}\n"  # The second lets a proof cover the last seconds.
 HALF_APPLIED = "The new nodes are added"
 STATES = {(state, None): state for state in ANY_STATE} | {  # for each state and ending of the JSON
     ("applied", "applied"): "applied", ("outdated", "lost"): "outdated",
@@ -42,9 +44,15 @@ class Request:
 
 
 class Network(hardware_keys.Network, Applications):
-    approvers_of, replaced_keys = None, ()
+    approvers_of, on_opened, replaced_keys = None, None, ()
 
     def opens(self, workload="web-1", name=setup_page.NAME, options=""):
+        done = self.opens_with_approvals(workload, name, options)
+        if done.code == 0:
+            self.on_opened(workload, name, done.out)
+        return done
+
+    def opens_with_approvals(self, workload, name, options):
         """If the record has approvers for the secret, the request must wait for two of them, and for nobody else."""
         if not (approvers := self.approvers_of(name, options)):
             return super().opens(workload, f"{name} {options}")
@@ -72,11 +80,13 @@ class Network(hardware_keys.Network, Applications):
 
 class People(Follower):
     def __init__(self, is_first_day):
-        super().__init__(Network(grown.FIRST_DAY if is_first_day else setup_page.PAGE, carol=hardware_keys.fido2))
+        super().__init__(Network(grown.FIRST_DAY if is_first_day else PAGE, carol=hardware_keys.fido2))
         self.record = Record({"n1": "alice"}, {"c1"}) if is_first_day else Record({"n1": "alice"} | grown.THREE_OPERATORS, {"c1", "n2"})
         self.net.approvers_of, self.net.replaced_keys = self.approvers_of, self.record.replaced_keys
+        self.net.on_opened = self.note_opening
         self.random, self.numbers = random.Random(), itertools.count(1)
         self.off = set()  # for the present step
+        self.configured = set()  # the nodes that have NODE_SETTINGS
         self.enrolling = {}  # the running `enroll` of each workload
         self.record.changes = {name: Change("setup", {"applied"}) for name in self.listed("--all")}
 
@@ -90,6 +100,10 @@ class People(Follower):
         versions = [version for version in self.record.versions.get(secret, ()) if [str(version.number)] == number]
         version = versions[0] if versions else self.record.current.get(secret)
         return version and self.record.policies[version.policy].approvers
+
+    def note_opening(self, workload, secret, value):
+        version = self.record.values[value]
+        self.record.openings[Opening(workload, secret, version.number, version.policy)] += 1
 
     def refusal(self, command):
         return self.do("alice", f"{command} --dry-run", code=None).err
@@ -118,6 +132,13 @@ class People(Follower):
 
         if not record.failed:
             until(are_ready, 20, f"exactly {sorted(nodes - self.off)} serve")
+
+    def configure_nodes(self):
+        for node in sorted(self.record.nodes.keys() - self.configured):
+            self.net[node].run("cat >>/etc/enfilade/node.yaml", stdin=NODE_SETTINGS.encode())
+            self.configured.add(node)
+            with self.stopped(node):
+                pass
 
     @contextlib.contextmanager
     def stopped(self, *nodes):
@@ -153,13 +174,17 @@ class People(Follower):
 
     def note_value(self, secret, policy, value, done):
         number, tolerance = words.check_put(self.record, policy, done, self.off)
-        self.record.current[secret] = Version(number, policy, value, tolerance)
+        self.record.values[value] = self.record.current[secret] = Version(number, policy, value, tolerance)
         self.record.versions.setdefault(secret, []).append(self.record.current[secret])
 
-    def discard(self, secret):
+    def remove(self, secret):
         self.do(self.record.staying(self.record.policy_of(secret).prefix)[0], f"secret rm {secret}")
-        del self.record.current[secret], self.record.versions[secret]
-        self.record.withdrawn.pop(secret, None)
+        self.record.remove(secret)
+
+    def discard(self, secret):
+        """The nodes keep its versions, but nobody will ask for them again."""
+        self.remove(secret)
+        del self.record.hidden[secret]
 
     # ---- changes
 

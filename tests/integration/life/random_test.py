@@ -17,11 +17,11 @@ SEED = os.environ.get("ENFILADE_SEED", "1")
 STEP_COUNT = int(os.environ.get("ENFILADE_STEPS", "12"))
 
 # The weights of the steps. Those that are rarely possible have high ones.
-USUAL = {"add_prefix": 4, "end_prefix": 3, "copy_policy": 1, "fit": 16, "add_owner": 3, "remove_owner": 4, "add_auditor": 1, "remove_auditor": 2,
+USUAL = {"add_prefix": 4, "end_prefix": 3, "copy_policy": 3, "fit": 16, "add_owner": 3, "remove_owner": 4, "add_auditor": 1, "remove_auditor": 2,
          "add_approvers": 1, "remove_approver": 8, "add_workload": 6, "remove_workload": 2, "drop_revoked": 4, "reuse_name": 8, "grant": 8,
-         "take_away": 4, "admit": 4, "rebuild": 2, "put": 5, "roll_back": 5, "renew": 2, "revoke": 1, "halt": 1, "wait": 3, "add_node": 4,
+         "take_away": 4, "admit": 4, "rebuild": 2, "put": 5, "roll_back": 5, "renew": 3, "revoke": 1, "halt": 1, "wait": 3, "add_node": 4,
          "remove_node": 8, "move_signer": 1, "replace_node": 3, "stop_node": 0.5, "fail_successor": 4, "sign": 14, "cancel": 3,
-         "enroll_strictly": 12, "move": 8, "replace_approver": 12}
+         "enroll_strictly": 12, "move": 8, "replace_approver": 12, "remove_secret": 3, "restore": 5, "demand_regions": 8, "end_regions": 10}
 WHILE_REPLACING = USUAL | {"repair": 10, "give_up": 4, "fail_successor": 8, "stop_node": 3, "recover": 2, "move_signer": 0}
 AFTER_FAILURE = {"recover": 6, "replace_node": 2, "give_up": 2, "fail_successor": 4, "add_auditor": 1, "remove_auditor": 1, "put": 1, "sign": 4,
                  "cancel": 1}
@@ -95,6 +95,9 @@ def main():
         life.take("lift_halt")
     if life.record.failed:
         life.take("recover")
+    for secret in sorted(life.record.hidden):
+        life.take(f"restore {secret}")
+    life.audit.check()
     print(dict(collections.Counter(word for step in life.steps for word in step.split() if word in {*WHILE_REPLACING, "propose", "without"})))
 
 

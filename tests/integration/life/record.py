@@ -1,7 +1,9 @@
 # record: what people have asked for, from which the test knows what must open.
 """Only the names of policies, the numbers of versions and the ids of changes come from the product. A tolerance begins as the manual's promise,
 and changes only when the product announces that."""
+import collections
 import dataclasses
+import typing
 
 from setup_page import NAME, VALUE
 
@@ -20,6 +22,7 @@ class Policy:
     tolerance: int  # of new values
     kernels: dict = dataclasses.field(default_factory=dict)  # the latest that it accepts for each workload
     approvers: frozenset = frozenset()
+    min_regions: int = 0
 
 
 @dataclasses.dataclass
@@ -38,6 +41,13 @@ class Change:
     missing: str = ""  # whom the last signer was told to ask
 
 
+class Opening(typing.NamedTuple):
+    workload: str
+    secret: str
+    version: int
+    policy: str
+
+
 class Record:
     def __init__(self, nodes, signers):
         self.nodes, self.signers = nodes, signers  # the operator of each HSM node, and the hosts with a status key
@@ -52,12 +62,18 @@ class Record:
         self.policies = {"carol": self.first_policy("shop/", {"web-1": 0})}
         self.current = {NAME: Version(1, "carol", VALUE, self.policies["carol"].tolerance)}
         self.versions = {NAME: [self.current[NAME]]}
+        self.hidden = {}  # each secret's withdrawn and removed versions, which its owner can restore
         self.changes = {}  # by id
+
+        # The audit must show these.
+        self.values = {VALUE: self.current[NAME]}  # every version that was ever put
+        self.openings = collections.Counter()
+        self.documents = {}  # for the type and version of each new root, roster and inventory, the people who may have signed it
+        self.access_changes = []  # each as a workload, whether it gains, and a policy
 
         # These must be of no use.
         self.copied_keys = set()  # of the workloads that have enrolled more strictly
         self.replaced_keys = []  # of approvers, each as a machine and a configuration
-        self.withdrawn = {}  # the number of each secret's latest such version
 
     def first_policy(self, prefix, kernels, approvers=frozenset()):
         """setup.md promises that any one node may fail."""
@@ -112,8 +128,19 @@ class Record:
             return set()
         return {workload for workload, kernel in self.policies[policy].kernels.items() if kernel == self.kernels[workload]}
 
-    def withdraw(self, secret, latest):
-        self.versions[secret], self.withdrawn[secret] = [self.current[secret]], latest.number
+    def withdraw(self, secret):
+        self.hidden.setdefault(secret, []).extend(version for version in self.versions[secret] if version is not self.current[secret])
+        self.versions[secret] = [self.current[secret]]
+
+    def remove(self, secret):
+        del self.current[secret]
+        self.hidden.setdefault(secret, []).extend(self.versions.pop(secret))
+
+    def forget_hidden(self, *policies):
+        self.hidden = {secret: versions for secret, versions in self.hidden.items() if all(one.policy not in policies for one in versions)}
+
+    def stored_versions(self, secret):
+        return [*self.hidden.get(secret, ()), *self.versions.get(secret, ())]
 
     def revoke(self, workload):
         del self.kernels[workload]
@@ -124,7 +151,7 @@ class Record:
 
     def fragile(self):
         """Returns the secrets of which some version has no spare node."""
-        return [secret for secret, versions in self.versions.items() if any(version.tolerance == 0 for version in versions)]
+        return [secret for secret in {*self.versions, *self.hidden} if any(version.tolerance == 0 for version in self.stored_versions(secret))]
 
     def has_spares(self):
         """Do all current values, and all new ones, tolerate a failure?"""

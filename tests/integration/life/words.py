@@ -56,7 +56,7 @@ def check_availability(record, description, abandoned):
 
 def note_weakening(record, description):
     for secret, tolerance, numbers in weakened("\n".join(re.findall(r".* node failures? instead .*", description))):
-        for version in record.versions.get(secret, ()):
+        for version in record.stored_versions(secret):
             if str(version.number) in names_in(numbers):
                 version.tolerance = min(version.tolerance, int(tolerance))
 
@@ -80,6 +80,7 @@ def held_against(record, descriptions):
     policies, after = {name: policy for name, policy in record.used().items() if name in earlier}, record.admitted()
     real = {(workload, (workload, name) in after, policies[name].prefix, name) for workload, name in before ^ after if name in policies}
     abandoned = {name for _, name in before if name in policies} - {name for _, name in after}
+    record.access_changes += [(workload, is_gain, name) for workload, is_gain, _, name in real]
     for description in descriptions:
         check_access(description, real, policies)
         check_availability(record, description, abandoned)

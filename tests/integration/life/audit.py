@@ -1,0 +1,87 @@
+# audit: holds the report, the feed and the proofs against the test's own record of openings and changes.
+import collections
+import json
+import re
+import time
+
+import proofs
+from enfilade_ref import strict
+from follower import becomes_true
+from record import Opening
+from world import PATIENCE, until
+
+
+def assert_same(source, listed, made):
+    assert listed == made, f"{source} omits {dict(made - listed)}, and invents {dict(listed - made)}"
+
+
+class Audit:
+    """Alice runs the feed for the whole test, and asks for the report and the proofs."""
+
+    def __init__(self, people):
+        self.people, self.record = people, people.record
+        people.net.pass_time(2)  # The period begins after the openings and changes of the setup.
+        self.since = strict.time_text(self.now_ms() // 1000 * 1000)
+        self.feed = people.net["alice"].start(f"enfilade audit report --follow --cursor feed.cursor --since {self.since}")
+        until(lambda: people.net["alice"].run("ls feed.cursor.seen/*", code=None).code == 0, 20, "the feed has seen the first documents")
+        self.versions = self.current_versions()
+
+    def now_ms(self):
+        return int((time.time() + self.people.net.ahead_s) * 1000)
+
+    def current_versions(self):
+        rows = [document for node in self.people.report()["nodes"] for document in node.get("documents", ())]
+        return {kind: max(row["version"] for row in rows if row["type"] == kind) for kind in ("root", "roster", "inventory")}
+
+    def note_documents(self):
+        pass
+
+    def events(self, kind):
+        assert not self.feed.has_ended(), self.feed.output()
+        events = [json.loads(line) for line in self.feed.read(1).splitlines(keepends=True) if line.endswith("\n")]
+        assert not [event for event in events if event["event"] == "altered"], self.feed.output()
+        return [event for event in events if event["event"] == kind]
+
+    def check_report(self):
+        done = self.people.do("alice", f"audit report --json --since {self.since}", code=None)
+        assert done.code == 0, done.err
+        rows = [row for row in json.loads(done.out) if row["outcome"] == "granted"]
+        listed = collections.Counter((row["device"], row["secret"], row["version"]) for row in rows)
+        assert_same("the report", listed, collections.Counter(opening[:3] for opening in self.record.openings.elements()))
+        return {row["walk"] for row in rows}
+
+    def check_feed(self, granted):
+        """The feed has one event for each node's grant, also of walks that did not get enough of them."""
+        def listed():
+            walks = {event["walk"]: event for event in self.events("grant") if event["walk"] in granted and "secret" in event}
+            return collections.Counter(Opening(*map(event.get, Opening._fields)) for event in walks.values())
+
+        becomes_true(lambda: listed() == self.record.openings, 20 * PATIENCE)
+        assert_same("the feed", listed(), self.record.openings)
+
+    def make_proof(self, policy):
+        done = self.people.do("alice", f"audit report --policy {policy} --since {self.since} --proof audit.proof --json", code=None)
+        assert proofs.result_of(done).summary, done.out + done.err
+        return proofs.result_of(done).summary
+
+    def check_proof(self, policy, granted):
+        root, roster = proofs.hashes_in(self.people.do("c1", "network status --local", code=None).out)
+        self.make_proof(policy)
+        done = self.people.do("alice", f"audit verify audit.proof --root {root} --roster {roster} --json", code=None)
+        result = proofs.result_of(done)
+        assert result.code == 0, done.err
+
+        listed = collections.Counter((row["workload"], row["secret"]) for row in result.walks if row["walk"] in granted and row["outcome"] != "partial")
+        assert_same(f"the proof for {policy}", listed,
+                    collections.Counter(opening[:2] for opening in self.record.openings.elements() if opening.policy == policy))
+        invented = [row for row in result.walks if row["outcome"] == "granted" and row["walk"] not in granted]
+        assert not invented, f"the proof for {policy} invents {invented}"
+
+    def check(self):
+        """While a node has failed for good, the answers may have gaps, so the next check covers that time."""
+        if self.record.failed:
+            return
+        granted = self.check_report()
+        self.check_feed(granted)
+        for policy in sorted({opening.policy for opening in self.record.openings}):
+            self.check_proof(policy, granted)
