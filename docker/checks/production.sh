@@ -2,10 +2,19 @@
 # shellcheck shell=bash disable=SC2154,SC2016 # docker/test sets the names; the containers' shells expand what is in single quotes
 
 host_project=$COMPOSE_PROJECT_NAME-host
-host_storage=/dev/shm/$host_project # another file system than that of the volumes
+host_layers=/dev/shm/$host_project
+host_storage=$host_layers/backup # another file system than that of the volumes, and no tmpfs
 
 on_host() { COMPOSE_PROJECT_NAME=$host_project "$@"; } # FUNCTION ARGUMENT…
-remove_host() { on_host "$top/docker/down" >/dev/null 2>&1 || :; }
+remove_host() {
+    on_host "$top/docker/down" >/dev/null 2>&1 || :
+    umount "$host_storage" 2>/dev/null || :
+}
+
+mount_host_storage() {
+    mkdir -p "$host_layers"/{lower,upper,work,backup}
+    mount -t overlay -o "lowerdir=$host_layers/lower,upperdir=$host_layers/upper,workdir=$host_layers/work" overlay "$host_storage"
+}
 
 # The variables come from .env, as they do for an operator.
 host_compose() {
@@ -72,6 +81,7 @@ plan_with_line() { # LINE: puts it into Alice's network file, in place of an ear
 host_joins() {
     local owner quote
     write_host_files
+    succeeds "its storage for backups is mounted, which needs root" mount_host_storage
     succeeds "the production host starts" host_compose up -d
     eventually "it prints its line for the network file" host_line
     same "it is not healthy before it is admitted" 1 "$(code_of on_host inside node /usr/libexec/enfilade/enter health)"

@@ -5,6 +5,8 @@ import pathlib
 import subprocess
 import tempfile
 
+from world import SHIMS
+
 KEY_PATH = "/dev/shm/backup.key"  # where the manual has operators put their key of age
 
 
@@ -23,6 +25,8 @@ def storage(w, name=""):
     if "storage" not in vars(w):
         parent = next(path for path in ("/dev/shm", "/var/tmp", "/tmp") if os.stat(path).st_dev != w.dir.stat().st_dev)
         w.storage = pathlib.Path(w.cleanups.enter_context(tempfile.TemporaryDirectory(prefix="enf-storage-", dir=parent)))
+        if parent == "/dev/shm":
+            w.env["LD_PRELOAD"] = f"{w.env.get('LD_PRELOAD', '')} {SHIMS}/libdisk_storage.so".strip()
     (w.storage / name).mkdir(parents=True, exist_ok=True)
     return w.storage / name
 

@@ -22,8 +22,10 @@ measure_boot() {
     on web-1 <<<"tpm2_pcrextend -T swtpm:path=/run/tpm/socket 4:sha256=$(printf %064d 4) 7:sha256=$(printf %064d 7)"
 }
 eventually measure_boot
-on c1 <<<'mkdir -p /mnt/enfilade && mount -t tmpfs tmpfs /mnt/enfilade'
-on n2 <<<'mkdir -p /mnt/enfilade && mount -t tmpfs tmpfs /mnt/enfilade'
+for name in c1 n2; do # A backup on a tmpfs would not count.
+    on "$name" <<<'mkdir -p /mnt/enfilade /dev/shm/{lower,upper,work} &&
+        mount -t overlay -o lowerdir=/dev/shm/lower,upperdir=/dev/shm/upper,workdir=/dev/shm/work overlay /mnt/enfilade'
+done
 : >"$work/said"
 
 last_said() { # PATTERN

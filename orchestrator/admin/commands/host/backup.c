@@ -27,10 +27,12 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <libgen.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define UNFINISHED "unfinished" /* marks the directory as this command's, and is renamed to BACKUP_SUMS */
@@ -225,14 +227,25 @@ static int save_data_only(struct host *h, const char *to, struct data_saved *ret
     return 0;
 }
 
-/* A development network is on one disk by design. */
-static bool is_beside_store(const struct host *h, const char *to)
+static bool is_in_memory(const char *path)
 {
+    struct statfs st;
+    return statfs(path, &st) == 0 && (st.f_type == TMPFS_MAGIC || st.f_type == RAMFS_MAGIC);
+}
+
+/* Returns when a copy in `to` would be lost together with the store or before it, or NULL. A development network is on
+ * one disk by design. A node whose store is in memory is not meant to survive a restart either. */
+static const char *find_loss(const struct host *h, const char *to)
+{
+    const struct path path = path_in(h->state.text, "store");
     struct stat target, store;
-    if (h->dev_network.text[0] != '\0' || stat(path_in(h->state.text, "store").text, &store) != 0 ||
-        stat(to, &target) != 0)
-        return false;
-    return target.st_dev == store.st_dev;
+    if (h->dev_network.text[0] != '\0' || stat(path.text, &store) != 0 || stat(to, &target) != 0)
+        return NULL;
+
+    if (target.st_dev == store.st_dev)
+        return "with the node's store on the same file system";
+    return is_in_memory(to) && !is_in_memory(path.text) ? "at the next restart, as that file system is in memory"
+                                                        : NULL;
 }
 
 static int backup_data_only(struct host *h, struct err *err)
@@ -244,17 +257,17 @@ static int backup_data_only(struct host *h, struct err *err)
         (void)fprintf(stderr, "enfilade: warning: damaged files in %s were replaced: %zu; check that storage\n",
                       to.text, saved.repaired_count);
 
-    /* A copy beside the store says nothing about the backup that the timer keeps elsewhere. */
-    const bool is_local = is_beside_store(h, to.text);
-    if (!is_local)
+    /* Such a copy says nothing about the backup that the timer keeps elsewhere. */
+    const char *loss = find_loss(h, to.text);
+    if (loss == NULL)
         backup_marks_set_data(h, rc == 0, rc != 0 || saved.lost_payload.code != 0);
     TRY(rc);
 
-    if (is_local)
+    if (loss != NULL)
         return err_set(err, ERR_CONFIG,
-                       "the data was saved in %s, but that does not count as a backup, because it would be lost with "
-                       "the store of %s on the same file system. Mount other storage at %s, and run this command again",
-                       to.text, h->name, h->command->word);
+                       "the data was saved in %s, but that does not count as a backup, because it would be lost %s. "
+                       "Mount other storage at %s, and run this command again",
+                       to.text, loss, h->command->word);
     if (saved.lost_payload.code != 0)
         return err_set(err, ERR_UNAVAILABLE,
                        "the other data was saved, but %.700s. `enfilade network status` names the remedy",
@@ -480,7 +493,7 @@ static const struct command_option backup_options[] = {
                 "what is new, and repairs what is damaged. The exit code is 4 if the backup may lack something: "
                 "if the node's store is damaged, cannot be written or lacks what the other nodes have, or if no "
                 "majority of them answers. Such a run deletes nothing. The exit code is 2 if DIR is on the store's "
-                "file system, where the backup is written but does not count."),
+                "file system or in memory, where the backup is written but does not count."),
     OPTION_FLAG(struct node_command, checks, "check",
                 "Save nothing, and check a backup of any form, or a directory of backups. This works on any machine, "
                 "without root or a network. It counts the secrets that would come back if all nodes had their keys, "

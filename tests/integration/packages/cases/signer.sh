@@ -97,7 +97,7 @@ on c1 <<<"mv new.pem /etc/enfilade/keys/status.pem && rm /etc/enfilade/keys/stat
 
 # After a restore that gives every node a new address, only root's cache tells the signer where they are.
 nodes=(c1 n1 n2 n3 n4) backups=/srv/transfer/backups restoring=()
-on c1 <<<"systemctl restart enfilade-signer && enfilade node backup --data-only /dev/shm/data && cp -r /dev/shm/data $backups"
+on c1 <<<"systemctl restart enfilade-signer && { enfilade node backup --data-only /dev/shm/data || [ \$? = 2 ]; } && cp -r /dev/shm/data $backups"
 power_off c2
 for name in "${nodes[@]}"; do
     on "$name" <<<'systemctl stop enfilade-node'
