@@ -400,7 +400,7 @@ enum change_ending change_pending_ending(const struct pending_change *p)
 
     /* The signer stores all signatures at a majority before it publishes anything. */
     if (p->progress.is_refuted || (!is_complete && p->is_listed_by_majority))
-        return p->is_cancelled ? ENDING_CANCELLED : ENDING_LOST;
+        return p->is_cancelled || p->progress.is_given_up ? ENDING_CANCELLED : ENDING_LOST;
     return ENDING_UNKNOWN;
 }
 
@@ -409,6 +409,12 @@ const char *change_pending_state_name(const struct pending_change *p)
     const enum change_ending ending = change_pending_ending(p);
     if (ending == ENDING_APPLIED)
         return change_state_name(CHANGE_APPLIED);
+
+    /* The documents that would show it as applied may be replaced, or not have reached this machine yet. */
+    const bool may_be_applied = p->progress.state == CHANGE_OUTDATED && ending == ENDING_UNKNOWN &&
+                                change_signatures_are_complete(&p->signatures);
+    if (may_be_applied)
+        return "unknown";
     return change_state_name(ending == ENDING_CANCELLED ? CHANGE_CANCELLED : p->progress.state);
 }
 

@@ -373,10 +373,22 @@ static bool is_refuted(const struct change *c, const struct shelf *live)
     return false;
 }
 
+/* The administrators end a half-applied change by removing a node that it has added, which also revokes that node. */
+static bool has_revoked_new_node(const struct change *c, const struct shelf *live)
+{
+    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    for (const struct roster_node *n = last->nodes; n < last->nodes + last->count; n++)
+        if (roster_find(shelf_roster(c->base), bytes_str(n->name)) == NULL &&
+            status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
+            return true;
+    return false;
+}
+
 struct change_progress change_progress_of(const struct change_signatures *s, const struct shelf *live)
 {
     struct change_progress p = compare_with(s, live);
     p.is_refuted = p.state == CHANGE_OUTDATED && is_refuted(s->change, live) && !mutant("ENDING_REFUTED");
+    p.is_given_up = p.is_refuted && change_signatures_are_complete(s) && has_revoked_new_node(s->change, live);
     return p;
 }
 
@@ -401,6 +413,8 @@ bool change_progress_was_applied(const struct change_signatures *s, const struct
     return has_effect && change_signatures_are_complete(s);
 }
 
+/* Changes of different documents conflict too. The effect on secrets depends on the roster and the policies together,
+ * so the description of one would be wrong after the other. */
 bool change_progress_conflicts(const struct change *a, const struct change *b)
 {
     if (a->document_count == 0 || b->document_count == 0)

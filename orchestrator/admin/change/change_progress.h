@@ -19,6 +19,7 @@ struct change_progress {
     size_t phases_done; /* change.phases[phases_done] is the next to apply */
     char why[256];      /* for CHANGE_OUTDATED */
     bool is_refuted;    /* for CHANGE_OUTDATED: the documents show that it was never applied as a whole */
+    bool is_given_up;   /* it is refuted although it is complete, and a node that it adds is revoked */
 };
 
 /* `live` is the caller's own verified shelf. Only a change that is CHANGE_READY or CHANGE_APPLYING may be applied. */

@@ -90,8 +90,10 @@ class Replacement(Changing):
         self.net["n5"].power_off()
         self.people.finish("alice", "enfilade add --replace n3=n5 --nodes n5=carol")
         self.assertEqual(self.people.tolerances(), {"shop/db": 0})
+        [waiting] = self.changes()
         self.people.clear(WAITS)
         self.assert_settled(AS_BEFORE)
+        self.assertEqual({row["id"]: row["ending"] for row in self.changes("--all")}[waiting["id"]], "cancelled")
 
     def test_new_node_is_reset(self):
         self.begin("n2", "n5", "bob")

@@ -106,6 +106,7 @@ def record_story(pages, part):
     for name in STORIES[story]:
         records = new_records(name)
         readers.follow_further_page(host_blocks(pages[name]), records)
+        readers.await_endings("carol")
         readers.follow_script("carol", INSPECTION)
         if is_waiting:
             readers.follow_script("olga", WHAT_WAITS)
