@@ -1,6 +1,7 @@
 /* change_names: compares the documents before the first phase with those after the last. */
 #include "orchestrator/admin/change/change_names.h"
 #include "common/base/mutant.h"
+#include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
@@ -188,6 +189,8 @@ static int visit_workload(void *listing, const struct device *before, const stru
 {
     const struct listing *k = listing;
     if (next == NULL)
+        add_subject(k, "workload ", before->id, "drop", "");
+    if (next == NULL || revoked_is_dropped_id(bytes_str(next->id))) /* such a row only keeps a key refused */
         return 0;
 
     const char *verb = before == NULL ? "add" : "update";

@@ -88,6 +88,7 @@ class Drop(Case):
         change = json.loads(w.on("alice", "plan", "--drop-revoked", "web-2", "--json").out)
         self.says(change, "changes", "Drop workload web-2")
         self.assertIn("root role", [need["role"] for need in change["signers"]])
+        self.assertIn("concerns: workload web-2 (drop)\n", w.on("alice", "change", "list").out)
         w.sign("alice", "bob", change=change["id"])
         w.settle()
         self.assert_dropped(NODES[:-1])
