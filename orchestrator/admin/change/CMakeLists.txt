@@ -9,6 +9,7 @@ target_sources(enf_admin PRIVATE
   change_draft.c
   change_drop.c
   change_ending.c
+  change_file.c
   change_guard.c
   change_leaver.c
   change_leaving.c

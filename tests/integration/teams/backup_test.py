@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # backup_test: the check of a backup follows the removals of every holder, and a restore names the set-aside versions that it loses.
 import json
+import re
 import shutil
 import subprocess
 import unittest
@@ -43,6 +44,8 @@ class Backup(unittest.TestCase):
             shutil.rmtree(w.etc(node))
         for node in NODES:
             w.begin(node, "network", "restore", shared, "--keys", w.dir / f"keys-{node}")
+        with self.subTest("a host says why it waits, also with --json"):
+            until(lambda: re.search(r'"warnings":.*waiting for `enfilade plan --restore`', (w.home("n1") / "waiting.log").read_text()), 10, "n1 says so")
         planned = w.on("c1", "plan", "--restore", shared, "--sign", "--yes")
         self.assertEqual(planned.err.count(lost), 1)
         self.assertNotIn("enfilade signer", planned.err)
@@ -58,7 +61,9 @@ class Backup(unittest.TestCase):
 
         key = w.on("carol", "document", "key", "--name", "example.net/interim", "status.pem").out.strip()
         planned = w.on("carol", *plan, "--status-key", key, "--key", "status.pem")
-        w.sign("alice", "bob", change=shared / "restore.change")
+        mailed = shutil.copy(shared / "restore.change", shared / "mailed")
+        w.sign("alice", "bob", change=mailed)
+        (shared / "restore.change").write_bytes(mailed.read_bytes() + b"\n")  # Mail programs add such a line.
         imported = json.loads(world.read_line(w.waiting["n1"], 60))
         with self.subTest("the planner and the hosts are told to start the signer"):
             self.assertIn("enfilade signer --key", planned.err)

@@ -5,12 +5,14 @@
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/change/backup_check.h"
+#include "orchestrator/admin/change/change_file.h"
 #include "orchestrator/admin/change/restore_losses.h"
 #include "orchestrator/admin/change/restore_merge.h"
 #include "orchestrator/admin/commands/host/backup_file.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/control.h"
 #include "orchestrator/client/join/join_request.h"
 #include "orchestrator/client/remote/invitation.h"
@@ -23,7 +25,6 @@
     "no restored host has a status key, so whoever has one must run `enfilade connect` with the invitation, and then " \
     "`enfilade signer --key KEY`"
 #define POLL_US 500000u
-#define FILE_MAX ((size_t)4 * CHANGE_MAX)
 
 struct restoring {
     struct host *host;
@@ -52,10 +53,8 @@ static int parse_if_changed(struct restoring *r, struct bytes text, const char *
         return 0;
 
     forget_change(r);
-    struct bytes records = BYTES_NONE;
-    TRY(change_parse(text, path, &r->change, &records, err));
-    TRY(change_signatures_init(&r->signatures, r->change, err));
-    TRY(change_signatures_add(&r->signatures, records, err));
+    CLEANUP(buf_done) struct buf more_base = {0};
+    TRY(change_file_parse(text, path, &r->change, &r->signatures, &more_base, err));
     memcpy(r->file_hash, hash, HASH_LEN);
     return 0;
 }
@@ -65,7 +64,7 @@ static int read_change(struct restoring *r, struct err *err)
 {
     const struct path path = path_in(r->backups.text, RESTORE_CHANGE_FILE);
     CLEANUP(buf_done) struct buf text = {0};
-    int rc = file_read(path.text, FILE_MAX, &text, err);
+    int rc = file_read(path.text, CHANGE_FILE_MAX, &text, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "waiting for `enfilade plan --restore` to write %s", path.text);
     TRY(rc);
@@ -113,6 +112,17 @@ static int check_serving(struct restoring *r, struct err *err)
     return rc;
 }
 
+/* With --json, the reason is an object on stderr, so that stdout has only the results. */
+static void say_reason(const struct restoring *r, const char *reason)
+{
+    node_command_progress(r->host->command, "%s", reason);
+    if (!r->host->command->json)
+        return;
+
+    warnings_add("%s", reason);
+    warnings_flush();
+}
+
 static int await(struct restoring *r, int (*check)(struct restoring *r, struct err *err), struct err *err)
 {
     for (struct err why = {0}; check(r, &why) != 0; why = (struct err){0}) {
@@ -120,7 +130,7 @@ static int await(struct restoring *r, int (*check)(struct restoring *r, struct e
             return err_set(err, ERR_DEADLINE, "%.700s. Run this command again to continue", why.text);
 
         if (!str_equal(why.text, r->shown.text))
-            node_command_progress(r->host->command, "%s", why.text);
+            say_reason(r, why.text);
         r->shown = why;
         (void)usleep(POLL_US);
     }
