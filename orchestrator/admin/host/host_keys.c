@@ -3,11 +3,11 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/roster_keys.h"
-#include "common/documents/shelf_roots.h"
 #include "common/walk/derive.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/publish/lifetimes.h"
+#include "orchestrator/admin/publish/status_keys.h"
 #include <string.h>
 
 #define PUBLIC_MAX 8192u
@@ -291,17 +291,13 @@ int host_keys_status_key(const struct host *h, struct note_key *ret, struct err 
 bool host_keys_was_removed(const struct host *h, const char *path)
 {
     struct ed25519_key *key = NULL;
-    if (h->loaded.shelf == NULL || ed25519_key_load(path, &key, &(struct err){0}) != 0)
+    if (h->loaded.shelf == NULL || shelf_root(h->loaded.shelf) == NULL ||
+        ed25519_key_load(path, &key, &(struct err){0}) != 0)
         return false;
 
     uint8_t public[ED25519_PUBLIC_LEN];
     ed25519_key_public(key, public);
     ed25519_key_free(key);
 
-    bool was_listed = false, is_listed = false;
-    for (size_t i = 0; i < shelf_roots_count(h->loaded.shelf); i++) {
-        is_listed = role_keys_include(&shelf_roots_at(h->loaded.shelf, i)->root.role[ROLE_STATUS], public);
-        was_listed |= is_listed;
-    }
-    return was_listed && !is_listed;
+    return status_keys_was_removed(h->loaded.shelf, shelf_root(h->loaded.shelf), public);
 }

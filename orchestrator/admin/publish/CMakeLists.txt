@@ -19,5 +19,6 @@ target_sources(enf_admin PRIVATE
   renew_envelopes.c
   revoke_names.c
   signing.c
+  status_keys.c
   status_publish.c
 )

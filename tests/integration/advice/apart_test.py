@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # apart_test: people who sign hours apart learn of each other's changes, and none of those vanishes.
 """Each test builds its own network, so run one at a time: `apart_test.py Apart.test_lost_change`."""
+import re
 import unittest
 
 import machines
@@ -54,6 +55,33 @@ class Apart(Changing):
     def test_new_server(self):
         self.join("c9", "alice", "--role config --status-key")
         self.assertIn("Node c1 leaves at once", self.type("alice", "add --replace c1=c9 --nodes c9=alice --signers c9 --dry-run"))
+
+    def test_removed_status_key(self):
+        def join_again():
+            """Returns the status key that n2 prints."""
+            said = self.net.do("n2", f"node join {self.invitation()} --address 10.0.0.12 --region east --operator bob --status-key")
+            self.keep_lines()
+            return re.search(r"key: (\S+)}", said.out)[1]
+
+        alice, old = self.net["alice"], join_again()
+        alice.run("mkdir earlier; enfilade plan --export earlier/network.yaml")
+        self.agree("add --only-signers c1")
+        for command in ("add --signers n2", "plan earlier/network.yaml"):
+            self.assertIn("was removed earlier, and may not return", self.type("alice", command, code=2))
+
+        new = join_again()
+        self.assertNotEqual(new, old)
+
+        with self.subTest("somebody else's program has drafted the change"):
+            self.type("alice", "add --signers n2 --file drafted")
+            drafted = alice.run("cat drafted").out.partition("enfilade: change-signature/")[0]
+            alice.run("cat >drafted", stdin=drafted.replace(new, old).encode())
+            said = self.type("alice", "change sign drafted", code=2)
+            self.assertRegex(said, "(?s)was removed earlier, and returns.*nothing was signed: .*may not return")
+            self.assertNotIn("have 1 new key", said)
+
+        self.agree("add --signers n2")
+        self.wait_for(lambda: len(self.people.report()["signers"]) == 2, "n2 runs a signer again")
 
     def test_same_person(self):
         _, mail = self.people.propose("carol", "enfilade add --team mail/=carol")

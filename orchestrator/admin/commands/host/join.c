@@ -12,6 +12,7 @@
 #include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/admin/join/host_names.h"
 #include "orchestrator/client/join/join_defaults.h"
+#include <errno.h>
 
 static int check_options(const struct node_command *o, struct err *err)
 {
@@ -100,15 +101,16 @@ static int fetch_documents(struct host *h, struct err *err)
 static int add_status_key(const struct host *h, struct err *err)
 {
     const struct path path = path_in(h->etc.text, HOST_STATUS_KEY);
+    if (host_keys_was_removed(h, path.text)) { /* no change may give it the role again */
+        if (remove(path.text) != 0)
+            return file_fault(path.text, errno, "deleted", err);
+        node_command_progress(h->command, "the network has removed this host's status key, so it gets a new one");
+    }
+
     if (!host_has(h, HOST_STATUS_KEY)) {
         TRY(host_units_stop_signer(h, err));
         if (host_has(h, "node.yaml"))
             backup_marks_clear_keys(h); /* no backup has the new key */
-    } else if (host_keys_was_removed(h, path.text)) {
-        (void)fprintf(stderr,
-                      "enfilade: warning: the network has removed this status key, so do not add it again. Delete %s, "
-                      "and run this command again\n",
-                      path.text);
     }
     return host_keys_status_key(h, &(struct note_key){.name = ""}, err);
 }

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
+#include "orchestrator/admin/publish/status_keys.h"
 #include <string.h>
 
 struct building {
@@ -183,5 +184,7 @@ int plan_root(struct planning *p, struct err *err)
     TRY(check_founding_key(&b, err));
     if (!b.differs)
         return 0;
-    return plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err);
+
+    TRY(plan_next_version(p, current, (struct document){.root = b.next}, &p->root, err));
+    return status_keys_check_next(p->live->shelf, current, p->root, err);
 }
