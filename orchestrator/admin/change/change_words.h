@@ -25,6 +25,7 @@ enum words_section {
 struct change_words {
     struct buf lines[WORDS_SECTIONS];  /* printable ASCII */
     size_t outage_count;               /* secrets that would close, and logs that would lose their quorum */
+    size_t returning_key_count;        /* status keys of the last root that were removed earlier, and so are not new */
     bool is_unchecked;                 /* one of those findings is that the secrets could not be checked */
     struct description closed_by_keys; /* the secrets that the revocation of keys closes; no part of outage_count */
     bool takes_names;                  /* a secret's name is taken from its owner, or that could not be checked */

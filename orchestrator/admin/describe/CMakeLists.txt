@@ -14,6 +14,7 @@ target_sources(enf_admin PRIVATE
   describe_leaver.c
   describe_leaving_keys.c
   describe_lint.c
+  describe_moved_keys.c
   describe_new_values.c
   describe_old_policies.c
   describe_owners.c
@@ -21,6 +22,7 @@ target_sources(enf_admin PRIVATE
   describe_policy.c
   describe_prefixes.c
   describe_published.c
+  describe_quotas.c
   describe_root.c
   describe_short.c
   describe_signers.c

@@ -163,8 +163,11 @@ int describe_roster(const struct change *c, const struct change_document *d, str
                          d->next->version);
     describe_former(before, next, w);
     describe_retention(before->retention_days, next->retention_days, w);
+
+    /* The rule concerns one step, and a reader of published rosters may have missed those in between. */
     struct err why = {0};
-    if (succession_roster(d->before, d->next, &why) != 0)
+    const bool is_one_step = c != NULL || d->next->version == d->before->version + 1;
+    if (is_one_step && succession_roster(d->before, d->next, &why) != 0)
         change_words_add(w, WORDS_WEAKER, "The roster %s.", why.text);
     return 0;
 }
@@ -339,6 +342,7 @@ static int describe_document(const struct change *c, const struct shelf *live, s
         describe_version(d, w);
     switch (d->next->type) {
     case DOCUMENT_ROOT:
+        describe_returning_keys(d->before, d->next, live, w);
         describe_root(d->before, d->next, r, w);
         describe_leaving_keys(c, d, live, w);
         describe_teams(c, d, r, w);
@@ -517,6 +521,8 @@ int describe_change(const struct change *c, const struct shelf *live, struct rem
     describe_lasting(c, CHANGE_REVOKE_DEVICE, "revocation of workload", w);
     describe_lasting(c, CHANGE_REVOKE_NODE, "revocation of node", w);
     describe_lasting(c, CHANGE_HALT_POLICY, "halt of policy", w);
+    describe_quotas(c, live, w);
+    describe_moved_keys(c, live, w);
     describe_signers(c, w);
     describe_hardware(c, w);
     TRY(describe_access(c, live, r, w, err));

@@ -1,12 +1,17 @@
 /* describe_in_force: uses the sentences that describe a change, and moves them into a section of their own. */
 #include "orchestrator/admin/describe/describe_in_force.h"
+#include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
-#include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/describe/describe_published.h"
+#include "orchestrator/admin/remote/remote_rosters.h"
+#include <inttypes.h>
 
 struct listing {
     const struct in_force_request *request;
@@ -14,23 +19,22 @@ struct listing {
     const struct status *status;
     struct change_words words;
     struct access_names workloads, revoked;
-    bool is_shortened;
+    bool is_grouped;
+    const struct note_key *reader; /* what this key has signed is left out; NULL for the whole list */
 };
-
-static const struct document *find_policy(const struct in_force_request *q, const struct status_entry *e)
-{
-    const struct document *policy = change_draft_policy(q->base, e);
-    return policy != NULL ? policy : shelf_find_hash(q->live, DOCUMENT_POLICY, e->hash);
-}
 
 /* ---- who needs the list */
 
-static bool has_signed(const struct note_key *key, const struct document *d)
+static bool is_signed_by(const struct note_key *key, struct bytes note)
 {
     bool is_signed = false;
     struct bytes text;
-    return key != NULL && d != NULL &&
-           note_verify_forms(SIGNATURE_ANY_FORM, d->note, key, 1, &is_signed, &text, NULL) == 0 && is_signed;
+    return note_verify_forms(SIGNATURE_ANY_FORM, note, key, 1, &is_signed, &text, NULL) == 0 && is_signed;
+}
+
+static bool has_signed(const struct note_key *key, const struct document *d)
+{
+    return key != NULL && d != NULL && is_signed_by(key, d->note);
 }
 
 static bool is_needed(const struct in_force_request *q, const struct status *status)
@@ -43,8 +47,90 @@ static bool is_needed(const struct in_force_request *q, const struct status *sta
 
     bool knows_any = knows_root || knows_roster || knows_inventory;
     for (size_t i = 0; i < status->document_count && !knows_any; i++)
-        knows_any = has_signed(q->signer, find_policy(q, &status->documents[i]));
+        knows_any = has_signed(q->signer, describe_find_policy(q->base, q->live, &status->documents[i]));
     return q->signer != NULL && !knows_any;
+}
+
+/* Whoever signs a roster counts as knowing it afterwards, so they must first read the versions that they have missed.
+ */
+static bool needs_roster(const struct in_force_request *q)
+{
+    return q->replaces_roster && q->signer != NULL && !has_signed(q->signer, shelf_roster(q->base)) &&
+           role_keys_include(&shelf_root(q->base)->root.role[ROLE_ROSTER], q->signer->public);
+}
+
+/* ---- what the reader has missed */
+
+static const struct document *find_known_root(const struct listing *k, const struct document *root)
+{
+    for (size_t i = shelf_roots_count(k->request->live); i-- > 0;) {
+        const struct document *earlier = shelf_roots_at(k->request->live, i);
+        if (earlier->version < root->version && has_signed(k->reader, earlier))
+            return earlier;
+    }
+    return NULL;
+}
+
+struct roster_search {
+    const struct note_key *reader;
+    const struct document *current;
+    struct document *known; /* a reference, or NULL */
+};
+
+/* A node cannot forge the reader's signature. If it leaves a roster out, the reader gets a longer list. */
+static bool consider_roster(void *search, struct bytes note)
+{
+    struct roster_search *s = search;
+    struct document *d = NULL;
+    struct bytes text;
+    if (!is_signed_by(s->reader, note) || note_text(note, &text, NULL) != 0 ||
+        document_parse(text, "a past roster", &d, NULL) != 0)
+        return true;
+
+    const bool is_earlier_roster =
+        d->type == DOCUMENT_ROSTER && str_equal(d->network, s->current->network) && d->version < s->current->version;
+    if (is_earlier_roster && (s->known == NULL || d->version > s->known->version)) {
+        document_unref(s->known);
+        s->known = document_ref(d);
+    }
+    document_unref(d);
+    return true;
+}
+
+static struct document *fetch_known_roster(const struct listing *k, const struct document *roster)
+{
+    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {0};
+    struct roster_search search = {.reader = k->reader, .current = roster};
+    const struct past_nodes *past = remote_rosters_past(&rosters, k->request->remote);
+    if (past != NULL && k->reader != NULL)
+        (void)!past->each_roster(past->source, consider_roster, &search);
+    return search.known;
+}
+
+static void add_lines(struct listing *k, const char *label, const struct buf *lines)
+{
+    struct bytes line;
+    for (struct cursor c = {buf_view(lines)}; cursor_line(&c, &line) == 0;)
+        change_words_add(&k->words, WORDS_CHANGES, "  %s%.*s", label, PRINTF_BYTES(line));
+    k->words.lines[WORDS_CHANGES].failed |= !buf_ok(lines);
+}
+
+/* The other sections advise those who are about to make such a change. */
+static int list_missed(struct listing *k, const struct document *known, const struct document *current, struct err *err)
+{
+    CLEANUP(change_words_done) struct change_words w;
+    change_words_init(&w);
+    w.is_grouped = true;
+    const struct change_document missed = {.before = known, .next = (struct document *)current};
+    TRY(describe_published(&missed, BYTES_NONE, NULL, &w, err));
+
+    if (w.lines[WORDS_CHANGES].len + w.lines[WORDS_WEAKER].len > 0)
+        change_words_add(&k->words, WORDS_CHANGES,
+                         "Since you signed version %" PRIu64 " of the %s, others have signed this:", known->version,
+                         document_type_name(known->type));
+    add_lines(k, "", &w.lines[WORDS_CHANGES]);
+    add_lines(k, "Weaker: ", &w.lines[WORDS_WEAKER]);
+    return 0;
 }
 
 /* ---- the list */
@@ -83,7 +169,7 @@ static int list_workload(void *arg, const struct device *d)
 
     if (k->request->is_full)
         describe_workload_in_force(d, &k->words);
-    else if (!is_revoked || !k->is_shortened)
+    else if (!is_revoked || !k->is_grouped)
         access_names_add(&k->workloads, d->id);
     return 0;
 }
@@ -107,10 +193,10 @@ static int list_policies(struct listing *k, struct err *err)
     struct access_names names = {.count = 0};
     for (size_t i = 0; i < k->status->document_count; i++) {
         const struct status_entry *e = &k->status->documents[i];
-        const struct document *policy = k->request->is_full ? find_policy(k->request, e) : NULL;
-        if (policy != NULL)
+        const struct document *policy = describe_find_policy(k->request->base, k->request->live, e);
+        if (policy != NULL && k->request->is_full)
             TRY(describe_all_conditions(policy, "it is in force", &k->words, err));
-        else if (e->type == DOCUMENT_POLICY)
+        else if (e->type == DOCUMENT_POLICY && !has_signed(k->reader, policy))
             access_names_add(&names, e->name);
     }
 
@@ -121,19 +207,41 @@ static int list_policies(struct listing *k, struct err *err)
     return 0;
 }
 
+static int list_roster(struct listing *k, struct err *err)
+{
+    const struct document *roster = shelf_roster(k->request->base);
+    if (roster == NULL || has_signed(k->reader, roster))
+        return 0;
+
+    CLEANUP_POINTER(document_unref) struct document *known = fetch_known_roster(k, roster);
+    if (known != NULL)
+        return list_missed(k, known, roster, err);
+    return describe_roster_in_force(roster, &k->words, err);
+}
+
+static int list_root(struct listing *k, struct err *err)
+{
+    const struct document *root = shelf_root(k->request->base);
+    if (root == NULL || has_signed(k->reader, root))
+        return 0;
+
+    const struct document *known = find_known_root(k, root);
+    if (known != NULL)
+        return list_missed(k, known, root, err);
+
+    describe_root_in_force(root, k->request->next_root, &k->words);
+    list_owners(k, root);
+    return 0;
+}
+
+/* The nodes keep no earlier inventories, so a reader who has missed one gets all names. */
 static int list_all(struct listing *k, struct err *err)
 {
-    const struct shelf *base = k->request->base;
-    const struct document *root = shelf_root(base), *roster = shelf_roster(base), *inventory = shelf_inventory(base);
-    const bool knows_nodes_and_keys =
-        k->is_shortened && has_signed(k->request->signer, root) && has_signed(k->request->signer, roster);
-    if (roster != NULL && !knows_nodes_and_keys)
-        TRY(describe_roster_in_force(roster, &k->words, err));
-    if (root != NULL && !knows_nodes_and_keys) {
-        describe_root_in_force(root, k->request->next_root, &k->words);
-        list_owners(k, root);
-    }
-    if (inventory != NULL)
+    TRY(list_roster(k, err));
+    TRY(list_root(k, err));
+
+    const struct document *inventory = shelf_inventory(k->request->base);
+    if (inventory != NULL && !has_signed(k->reader, inventory))
         list_workloads(k, inventory);
     return list_policies(k, err);
 }
@@ -145,12 +253,14 @@ int describe_in_force(const struct in_force_request *q, struct change_words *w, 
     struct listing k = {.request = q,
                         .status_document = status,
                         .status = status != NULL ? &status->status : &no_status,
-                        .is_shortened = w->is_grouped};
-    if (!is_needed(q, k.status) || mutant("SHOWS_IN_FORCE"))
+                        .is_grouped = w->is_grouped,
+                        .reader = w->is_grouped ? q->signer : NULL};
+    const bool needs_all = is_needed(q, k.status);
+    if ((!needs_all && !needs_roster(q)) || mutant("SHOWS_IN_FORCE"))
         return 0;
 
     change_words_init(&k.words);
-    const int rc = list_all(&k, err);
+    const int rc = needs_all ? list_all(&k, err) : list_roster(&k, err);
     for (size_t i = 0; i < WORDS_SECTIONS; i++) {
         buf_put(&w->lines[WORDS_IN_FORCE], buf_view(&k.words.lines[i]));
         w->lines[WORDS_IN_FORCE].failed |= !buf_ok(&k.words.lines[i]);

@@ -10,6 +10,11 @@ struct key_words {
 /* Anybody can give any name to a key, so the key itself is always shown. */
 struct key_words describe_key(const struct document *root, const struct note_key *key);
 
+/* Call this before describe_root. */
+void describe_returning_keys(const struct document *before, const struct document *next, const struct shelf *live,
+                             struct change_words *w);
+void describe_quotas(const struct change *c, const struct shelf *live, struct change_words *w);
+
 /* In these functions, `r` may be NULL. */
 void describe_root(const struct document *before, const struct document *next, struct remote *r,
                    struct change_words *w);
@@ -38,6 +43,10 @@ void describe_former(const struct roster *before, const struct roster *next, str
 MUST_CHECK int describe_inventory(struct remote *r, const struct change_document *d, struct change_words *w,
                                   struct err *err);
 
+/* Returns the policy that this entry of a status names, or NULL. `live` supplies those that the base leaves out. */
+const struct document *describe_find_policy(const struct shelf *base, const struct shelf *live,
+                                            const struct status_entry *e);
+void describe_moved_keys(const struct change *c, const struct shelf *live, struct change_words *w);
 /* Would the short description hide what the change does with this policy? */
 bool describe_policy_needs_conditions(const struct change *c, const struct change_document *d);
 

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -185,6 +186,13 @@ static void describe_claim(const struct document *policy, struct change_words *w
         change_words_add(w, WORDS_CHANGES, "Policy %s serves the names %s*.", policy->name, claim.text);
     else
         change_words_add(w, WORDS_CHANGES, "Policy %s no longer says which names it serves.", policy->name);
+}
+
+const struct document *describe_find_policy(const struct shelf *base, const struct shelf *live,
+                                            const struct status_entry *e)
+{
+    const struct document *policy = change_draft_policy(base, e);
+    return policy != NULL ? policy : shelf_find_hash(live, DOCUMENT_POLICY, e->hash);
 }
 
 void describe_policy_unchecked(const struct document *policy, struct change_words *w)

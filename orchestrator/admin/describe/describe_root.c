@@ -3,6 +3,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/publish/status_keys.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/client/join/join_request.h"
 #include <inttypes.h>
@@ -103,6 +104,9 @@ static void describe_role(const struct document *before, const struct document *
                          role_words[role].people, b->threshold, b->count, a->threshold, a->count);
 
     w->gives_access |= new_count > 0;
+    if (role == ROLE_STATUS)
+        new_count -= w->returning_key_count;
+
     const bool is_enough = new_count >= b->threshold;
     if (new_count > 0 && !before->root.is_founding && !is_repeated)
         change_words_add(w, is_enough ? WORDS_WEAKER : change_words_typed(w), "%s have %zu new key%s%s.",
@@ -228,6 +232,23 @@ void describe_root_in_force(const struct document *root, const struct document *
 
     describe_admission(&empty, &root->root, w);
     describe_cas("The root has", &root->root, &empty, false, w);
+}
+
+void describe_returning_keys(const struct document *before, const struct document *next, const struct shelf *live,
+                             struct change_words *w)
+{
+    const struct role_keys *role = &next->root.role[ROLE_STATUS];
+    w->returning_key_count = 0;
+    for (size_t i = 0; i < role->count; i++) {
+        if (!status_keys_was_removed(live, before, role->keys[i].public))
+            continue;
+
+        w->returning_key_count++;
+        change_words_add(
+            w, WORDS_WEAKER,
+            "The status key of %s was removed earlier, and returns. Whoever has kept a copy can halt and revoke again.",
+            describe_key(next, &role->keys[i]).text);
+    }
 }
 
 void describe_root(const struct document *before, const struct document *next, struct remote *r, struct change_words *w)

@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_hardware.h"
@@ -289,6 +290,17 @@ static bool only_moves(const struct change *c, const struct change_document *roo
     return count_removals(c) > 0;
 }
 
+/* The short description of the first change lists all teams already. */
+static void describe_member(const struct change_document *root, const char *prefix, const struct note_key *key,
+                            enum team_role role, struct change_words *w)
+{
+    w->gives_access = true;
+    if (!w->is_short || !root->before->root.is_founding)
+        change_words_add(w, WORDS_ACCESS, "%s becomes %s of the names %s*, and can %s.",
+                         describe_key(root->next, key).text, role == TEAM_HOLDER ? "an owner" : "a writer", prefix,
+                         role == TEAM_HOLDER ? "put and remove secrets and sign their policies" : "put new values");
+}
+
 void describe_teams(const struct change *c, const struct change_document *root, struct remote *r,
                     struct change_words *w)
 {
@@ -302,6 +314,11 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                          "them.",
                          c->id);
 
+    /* A prefix's first owner has no line in its team. */
+    for (const struct root_owner *o = next->owners; o != NULL && o < next->owners + next->owner_count; o++)
+        if (!root_owner_has_key(root_find_prefix(&root->before->root, o->prefix), o->key.public))
+            describe_member(root, o->prefix, &o->key, TEAM_HOLDER, w);
+
     for (size_t i = root->before->root.team_line_count; i < next->team_line_count; i++) {
         const struct team_line *line = &next->team_lines[i];
         struct leaver leaver = {c,
@@ -311,14 +328,9 @@ void describe_teams(const struct change *c, const struct change_document *root, 
                                 change_key_name(c->network, &line->key),
                                 &teams,
                                 w};
-        w->gives_access |= line->role != TEAM_REMOVED;
         if (line->role == TEAM_REMOVED)
             describe_removal(&leaver, r);
-        else if (!w->is_short || !root->before->root.is_founding)
-            change_words_add(w, WORDS_ACCESS, "%s becomes %s of the names %s*, and can %s.",
-                             describe_key(root->next, &line->key).text,
-                             line->role == TEAM_HOLDER ? "an owner" : "a writer", line->prefix,
-                             line->role == TEAM_HOLDER ? "put and remove secrets and sign their policies"
-                                                       : "put new values");
+        else
+            describe_member(root, line->prefix, &line->key, line->role, w);
     }
 }

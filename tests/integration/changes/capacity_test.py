@@ -99,13 +99,17 @@ class Capacity(Case):
         self.assertRegex(self.warnings(), "1023 of at most 1024 halts.*--lift-halt")
         self.assertIn("--halt-network", self.status("--halt-node", "n1", code=None).err)
         self.status("--halt-network")
-        self.lift("--lift-halt", "network", "--lift-halt", "node/gone-0")
+        signed = self.lift("--lift-halt", "network", "--lift-halt", "node/gone-0")
+        self.assertIn("1024 of at most 1024 halts", signed.err)
         self.assert_opens()
 
     def lift(self, *options):
         self.w.on("c1", "plan", *options)
-        self.w.sign("alice", "bob", change=json.loads(self.w.on("c1", "change", "list", "--json").out)["changes"][0]["id"])
+        change = json.loads(self.w.on("c1", "change", "list", "--json").out)["changes"][0]["id"]
+        signed = self.w.on("alice", "change", "sign", change)
+        self.w.sign("bob", change=change)
         self.w.settle()
+        return signed
 
     def step_4_the_name_of_a_halted_policy_is_used_again(self):
         w, draft = self.w, self.w.home("c1") / "policies/frank.yaml"

@@ -20,7 +20,7 @@ def in_force(shown):
 
 class Network(Founded):
     def operator(self, node):
-        return {"c1": "acme", "n1": "bolt"}[node]  # both hosts are Acme's
+        return "acme" if node == "c1" else "bolt"  # all hosts are Acme's
 
     def set_roles(self, threshold, *holders):
         for role in ("root", "roster", "inventory", "policy"):
@@ -151,9 +151,45 @@ class InForce(unittest.TestCase):
         w.described["auditors"] = []
         w.plan("c1", "--allow-removals")
         self.assertEqual([line.split(".")[0] for line in in_force(w.on("bolt", "change", "show", w.planned).out).splitlines()],
-                         ["  Workloads: web-2", "  Removed or revoked workloads: web-1", "  Policies: first and old"])
+                         ["  Workloads: web-2", "  Removed or revoked workloads: web-1"])
         listed = "\n".join(json.loads(w.on("bolt", "change", "show", w.planned, "--json").out)["in_force"])
         self.assertRegex(listed, r"(?s)node n1 .*administrators.*Workloads: web-1 and web-2.*Removed or revoked workloads: web-1")
+
+    def step_6_whoever_has_missed_changes_reads_what_they_have_added_and_weakened(self):
+        w = self.w
+        w.on("acme", "change", "cancel", w.planned)
+        w.describe("workloads", "web-1")
+        w.set_roles(1, "acme", "bolt")
+        w.described["auditors"] = ["spy"]
+        w.change("acme", "bolt")
+
+        w.join("n2")
+        w.change("acme")
+        w.described |= {"auditors": ["spy", "clerk"], "retention_days": 3}
+        w.described["owners"][0]["writers"].append("spy")
+        w.change("acme")
+
+        w.on("c1", "plan", "--renew", "--out", w.dir / "later")
+        listed = in_force(w.on("bolt", "change", "sign", w.dir / "later").out)
+        self.assertRegex(listed, r"(?s)node n1 .*node n2 .*after 3 days", "without a connection, no earlier roster is known")
+
+        w.described["retention_days"] = 50
+        w.plan("c1")
+        with self.subTest("a new roster alone"):
+            self.assertRegex(in_force(w.on("bolt", "change", "show", w.planned).out), r"(?s)node n2 .*Weaker: .*after 3 days\.$")
+        w.on("acme", "change", "cancel", w.planned)
+
+        w.described["auditors"].append("carl")
+        w.plan("c1")
+        listed = in_force(w.on("bolt", "change", "show", w.planned).out)
+        for news in (rf"node n2 \(fingerprint {w.value('nodes', 'n2', 'fingerprint')}", "Weaker: .*after 3 days", "clerk .*logs", "spy .* writer"):
+            self.assertRegex(listed, news)
+        self.assertNotRegex(listed, "node (n1|c1)|administrators|device CA|carl/")
+        self.assertRegex(in_force(w.on("bolt", "change", "show", w.planned, "--full").out), "(?s)node n1 .*administrators.*carl/")
+
+    def step_7_an_applied_change_is_not_called_outdated(self):
+        """Later changes have replaced the documents that would show it as applied."""
+        self.assertRegex(self.w.on("acme", "change", "show", self.w.dir / "first").out, r"(?s)^Change [^\n]*: unknown\n.*may have been applied")
 
 
 if __name__ == "__main__":

@@ -33,6 +33,7 @@ REWORDED = {
     r"There are none yet, .*": r"Administrators .*: add|administrators .* include",
     r"More workloads can open (\S+) .*": r"(can now|may) open {0} ",
     r"Policy (\S+): stage \S+ now admits, for example, .*": r"open \S+ \(policy {0}\)|Policy {0} now accepts a key",
+    r"Policy (\S+): stage (\S+): now admits, for example, a workload like (\S+), .*": r"Policy {0}: {1}: .*{2}",
     r"Policy (\S+): stage (\S+): (\w+) goes from (\d+) to (\d+)\.": r"Policy {0}: {1}: .*{2} is now {4} \(was {3}\)",
 }
 # `add` and `remove` also leave out a policy's conditions, and say what they mean.
@@ -51,7 +52,7 @@ change_words_typed compare compare_entry describe describe_admission describe_au
 describe_evidence describe_first_roles describe_gains describe_holders describe_kept describe_known_people describe_lint describe_new_hsms
 describe_in_force describe_new_mirrors describe_one describe_people describe_policy describe_published
 describe_reduced describe_removal describe_roles describe_small_network
-describe_step describe_teams say_other write_text
+describe_member describe_step describe_teams list_missed list_workload say_other write_text write_weakenings
 """.split())
 
 # No case here has these kinds, most of which need forged documents, failures or other hardware. Each is cut after 60 characters.
@@ -80,9 +81,11 @@ The inventory role alone admits a workload, even if its cert
 The key attestation of node %s ends at the root %s, which a
 The policy's callers that are not enrolled can %s open %s.
 The quota counts twice until policy %s is removed, because e
+The quota of policy %s allows up to %u openings instead of %
 The root omits a reset of the clock, so a proof could hide w
 The roster %s.
 The status has changed since this was planned. The signer se
+The status key of %s was removed earlier, and returns. Whoev
 The status that the administrators sign lacks further revoca
 The stored versions could not be listed, so these policies m
 This machine lacks %zu of the policies that the change start
@@ -163,6 +166,12 @@ class Weakening(unittest.TestCase):
             return [row["id"] for row in json.loads(self.w.on(who, "change", "list", "--json").out)["changes"] if row["state"] == "waiting"]
         return until(lambda: len(found := ids()) == 1 and found[0], 10, f"{who} sees one waiting change")
 
+    def assert_listed(self, who, shown):
+        """`change list` has the weakenings of the only pending change."""
+        listed = re.findall(r"(?m)^    weaker: (.*)", self.w.on(who, "change", "list").out)
+        self.assertEqual(listed or ["Nothing."], section(shown, WEAKER_HEADING))
+        return "\n".join(listed)
+
     def typed(self, command, names="", proposer="alice", other="carol", signers=()):
         """Compares what the proposer, a later signer with the same command, and a reader of `change show` see. `signers` then apply it."""
         w = self.w
@@ -170,7 +179,9 @@ class Weakening(unittest.TestCase):
         change = self.waiting(other)
         later = adding.run(w, other, f"{command} --dry-run", names).out
         self.assertIn("It matches what you have typed", later)
-        self.compare(json.loads(w.on(other, "change", "show", change, "--json").out), first, later, w.on(other, "change", "show", change).out)
+        shown = w.on(other, "change", "show", change).out
+        self.compare(json.loads(w.on(other, "change", "show", change, "--json").out), first, later, shown)
+        self.assert_listed(other, shown)
 
         if signers:
             signed = w.on(signers[0], "change", "sign", change).out
@@ -215,7 +226,9 @@ class Weakening(unittest.TestCase):
         self.typed("add --workloads web-5 --weaker-evidence web-5", "web-5")
         w.describe("workloads", "web-5")
         self.typed("add --workloads web-2,web-3 --weaker-evidence web-2", "web-2 web-3", signers=("carol",))
-        self.typed("add --team mail/=alice,bob,carol --team pay/=bob --workloads web-1,web-3 --for mail/,pay/", other="bob")
+        said = self.typed("add --team mail/=alice,bob,carol --team pay/=bob --workloads web-1,web-3 --for mail/,pay/", other="bob")
+        owners = re.findall(r"(\w+) becomes an owner of the names mail/", "\n".join(section(said, "Who gains and loses access")))
+        self.assertEqual(sorted(owners), ["alice", "bob", "carol"])
         self.typed("add --team mail/=alice")
         self.typed("add --team shop/eu/=alice --force")
         self.typed("remove web-3 --for shop/")
@@ -273,6 +286,18 @@ class Weakening(unittest.TestCase):
             network["roles"] |= {role: {"holders": ["alice", "bob"], "threshold": 2 if role == "root" else 1} for role in ("root", "roster")}
             policy["stages"][0]["factors"] = {"device_name": {"patterns": ["spiffe://example.net/web"]}}
         self.assertIn("From now on, alice or bob alone can read", self.said)
+
+    def step_5_a_pattern_in_place_of_names_is_listed_as_weaker(self):
+        w = self.w
+        with self.edited() as (network, policy):
+            network["roles"]["roster"] = {"holders": ["alice", "bob", "carol"], "threshold": 1}
+            for stage in policy["stages"]:
+                stage["factors"] = {"device_name": {"patterns": ["web-*"]}}
+        w.on("alice", "plan", self.file, "--allow-removals", "--allow-outage")
+        change = self.waiting("alice")
+        listed = self.assert_listed("alice", w.on("alice", "change", "show", change).out)
+        w.on("alice", "change", "cancel", change)
+        self.assertRegex(listed, r"(?s)roster role needs 1 of 3 .*Policy carol: .*web-\*")
 
     def step_5_edited_documents(self):
         """No command drafts these, but anybody can write a change."""

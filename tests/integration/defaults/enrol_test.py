@@ -7,6 +7,7 @@ import unittest
 
 import yaml
 
+import adding
 from founded import OWNER, Administered
 from world import BIN, execute, until
 
@@ -198,6 +199,15 @@ class Enrol(unittest.TestCase):
             said[name] = self.publish(name, "--workloads", "web-1", "--per-day", "4").err
         count = sum(self.opens("web-1", "shop/daily") for _ in range(8))
         self.assertLessEqual(count, 4)
+
+        with self.subTest("the signers read that further nodes raise the limit"):
+            for node in ("n5", "n6"):
+                w.join(node)
+            nodes = ",".join(f"{node}={w.operator(node)}" for node in ("n5", "n6"))
+            weaker = json.loads(adding.run(w, "alice", f"add --nodes {nodes} --dry-run --json", "n5 n6").out)["weaker"]
+            self.assertRegex("\n".join(weaker), r"quota of policy daily allows up to 6 openings instead of 4")
+        for node in ("n5", "n6"):
+            w.describe("nodes", node)
 
         certain, while_down = map(int, re.search(r"certain of (\d+), and of (\d+) while", said["daily"]).groups())
         self.assertGreaterEqual(count, certain)

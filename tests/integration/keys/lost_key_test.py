@@ -5,7 +5,6 @@ import re
 import unittest
 
 import backups
-import known_faults
 import machines
 import renewing
 import setup_page
@@ -89,7 +88,7 @@ class LostKey(unittest.TestCase):
         with self.subTest("the restore"):
             self.assertIn("signing keys that n3 got after this backup are lost", said)
         with self.subTest("the change that admits the node"):
-            known_faults.expect("the `add` that admits it does not warn", re.findall(".*(?:release/|signing key).*", described), faulty=[])
+            self.assertEqual(described.count("If n3 was restored, any signing key of policy release that is newer than the backup is missing"), 2)
         with self.subTest("status"):
             self.assertEqual(self.findings("token-key-missing", "release/app"), [("degraded", "n3")])
             self.assertEqual(self.status()["state"], "outage")

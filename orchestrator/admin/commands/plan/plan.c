@@ -265,23 +265,12 @@ static int save_policies(const struct planning *p, struct err *err)
     return 0;
 }
 
-static void print_warning(void *arg, const char *text)
-{
-    (void)arg;
-    (void)fprintf(stderr, "enfilade: warning: %s\n", text);
-}
-
 /* The change is NULL if there is nothing to do. */
-static int check_capacity(const struct shelf *live, const struct change *c, struct err *err)
+static int check_rosters(const struct shelf *live, const struct change *c, struct err *err)
 {
-    capacity_each_warning(live, print_warning, NULL);
-    for (size_t i = 0; c != NULL && i < c->document_count; i++) {
-        const struct change_document *d = &c->documents[i];
-        if (d->next->type == DOCUMENT_ROOT)
-            capacity_warn_of_root(d->before, d->next, print_warning, NULL);
-        if (d->next->type == DOCUMENT_ROSTER)
-            TRY(capacity_check_roster(live, d->next, err));
-    }
+    for (size_t i = 0; c != NULL && i < c->document_count; i++)
+        if (c->documents[i].next->type == DOCUMENT_ROSTER)
+            TRY(capacity_check_roster(live, c->documents[i].next, err));
     return 0;
 }
 
@@ -298,7 +287,7 @@ static int make(struct planning *p, struct change_draft *d, struct change **ret,
     if (d->phase_count > 0)
         TRY(plan_size_finish(p, d, ret, err));
 
-    TRY(check_capacity(p->live->shelf, *ret, err));
+    TRY(check_rosters(p->live->shelf, *ret, err));
     TRY(capacity_check_policies(p->live->shelf, count_new_policies(p), err));
     TRY(plan_record_update(p, *ret, err));
     if (plan_has_files(p))

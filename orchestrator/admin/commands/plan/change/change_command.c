@@ -1,4 +1,5 @@
 /* change_command: `enfilade change` lists, shows, signs, sends and cancels changes. */
+#include "common/base/macros.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_lost.h"
@@ -11,6 +12,8 @@
 #include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/client/join/join_request.h"
 #include <string.h>
+
+#define DESCRIBED_MAX 32u /* of one list. Anybody can write a change, and each description asks the nodes */
 
 struct arguments {
     bool is_forced;
@@ -44,12 +47,31 @@ static void write_lost(void *out, const char *text)
     buf_str(out, "\n");
 }
 
-static void write_entry(const struct change_session *s, const struct pending_change *p, struct buf *out)
+static void write_weakenings(const struct change_session *s, const struct pending_change *p, bool describes,
+                             struct buf *out)
+{
+    CLEANUP(change_words_done) struct change_words w;
+    change_words_init(&w);
+    w.is_brief = w.is_grouped = true;
+
+    const int rc = describes ? change_session_describe(s, p, &w, &(struct err){0}) : ERR_FULL;
+    if (rc != 0 || !buf_ok(&w.lines[WORDS_WEAKER])) {
+        buf_printf(out, "\n    weaker: not checked; see `enfilade change show %s`", p->change->id);
+        return;
+    }
+
+    struct bytes line;
+    for (struct cursor c = {buf_view(&w.lines[WORDS_WEAKER])}; cursor_line(&c, &line) == 0;)
+        buf_printf(out, "\n    weaker: %.*s", PRINTF_BYTES(line));
+}
+
+static void write_entry(const struct change_session *s, const struct pending_change *p, bool describes, struct buf *out)
 {
     buf_printf(out, "%s  %-9s  ", p->change->id, change_pending_state_name(p));
     change_pending_write_summary(p, out);
 
     write_detail("concerns: ", change_names_describe(p->change), out);
+    write_weakenings(s, p, describes, out);
     if (p->progress.state == CHANGE_WAITING) {
         write_detail("signed by: ", change_pending_signers(p), out);
         buf_str(out, "\n    to sign: ");
@@ -74,13 +96,15 @@ static int print_list(const struct change_session *s, bool lists_all, struct byt
     struct diagnostics_output o;
     diagnostics_output_begin(&o, s->json);
 
+    size_t count = 0;
     if (s->json)
         json_open(o.json, "changes", '[');
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
         if (!lists_all && !change_pending_is_open(p))
             continue;
         if (!s->json) {
-            write_entry(s, p, &o.out);
+            write_entry(s, p, count < DESCRIBED_MAX, &o.out);
+            count++;
             continue;
         }
         json_open(o.json, NULL, '{');
@@ -214,9 +238,9 @@ static const char show_description[] =
     "The words are computed on this machine from the texts that the holders sign. Without an operand, the command "
     "shows the only pending change. A FILE needs no network.\n"
     "\n"
-    "\"Already in force\" lists what the change starts from. It appears with a new root, unless you have signed the "
-    "present root, roster and inventory, and with any change if you have signed nothing that is in force. If you have "
-    "signed the root and the roster, only --full repeats them.\n"
+    "\"Already in force\" lists what the change starts from, and you have not signed. It appears with a new root or "
+    "roster, and with any change if you have signed nothing that is in force. If you have signed an earlier root or "
+    "roster, it lists only the differences. With --full or --json, it is not shortened.\n"
     "\n"
     "Each condition of a policy that differs takes one line with its place and its values in full, as in \"gate, "
     "vault: PCR 7 is no longer checked\". The place weak/gate is the stage gate of the template weak. \"Alternative "

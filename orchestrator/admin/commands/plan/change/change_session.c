@@ -3,12 +3,12 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
-#include "common/base/normalize.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_base.h"
+#include "orchestrator/admin/change/change_file.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_names.h"
@@ -22,13 +22,14 @@
 #include "orchestrator/admin/describe/describe_in_force.h"
 #include "orchestrator/admin/describe/describe_short.h"
 #include "orchestrator/admin/key/user_key.h"
+#include "orchestrator/admin/publish/capacity.h"
 #include "orchestrator/cli/diagnostics.h"
+#include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/remote/remote_policies.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
 
-#define FILE_MAX ((size_t)12 * CHANGE_MAX) /* with signatures, policies and the rows of 50,000 workloads */
 #define LINE_MAX_LEN ((size_t)1 << 20)
 
 int change_session_open(struct change_session *s, bool is_offline, struct err *err)
@@ -164,37 +165,10 @@ int change_session_post(struct change_session *s, struct bytes record, struct er
 
 /* ---- files */
 
-static int parse_file(struct change_session *s, struct bytes text, const char *path, struct err *err)
-{
-    struct pending_change *p = &s->own;
-    struct bytes records;
-    change_signatures_done(&p->signatures);
-    change_free(p->change);
-    p->change = NULL;
-
-    TRY(change_parse(text, path, &p->change, &records, err));
-    buf_done(&s->more_base);
-    buf_init(&s->more_base, FILE_MAX);
-    buf_put(&s->more_base, change_base_take(p->change, &records));
-    if (!buf_ok(&s->more_base))
-        return err_nomem(err);
-
-    while (records.len > 1 && records.p[records.len - 2] == '\n' && records.p[records.len - 1] == '\n')
-        records.len--;
-
-    int rc = change_signatures_init(&p->signatures, p->change, err);
-    if (rc == 0 && !bytes_is(records, "\n"))
-        rc = change_signatures_add(&p->signatures, records, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "%s", path);
-    return 0;
-}
-
-/* Mail programs and editors change line ends. The signatures still cover the exact text that is restored here. */
 static int read_file(struct change_session *s, const char *path, struct err *err)
 {
     CLEANUP(buf_done) struct buf file;
-    int rc = file_read(path, FILE_MAX, &file, err);
+    int rc = file_read(path, CHANGE_FILE_MAX, &file, err);
     if (rc == ERR_NOT_FOUND && path[strspn(path, "0123456789abcdef")] == '\0')
         return err_set(err, rc,
                        "%s is neither a file nor the whole id of a change. Get all %u digits from its proposer, "
@@ -203,16 +177,7 @@ static int read_file(struct change_session *s, const char *path, struct err *err
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "%s is neither a file nor the id of a change; see `enfilade change list`", path);
     TRY(rc);
-    if (parse_file(s, buf_view(&file), path, NULL) == 0)
-        return 0;
-
-    CLEANUP(buf_done) struct buf plain = {0};
-    rc = normalize_text(buf_view(&file), &plain, NULL, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "%s", path);
-    if (plain.len > 0 && plain.p[plain.len - 1] != '\n')
-        buf_str(&plain, "\n");
-    return parse_file(s, buf_view(&plain), path, err);
+    return change_file_parse(buf_view(&file), path, &s->own.change, &s->own.signatures, &s->more_base, err);
 }
 
 /* The holder's shelf accepts only what follows from its own root. change_progress_of notices what it has refused. */
@@ -276,7 +241,7 @@ int change_session_write_file(const struct change_session *s, const char *path, 
 {
     const struct change_signatures *signatures = &s->chosen->signatures;
     CLEANUP(buf_done) struct buf text;
-    buf_init(&text, FILE_MAX);
+    buf_init(&text, CHANGE_FILE_MAX);
     buf_put(&text, s->chosen->change->text);
     if (s->more_base.len > 0) /* the next holder may need roots that this one has not accepted */
         buf_put(&text, buf_view(&s->more_base));
@@ -416,9 +381,9 @@ static const struct note_key *find_reader(const struct change_session *s)
 
 /* A status key can sign any status for the base of a change, and need never publish it. So a change that has not begun
  * is described against the status that this machine has from the nodes. The result borrows from the change. */
-static struct change with_verified_status(const struct change_session *s, struct change_words *w)
+static struct change with_verified_status(const struct change_session *s, const struct pending_change *p,
+                                          struct change_words *w)
 {
-    const struct pending_change *p = s->chosen;
     const struct document *live = shelf_last_status(s->loader.shelf), *base = p->change->base_status;
     struct change c = *p->change;
     if ((p->progress.state != CHANGE_WAITING && p->progress.state != CHANGE_READY) || c.restore_since_ms != 0)
@@ -446,7 +411,7 @@ static struct change with_verified_status(const struct change_session *s, struct
     return c;
 }
 
-static int add_in_force(struct change_session *s, const struct change *c, struct err *err)
+static int add_in_force(const struct change_session *s, const struct change *c, struct change_words *w, struct err *err)
 {
     const struct document *root = c->phases[c->phase_count - 1].root;
     const struct in_force_request request = {.base = c->base,
@@ -454,8 +419,46 @@ static int add_in_force(struct change_session *s, const struct change *c, struct
                                              .live = s->loader.shelf,
                                              .signer = find_reader(s),
                                              .next_root = root != c->base_root ? root : NULL,
+                                             .remote = s->loader.remote,
+                                             .replaces_roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "") !=
+                                                                shelf_roster(c->base),
                                              .is_full = s->is_full};
-    return describe_in_force(&request, &s->words, err);
+    return describe_in_force(&request, w, err);
+}
+
+int change_session_describe(const struct change_session *s, const struct pending_change *p, struct change_words *w,
+                            struct err *err)
+{
+    if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)
+        TRY(change_rows_verify(p->change, s->loader.shelf, err));
+
+    const struct change c = with_verified_status(s, p, w);
+    const bool is_base_compared = s->is_compared && p->change->base_root->root.is_founding;
+    if (p == s->chosen && change_pending_is_open(p) && !is_base_compared)
+        TRY(add_in_force(s, &c, w, err));
+    TRY(describe_change(&c, s->loader.shelf, s->loader.remote, w, err));
+    if (p->change->restore_since_ms != 0 && s->file != NULL) {
+        backup_check_describe(s->file, w);
+        TRY(restore_losses_describe(p->change, s->file, s->loader.shelf, w, err));
+    }
+
+    if (!change_pending_is_open(p)) {
+        change_words_add(w, WORDS_SECRETS, "Its effect on secrets is checked only before a change is applied.");
+        return 0;
+    }
+    returning_node_describe(p->change, s->loader.remote, w);
+    return change_impact(p->change, p->progress.phases_done, &s->loader, w, NULL, err);
+}
+
+static void print_warning(void *, const char *text)
+{
+    warnings_add("%s", text);
+}
+
+static void warn_of_limits(const struct shelf *live, const struct change *c)
+{
+    capacity_each_warning(live, print_warning, NULL);
+    capacity_warn_of_root(c->base_root, c->phases[c->phase_count - 1].root, print_warning, NULL);
 }
 
 int change_session_show(struct change_session *s, struct err *err)
@@ -466,25 +469,10 @@ int change_session_show(struct change_session *s, struct err *err)
     s->words.is_grouped = s->words.is_brief;
     s->words.is_short = s->words.is_brief && s->is_compared;
     s->has_words = true;
-    if (p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY)
-        TRY(change_rows_verify(p->change, s->loader.shelf, err));
-    const struct change c = with_verified_status(s, &s->words);
-    const bool is_base_compared = s->is_compared && p->change->base_root->root.is_founding;
-    if (change_pending_is_open(p) && !is_base_compared)
-        TRY(add_in_force(s, &c, err));
-    TRY(describe_change(&c, s->loader.shelf, s->loader.remote, &s->words, err));
-    if (p->change->restore_since_ms != 0 && s->file != NULL) {
-        backup_check_describe(s->file, &s->words);
-        TRY(restore_losses_describe(p->change, s->file, s->loader.shelf, &s->words, err));
-    }
 
-    if (change_pending_is_open(p)) {
-        returning_node_describe(p->change, s->loader.remote, &s->words);
-        TRY(change_impact(p->change, p->progress.phases_done, &s->loader, &s->words, NULL, err));
-    } else {
-        change_words_add(&s->words, WORDS_SECRETS, "Its effect on secrets is checked only before a change is applied.");
-    }
-
+    TRY(change_session_describe(s, p, &s->words, err));
+    if (change_pending_is_open(p))
+        warn_of_limits(s->loader.shelf, p->change);
     if (s->is_compared)
         describe_afterwards(p->change, &s->words);
     if (s->words.is_short)

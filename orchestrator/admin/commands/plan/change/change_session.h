@@ -67,6 +67,9 @@ MUST_CHECK int change_session_write_file(const struct change_session *s, const c
 
 /* Describes the chosen change in `words`. Unless `json` is set, it prints them with the signers and the conflicts. */
 MUST_CHECK int change_session_show(struct change_session *s, struct err *err);
+/* Only adds the description to `w`. Unless `p` is the chosen change, that lacks what is already in force. */
+MUST_CHECK int change_session_describe(const struct change_session *s, const struct pending_change *p,
+                                       struct change_words *w, struct err *err);
 /* Appends the keys id, state, summary, missing, conflicts and so on to an open object. */
 void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j);
 /* Prints a line on stdout, unless `json` is set. */
