@@ -357,7 +357,8 @@ static int read_edits(struct change *c, struct change_phase *phase, struct curso
     return 0;
 }
 
-/* The new signatures must allow nothing that the root role has not allowed before. */
+/* The new signatures must allow nothing that the root role has not allowed before. A new text would let the planner
+ * lift revocations, and accepting the old signatures would keep removed keys in use. */
 static int check_kept_baseline(const struct change *c, struct err *err)
 {
     const struct change_document *kept = change_kept_baseline(c);

@@ -176,7 +176,8 @@ static bool is_in_phase(const void *arg, const struct status_entry *e)
 }
 
 /* The old keys could delete the pending change or use up the status's numbers. The new root ends their rights, and no
- * secret opens from then until the new key has signed. The status has no number yet, so a trial text stands for it. */
+ * secret opens from then until the new key has signed. A pending change therefore keeps the usual order.
+ * The status has no number yet, so a trial text stands for it. */
 static int publish_root_first(const struct applying *a, const struct bytes *notes, size_t count, struct err *err)
 {
     const struct change *c = a->signatures->change;

@@ -1,7 +1,9 @@
 /* change_base: supplies the documents that the base of a change leaves out.
  *
  * A change needs only the newest root and the policies that it replaces, repeats or halts.
- * Its status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
+ * It has the status too, because nodes keep no old ones, and a change must parse by itself. For that reason, one that
+ * removes an administrator has all policies that are signed again, which limits a network's size (publish/capacity.h).
+ * The status has the hashes of the other policies, and a reader takes those from its own documents. For a holder
  * without a network, a file has the roots and those policies between the change and its signatures:
  *
  *   more-base: LENGTH        a signed note, or a part of the inventory that the change replaces */

@@ -29,7 +29,8 @@ void change_draft_keep_baseline(struct change_draft *d, const struct document *r
 MUST_CHECK int change_draft_parts(struct change_draft *d, struct parts *next, struct err *err);
 void change_draft_edit(struct change_draft *d, enum change_edit_kind kind, const char *name);
 void change_draft_remove_policy(struct change_draft *d, const char *name);
-/* Repeats a policy after a new root. With very many policies, or with `saves_room`, it writes only the name. */
+/* Repeats a policy after a new root, because a new version would need every owner, and a lost key cannot sign.
+ * With very many policies, or with `saves_room`, it writes only the name. */
 void change_draft_same_policy(struct change_draft *d, const struct document *policy, bool saves_room);
 /* A large network renews its policies in several changes, because each has limited room for texts and signers. */
 bool change_draft_may_renew_policy(const struct change_draft *d);

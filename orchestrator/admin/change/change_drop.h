@@ -1,5 +1,8 @@
 /* change_drop: finds the revoked workloads that a change drops ("Dropped keys" in proto/PROTOCOL.md).
  *
+ * Each leaves a row with its key and name. Without that, the key could return as a guest or with a certificate, and an
+ * auditor could not name it.
+ *
  * Such a change has one phase, with an inventory, a status that lifts their revocations, and CHANGE_DROP_DEVICES. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_DROP_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_DROP_H

@@ -1,5 +1,9 @@
 /* change_lift: writes the status with which the root role lifts halts, revocations or withdrawals, or resets the
- * clock. */
+ * clock.
+ *
+ * That status has expired, and is far ahead of the current one. One that was meant to become current would be overtaken
+ * by renewals and withdrawals while its signers are apart. To lift a workload's revocation, the change carries all
+ * parts of the status, from which each reader builds the next ones, and so sees that nothing else is lifted. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"

@@ -1,8 +1,9 @@
 /* change_lost: remembers for a week the changes that became outdated before they were applied.
  *
- * Nodes hide a finished change. So before a status key marks one that has lost, it posts the item change/lost/ID, with
- * one line for the names that it concerned and one for those who had signed. That text is shown only
- * if a majority of the nodes has it, and the change itself does not contradict it. */
+ * Nodes hide a finished change, which every command would otherwise download for that week. So before a status key
+ * marks one that has lost, it posts the item change/lost/ID, with one line for the names that it concerned and one for
+ * those who had signed. That text is shown only if a majority of the nodes has it, and the change itself does not
+ * contradict it. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LOST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LOST_H
 

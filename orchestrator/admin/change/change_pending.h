@@ -9,7 +9,8 @@
  *   change/ID/finished     empty; a status key has found the change applied or outdated
  *   change/lost/ID         see change_lost.h
  *
- * Everything is verified on reading, and items that fail are skipped. */
+ * A finished change is marked and not deleted, so that `change list --all` and `change show` still have it. Other
+ * commands do not download it. Everything is verified on reading, and items that fail are skipped. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_PENDING_H
 

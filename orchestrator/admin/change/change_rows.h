@@ -4,6 +4,10 @@
  *   old-rows: LENGTH         the rows that only the base has, written as part 0 of 1 (part.h)
  *   new-rows: LENGTH         the rows that only the next inventory has
  *
+ * Whole parts would exceed a change's size for a hundred new workloads among 20,000. Parts are sorted by key, so a
+ * search for a name reads all of them. With a second signed list by name, each node would have to check that both
+ * agree.
+ *
  * The rows are only their author's claim until change_rows_verify has built the next parts from them. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_ROWS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_ROWS_H

@@ -1,4 +1,8 @@
-/* restore_plan: makes the change that restores a network (change/change.h) from a directory of backups. */
+/* restore_plan: makes the change that restores a network (change/change.h) from a directory of backups.
+ *
+ * That directory is not trusted. Documents follow from each reader's own root, and holders compare the hosts'
+ * fingerprints. Every node of the new roster has taken part. The others are revoked, so that no old copy continues its
+ * log. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_PLAN_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_RESTORE_PLAN_H
 
@@ -16,7 +20,8 @@ struct restore_plan_options {
 /* Writes the unsigned change into the directory, and returns its path. It contacts no node. ERR_USAGE if a node has
  * neither an entry nor is in `without`. Other errors are those of restore_merge and change_draft_finish. */
 MUST_CHECK int restore_plan(const struct restore_plan_options *o, struct path *ret_file, struct err *err);
-/* Returns the lowest floor that a restore at this time can have. It grows by one step each hour. */
+/* Returns the lowest floor that a restore at this time can have. It grows by one step each hour, because a
+ * fixed gap would repeat the versions of an earlier restore that the backups lack. */
 uint64_t restore_plan_floor_at(uint64_t time_ms);
 
 #endif

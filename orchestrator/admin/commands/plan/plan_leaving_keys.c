@@ -1,4 +1,6 @@
-/* plan_leaving_keys: uses the status, because the edit of a policy would need an owner, and could wait. */
+/* plan_leaving_keys: uses the status, because the edit of a policy would need an owner, and could wait.
+ *
+ * The signers choose if the revocation closes a secret, and the signer service never checks that again. */
 #include "orchestrator/admin/commands/plan/plan_leaving_keys.h"
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
