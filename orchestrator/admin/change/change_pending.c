@@ -260,6 +260,15 @@ static int read_changes(struct remote *r, const struct shelf *live, const struct
     return rc;
 }
 
+/* A machine that has connected lately lacks the earlier roots. Its administrators have compared the base with theirs.
+ */
+static bool has_true_base(const struct pending_change *p, const struct shelf *live)
+{
+    const struct role_keys *role = &shelf_root(live)->root.role[ROLE_ROOT];
+    const struct change_need need = {.keys = role->keys, .count = role->count, .threshold = role->threshold};
+    return change_progress_has_base(p->change, live) || change_signatures_lacking(&p->signatures, &need) == 0;
+}
+
 /* A later change replaces the documents that showed an earlier one as applied, but it still has them as its base. */
 static bool was_applied(const struct change_pending *list, const struct pending_change *p, const struct shelf *live)
 {
@@ -269,7 +278,7 @@ static bool was_applied(const struct change_pending *list, const struct pending_
     for (const struct pending_change *other = list->at; other < list->at + list->count; other++) {
         const bool has_begun = other->progress.state == CHANGE_APPLIED || other->progress.state == CHANGE_APPLYING;
         const bool is_later = change_progress_is_past_base(p->change, other->change->base_status);
-        if (has_begun && is_later && change_progress_has_base(other->change, live) &&
+        if (has_begun && is_later && has_true_base(other, live) &&
             change_progress_was_applied(&p->signatures, live, other->change->base))
             return true;
     }

@@ -97,7 +97,7 @@ def record_development(pages, release):
     return calls
 
 
-def record_story(pages, part):
+def record_story(pages, part, release):
     story, _, is_waiting = part.partition(".")
     setup = new_records("setup")
     readers = (ReadersAmongOthers if is_waiting else Readers)(pages["setup"].read_text(), setup)
@@ -106,8 +106,9 @@ def record_story(pages, part):
     for name in STORIES[story]:
         records = new_records(name)
         readers.follow_further_page(host_blocks(pages[name]), records)
-        readers.await_endings("carol")
         readers.follow_script("carol", INSPECTION)
+        if release != OLD and name == "emergencies/restored-copy":  # Carol has connected again, and lacks the earlier roots.
+            assert {change["state"] for change in readers.answer("carol", "change list --all")["changes"]} == {"applied"}
         if is_waiting:
             readers.follow_script("olga", WHAT_WAITS)
         calls[name] = recorded_calls.read(records)
@@ -134,7 +135,7 @@ def record(part, release):
     if part == "development":
         return record_development(pages, release)
     with programs_of(release):
-        return record_remaining(pages) if part == "remaining" else record_story(pages, part)
+        return record_remaining(pages) if part == "remaining" else record_story(pages, part, release)
 
 
 def recorded_apart(part, release):

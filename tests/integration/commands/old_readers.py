@@ -69,12 +69,6 @@ class Readers(setup_page.Network):
         if not self.changes(name):
             agreement.wait(lambda: self[name].run("enfilade network status --json", code=None), has_signer=True)
 
-    def await_endings(self, name):
-        """The JSON has the state `outdated` also for an applied change, for as long as its ending is unknown."""
-        def is_known(change):
-            return change["state"] != "outdated" or change["ending"]
-        until(lambda: all(map(is_known, self.answer(name, "change list --all").get("changes", []))), 30, "the signer has recorded all endings")
-
     def fill_in(self, name, script):
         words = {"INVITATION": lambda: self.invitation, "NAME": lambda: setup_page.NAME, "VERSION": lambda: "1",
                  "RECIPIENT": lambda: re.search(r"age1\w+", self.backup_key)[0],

@@ -14,6 +14,8 @@ DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical
 # The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
 CORRECTED = (("out.nodes[].counters.backup_is_local is number", "", "the counter `backup_is_local`"),
              ("out.warnings[] is str", "still trusts the key of", "A removed or replaced key stayed valid in policies."),
+             *((fact, r'"outdated",\s*"ending":\s*null', "`change list --all` called an applied change outdated")
+               for fact in ('out.changes[].state = "outdated"', "out.changes[].ending is NoneType")),
              *((fact, "was revoked only as member", "`revoke NAME` chose one of several meanings.")
                for fact in ("err is dict", "err.warnings is list", "err.warnings[] is str")))
 
