@@ -141,11 +141,12 @@ int describe_roster(const struct change *c, const struct change_document *d, str
             continue;
 
         change_words_add(w, WORDS_CHANGES, "Remove node %s.%s", n->name,
-                         keeps_key ? " (The roster keeps its log key, as that of a former node.)" : "");
-        change_words_add(w, WORDS_CHANGES,
-                         "Once no secret needs %s, destroy its keys and their backups, because older rosters still "
-                         "list them.",
-                         n->name);
+                         keeps_key && !w->is_short ? " (The roster keeps its log key, as that of a former node.)" : "");
+        if (!w->is_short)
+            change_words_add(w, WORDS_CHANGES,
+                             "Once no secret needs %s, destroy its keys and their backups, because older rosters still "
+                             "list them.",
+                             n->name);
     }
 
     if (c == NULL) /* a change has one sentence for all of its steps */

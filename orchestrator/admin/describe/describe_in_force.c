@@ -9,9 +9,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/describe/describe_published.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
-#include <inttypes.h>
 
 struct listing {
     const struct in_force_request *request;
@@ -107,6 +105,29 @@ static struct document *fetch_known_roster(const struct listing *k, const struct
     return search.known;
 }
 
+static void list_member(const struct document *root, const char *prefix, enum team_role role,
+                        const struct note_key *key, struct change_words *w)
+{
+    change_words_add(w, WORDS_CHANGES, "The names %s* have the %s %s.", prefix,
+                     role == TEAM_HOLDER ? "owner" : "writer", describe_key(root, key).text);
+}
+
+/* A change only appends lines, but a root that was written by hand can also replace them. */
+static void list_new_members(const struct document *known, const struct document *root, struct change_words *w)
+{
+    for (size_t i = 0; i < root->root.team_line_count; i++) {
+        const struct team_line *line = &root->root.team_lines[i];
+        if (i < known->root.team_line_count && team_lines_are_same(line, &known->root.team_lines[i]))
+            continue;
+
+        if (line->role == TEAM_REMOVED)
+            change_words_add(w, WORDS_CHANGES, "Remove %s from the names %s*.", describe_key(root, &line->key).text,
+                             line->prefix);
+        else
+            list_member(root, line->prefix, line->role, &line->key, w);
+    }
+}
+
 static void add_lines(struct listing *k, const char *label, const struct buf *lines)
 {
     struct bytes line;
@@ -120,15 +141,20 @@ static int list_missed(struct listing *k, const struct document *known, const st
 {
     CLEANUP(change_words_done) struct change_words w;
     change_words_init(&w);
-    w.is_grouped = true;
-    const struct change_document missed = {.before = known, .next = (struct document *)current};
-    TRY(describe_published(&missed, BYTES_NONE, NULL, &w, err));
+    w.is_brief = w.is_grouped = w.is_short = true;
+    if (current->type == DOCUMENT_ROSTER) {
+        TRY(describe_roster(NULL, &(struct change_document){.before = known, .next = (struct document *)current}, &w,
+                            err));
+    } else {
+        describe_root(known, current, NULL, &w);
+        list_new_members(known, current, &w);
+    }
 
-    if (w.lines[WORDS_CHANGES].len + w.lines[WORDS_WEAKER].len > 0)
-        change_words_add(&k->words, WORDS_CHANGES,
-                         "Since you signed version %" PRIu64 " of the %s, others have signed this:", known->version,
-                         document_type_name(known->type));
+    if (w.lines[WORDS_CHANGES].len + w.lines[WORDS_ACCESS].len + w.lines[WORDS_WEAKER].len > 0)
+        change_words_add(&k->words, WORDS_CHANGES, "Since you last signed a change of the %s, others have signed this:",
+                         current->type == DOCUMENT_ROSTER ? "nodes" : "keys");
     add_lines(k, "", &w.lines[WORDS_CHANGES]);
+    add_lines(k, "", &w.lines[WORDS_ACCESS]);
     add_lines(k, "Weaker: ", &w.lines[WORDS_WEAKER]);
     return 0;
 }
@@ -141,8 +167,7 @@ static void list_members(struct listing *k, const struct document *root, const s
     const struct note_key *members[TEAM_MEMBERS_MAX];
     const size_t count = team_members(&root->root, o, role, members);
     for (size_t i = 0; i < count; i++)
-        change_words_add(&k->words, WORDS_CHANGES, "The names %s* have the %s %s.", o->prefix,
-                         role == TEAM_HOLDER ? "owner" : "writer", describe_key(root, members[i]).text);
+        list_member(root, o->prefix, role, members[i], &k->words);
 }
 
 static void list_owners(struct listing *k, const struct document *root)

@@ -68,6 +68,20 @@ static void describe_first_roles(const struct document *next, struct change_word
         change_words_add(w, WORDS_CHANGES, "The administrators decide on %s.", access_names_describe(&subjects).text);
 }
 
+static void describe_holder(const struct document *next, enum role role, const struct note_key *key, bool is_added,
+                            struct change_words *w)
+{
+    const bool retires = role == ROLE_STATUS && !role_keys_include(&next->root.role[role], key->public);
+    if (w->is_short)
+        change_words_add(w, WORDS_CHANGES, "%s %s include %s.", role_words[role].people, is_added ? "now" : "no longer",
+                         describe_key(next, key).text);
+    else
+        change_words_add(w, WORDS_CHANGES, "The %s role %s %s.%s", role_name(role), is_added ? "gains" : "loses",
+                         describe_key(next, key).text,
+                         retires ? " Afterwards, destroy that key and its backups, because older roots still list it."
+                                 : "");
+}
+
 static void describe_role(const struct document *before, const struct document *next, enum role role,
                           struct change_words *w)
 {
@@ -75,15 +89,12 @@ static void describe_role(const struct document *before, const struct document *
     const char *name = role_name(role);
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role loses %s.%s", name, describe_key(next, &a->keys[i]).text,
-                             role == ROLE_STATUS && !role_keys_include(b, a->keys[i].public)
-                                 ? " Afterwards, destroy that key and its backups, because older roots still list it."
-                                 : "");
+            describe_holder(next, role, &a->keys[i], false, w);
 
     size_t new_count = 0;
     for (size_t i = 0; i < b->count; i++) {
         if (!has_key(a->keys, a->count, &b->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, describe_key(next, &b->keys[i]).text);
+            describe_holder(next, role, &b->keys[i], true, w);
         new_count += !role_keys_include(a, b->keys[i].public);
     }
 

@@ -182,7 +182,7 @@ class InForce(unittest.TestCase):
         w.described["auditors"].append("carl")
         w.plan("c1")
         listed = in_force(w.on("bolt", "change", "show", w.planned).out)
-        for news in (rf"node n2 \(fingerprint {w.value('nodes', 'n2', 'fingerprint')}", "Weaker: .*after 3 days", "clerk .*logs", "spy .* writer"):
+        for news in (rf"node n2 \(fingerprint {w.value('nodes', 'n2', 'fingerprint')}", "Weaker: .*after 3 days", "clerk .*logs", "writer spy"):
             self.assertRegex(listed, news)
         self.assertNotRegex(listed, "node (n1|c1)|administrators|device CA|carl/")
         self.assertRegex(in_force(w.on("bolt", "change", "show", w.planned, "--full").out), "(?s)node n1 .*administrators.*carl/")

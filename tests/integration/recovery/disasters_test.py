@@ -286,11 +286,9 @@ class Disasters(unittest.TestCase):
         # The key may also come back by hand, as in deleted-key.md.
         join = f"node join n2 {net.invitation} --status-key --address 10.0.0.22 --region east --operator bob"
         host.run("install -D -m 600 key-backup/status.pem /etc/enfilade/keys/status.pem")
-        self.assertIn("Delete /etc/enfilade/keys/status.pem, and run this command again", net.do("n2-new", join, seconds=90).err)
-        removed = net.rows["n2", "key"]
-        host.run("rm /etc/enfilade/keys/status.pem")
-        self.assertNotIn("has removed", net.do("n2-new", join, seconds=90).err)
-        self.assertNotEqual(net.rows["n2", "key"], removed)
+        removed = host.run("sha256sum /etc/enfilade/keys/status.pem").out
+        self.assertIn("so it gets a new one", net.do("n2-new", join, seconds=90).err)
+        self.assertNotEqual(host.run("sha256sum /etc/enfilade/keys/status.pem").out, removed)
 
         self.assertIn("give --replace n2=n2", net.do("bob", "add --signers n2", stdin=net.messages["n2"].encode(), code=2).err)
         net.each(("bob", "carol"), "add --signers n2 --replace n2=n2")

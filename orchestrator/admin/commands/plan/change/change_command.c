@@ -240,7 +240,7 @@ static const char show_description[] =
     "\n"
     "\"Already in force\" lists what the change starts from, and you have not signed. It appears with a new root or "
     "roster, and with any change if you have signed nothing that is in force. If you have signed an earlier root or "
-    "roster, it lists only the differences. With --full or --json, it is not shortened.\n"
+    "roster, it lists only the differences, but always all workloads. With --full or --json, it is not shortened.\n"
     "\n"
     "Each condition of a policy that differs takes one line with its place and its values in full, as in \"gate, "
     "vault: PCR 7 is no longer checked\". The place weak/gate is the stage gate of the template weak. \"Alternative "
