@@ -45,7 +45,8 @@ class Backup(unittest.TestCase):
         for node in NODES:
             w.begin(node, "network", "restore", shared, "--keys", w.dir / f"keys-{node}")
         with self.subTest("a host says why it waits, also with --json"):
-            until(lambda: re.search(r'"warnings":.*waiting for `enfilade plan --restore`', (w.home("n1") / "waiting.log").read_text()), 10, "n1 says so")
+            log = w.home("n1") / "waiting.log"
+            until(lambda: re.search(r'"warnings":.*waiting for `enfilade plan --restore`', log.read_text()), 10, "n1 says so")
         planned = w.on("c1", "plan", "--restore", shared, "--sign", "--yes")
         self.assertEqual(planned.err.count(lost), 1)
         self.assertNotIn("enfilade signer", planned.err)
