@@ -3,6 +3,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/publish/status_keys.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/client/join/join_request.h"
 #include <inttypes.h>
@@ -67,6 +68,20 @@ static void describe_first_roles(const struct document *next, struct change_word
         change_words_add(w, WORDS_CHANGES, "The administrators decide on %s.", access_names_describe(&subjects).text);
 }
 
+static void describe_holder(const struct document *next, enum role role, const struct note_key *key, bool is_added,
+                            struct change_words *w)
+{
+    const bool retires = role == ROLE_STATUS && !role_keys_include(&next->root.role[role], key->public);
+    if (w->is_short)
+        change_words_add(w, WORDS_CHANGES, "%s %s include %s.", role_words[role].people, is_added ? "now" : "no longer",
+                         describe_key(next, key).text);
+    else
+        change_words_add(w, WORDS_CHANGES, "The %s role %s %s.%s", role_name(role), is_added ? "gains" : "loses",
+                         describe_key(next, key).text,
+                         retires ? " Afterwards, destroy that key and its backups, because older roots still list it."
+                                 : "");
+}
+
 static void describe_role(const struct document *before, const struct document *next, enum role role,
                           struct change_words *w)
 {
@@ -74,15 +89,12 @@ static void describe_role(const struct document *before, const struct document *
     const char *name = role_name(role);
     for (size_t i = 0; i < a->count; i++)
         if (!has_key(b->keys, b->count, &a->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role loses %s.%s", name, describe_key(next, &a->keys[i]).text,
-                             role == ROLE_STATUS && !role_keys_include(b, a->keys[i].public)
-                                 ? " Afterwards, destroy that key and its backups, because older roots still list it."
-                                 : "");
+            describe_holder(next, role, &a->keys[i], false, w);
 
     size_t new_count = 0;
     for (size_t i = 0; i < b->count; i++) {
         if (!has_key(a->keys, a->count, &b->keys[i]))
-            change_words_add(w, WORDS_CHANGES, "The %s role gains %s.", name, describe_key(next, &b->keys[i]).text);
+            describe_holder(next, role, &b->keys[i], true, w);
         new_count += !role_keys_include(a, b->keys[i].public);
     }
 
@@ -103,6 +115,9 @@ static void describe_role(const struct document *before, const struct document *
                          role_words[role].people, b->threshold, b->count, a->threshold, a->count);
 
     w->gives_access |= new_count > 0;
+    if (role == ROLE_STATUS)
+        new_count -= w->returning_key_count;
+
     const bool is_enough = new_count >= b->threshold;
     if (new_count > 0 && !before->root.is_founding && !is_repeated)
         change_words_add(w, is_enough ? WORDS_WEAKER : change_words_typed(w), "%s have %zu new key%s%s.",
@@ -228,6 +243,23 @@ void describe_root_in_force(const struct document *root, const struct document *
 
     describe_admission(&empty, &root->root, w);
     describe_cas("The root has", &root->root, &empty, false, w);
+}
+
+void describe_returning_keys(const struct document *before, const struct document *next, const struct shelf *live,
+                             struct change_words *w)
+{
+    const struct role_keys *role = &next->root.role[ROLE_STATUS];
+    w->returning_key_count = 0;
+    for (size_t i = 0; i < role->count; i++) {
+        if (!status_keys_was_removed(live, before, role->keys[i].public))
+            continue;
+
+        w->returning_key_count++;
+        change_words_add(
+            w, WORDS_WEAKER,
+            "The status key of %s was removed earlier, and returns. Whoever has kept a copy can halt and revoke again.",
+            describe_key(next, &role->keys[i]).text);
+    }
 }
 
 void describe_root(const struct document *before, const struct document *next, struct remote *r, struct change_words *w)
