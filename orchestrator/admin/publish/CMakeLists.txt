@@ -2,7 +2,6 @@ target_sources(enf_admin PRIVATE
   capacity.c
   device_table.c
   document_files.c
-  fault_tolerance.c
   hold_back.c
   issued_archive.c
   issuing.c

@@ -10,6 +10,7 @@ target_sources(enfilade-admin PRIVATE
   device_bulk.c
   document.c
   document_renew_command.c
+  fault_tolerance.c
   network.c
   network_files.c
   network_init.c

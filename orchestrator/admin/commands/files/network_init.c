@@ -14,9 +14,9 @@
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/template.h"
+#include "orchestrator/admin/commands/files/fault_tolerance.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/enroll.h"
-#include "orchestrator/admin/publish/fault_tolerance.h"
 #include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/path.h"
 #include <stdlib.h>

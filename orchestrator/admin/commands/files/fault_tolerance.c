@@ -1,5 +1,5 @@
 /* fault_tolerance: turns the number of tolerated failures into a sentence. */
-#include "orchestrator/admin/publish/fault_tolerance.h"
+#include "orchestrator/admin/commands/files/fault_tolerance.h"
 #include "common/admission/tolerance.h"
 #include "common/walk/committee.h"
 #include <stdio.h>
