@@ -63,42 +63,18 @@ unsigned impact_broken_quorum(const struct impact_state *before, const struct im
 
 /* ---- secrets */
 
-static bool is_member_available(const void *arg, const char *name)
+static bool is_member_available(const struct impact_state *s, const char *name)
 {
-    const struct impact_state *s = arg;
     const struct impact_node *n = find_node(s, name);
     if (status_revokes(s->status, REVOKED_NODE, bytes_str(name)) || (n != NULL && !n->serves))
         return false;
     return s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL;
 }
 
-struct holders {
-    const struct impact_state *state;
-    const struct envelope *envelope;
-};
-
-/* A node that has lost the seal key of its share is no member any more. */
-static bool can_use_share(const void *arg, const char *name)
-{
-    const struct holders *h = arg;
-    const struct envelope *e = h->envelope;
-    if (!is_member_available(h->state, name))
-        return false;
-
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
-        for (const struct envelope_member *m = s->members; m < s->members + s->count; m++)
-            if (str_equal(m->node, name) &&
-                (h->state->roster == NULL || repair_is_in_service(m, h->state->roster, h->state->status)))
-                return true;
-    return false;
-}
-
 int impact_margin(const struct impact_state *s, const struct document *policy, const struct document *envelope)
 {
-    struct tolerance t = {.margin = 0};
-    const struct chain_world w = {policy, envelope, s->roster, s->status};
-    tolerance_add_envelope(&t, &w, can_use_share, &(struct holders){s, &envelope->envelope});
-    return t.margin;
+    const struct tolerance_question q = {*s, policy, envelope, .ignores_mirrors = true};
+    return tolerance_of_envelope(&q, NULL).margin;
 }
 
 /* A rougher answer, for when the roster or the policy is not known. */
@@ -108,9 +84,7 @@ static int estimate(const struct impact_state *s, const struct document *policy,
     if (policy != NULL && !policy_owners_agree(policy, envelope))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
 
-    struct tolerance t = {.margin = 0};
-    tolerance_add_envelope(&t, &(struct chain_world){.envelope = envelope}, can_use_share,
-                           &(struct holders){s, &envelope->envelope});
+    const struct tolerance t = tolerance_of_envelope(&(struct tolerance_question){*s, .envelope = envelope}, NULL);
     if (t.margin < 0)
         return err_set(err, ERR_UNAVAILABLE, "%s", t.why);
     return 0;

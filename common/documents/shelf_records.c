@@ -3,7 +3,9 @@
 #include "common/base/mutant.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/shelf_inside.h"
+#include <assert.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- records */
@@ -77,20 +79,27 @@ void shelf_secret_consider(struct shelf_secret *secret, struct secret_version v,
     memcpy(secret->hash, hash, HASH_LEN);
 }
 
-int shelf_secret_read(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
-                      struct shelf_secret *ret, struct err *err)
+/* `envelopes` includes all that the shelf has of this secret. */
+static int read_secret(const struct shelf *s, struct document *const *envelopes, size_t count, const uint8_t *owner,
+                       const uint8_t *id, struct shelf_secret *ret, struct err *err)
 {
     *ret = (struct shelf_secret){.issued_ms = 0};
     int rc = secret_state_read(shelf_last_status(s), shelf_find_record(s, owner, id), owner, id, &ret->state, err);
     if (s->archive.read_secret != NULL && s->archive.read_secret(s->archive.arg, owner, id, ret) != 0)
         return err_set(err, ERR_STORAGE, "the stored state of the secret cannot be read");
 
-    for (size_t i = 0; i < s->envelopes.count; i++) {
-        const struct document *d = s->envelopes.at[i];
+    for (size_t i = 0; i < count; i++) {
+        const struct document *d = envelopes[i];
         if (shelf_is_of_secret(d, owner, id) || mutant("SECRET_ID"))
             shelf_secret_consider(ret, secret_version_of(d), d->issued_ms, d->hash);
     }
     return rc;
+}
+
+int shelf_secret_read(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                      struct shelf_secret *ret, struct err *err)
+{
+    return read_secret(s, s->envelopes.at, s->envelopes.count, owner, id, ret, err);
 }
 
 bool shelf_secret_has_current(const struct shelf_secret *secret)
@@ -111,6 +120,38 @@ struct document *shelf_find_current(const struct shelf *s, const uint8_t owner[E
 bool shelf_is_current(const struct shelf *s, const struct document *envelope)
 {
     return shelf_find_current(s, envelope->envelope.owner, envelope->envelope.id) == envelope;
+}
+
+static int by_secret(const void *x, const void *y)
+{
+    const struct envelope *a = &(*(struct document *const *)x)->envelope,
+                          *b = &(*(struct document *const *)y)->envelope;
+    const int order = memcmp(a->id, b->id, sizeof(a->id));
+    return order != 0 ? order : memcmp(a->owner, b->owner, sizeof(a->owner));
+}
+
+void shelf_each_current(const struct shelf *s, void (*visit)(void *arg, struct document *envelope), void *arg)
+{
+    struct document *all[SHELF_ENVELOPES_MAX];
+    const size_t count = s->envelopes.count;
+    assert(count <= SHELF_ENVELOPES_MAX);
+    for (size_t i = 0; i < count; i++)
+        all[i] = s->envelopes.at[i];
+    qsort((void *)all, count, sizeof(struct document *), by_secret);
+
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        const struct envelope *e = &all[first]->envelope;
+        while (end < count && shelf_is_of_secret(all[end], e->owner, e->id))
+            end++;
+
+        struct shelf_secret secret;
+        const int rc = read_secret(s, all + first, end - first, e->owner, e->id, &secret, NULL);
+        if (rc == ERR_STORAGE || !shelf_secret_has_current(&secret))
+            continue;
+        for (size_t i = first; i < end; i++)
+            if (hash_equal(all[i]->hash, secret.hash))
+                visit(arg, all[i]);
+    }
 }
 
 bool shelf_is_readable(const struct shelf *s, const struct document *envelope)

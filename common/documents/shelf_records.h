@@ -35,6 +35,8 @@ bool shelf_secret_has_current(const struct shelf_secret *secret);
 struct document *shelf_find_current(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],
                                     const uint8_t id[ENVELOPE_ID_LEN]);
 bool shelf_is_current(const struct shelf *s, const struct document *envelope);
+/* Visits the envelopes for which that is true. It sorts them, instead of comparing each with every other. */
+void shelf_each_current(const struct shelf *s, void (*visit)(void *arg, struct document *envelope), void *arg);
 /* Returns false if the envelope is removed or withdrawn, or if that cannot be found out. */
 bool shelf_is_readable(const struct shelf *s, const struct document *envelope);
 /* Takes an envelope off the shelf after the store has deleted it. */

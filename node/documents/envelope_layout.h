@@ -13,15 +13,7 @@
 
 #define ENVELOPE_LAYOUT_MAX ((size_t)128u * 1024u)
 
-struct envelope_layout {
-    struct document document; /* only the envelope's sharings, stages and members are set */
-    struct envelope_sharing sharings[TEMPLATES_MAX];
-    struct envelope_stage stages[STAGES_ALL_MAX];
-    struct envelope_member members[STAGES_ALL_MAX][SLOT_MAX];
-};
-
 void envelope_layout_write(const struct envelope *e, struct buf *out);
-MUST_CHECK int envelope_layout_read(struct bytes text, struct envelope_layout *ret); /* ERR_FORMAT */
 
 /* Hashes the layout together with everything else on which the effect of a change can depend. It leaves out the
  * envelope's id, version, dates and shares, and the last segment of its name. If common/admission starts to read

@@ -257,11 +257,6 @@ int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struc
     return id.len == ENVELOPE_ID_LEN ? get(t, note_key(id.p, hash), ret) : ERR_STORAGE;
 }
 
-int envelope_store_layout(struct store_txn *t, const struct envelope_record *c, struct bytes *ret)
-{
-    return get(t, key_of("outline/", BYTES_OF(c->layout)), ret);
-}
-
 static int read_number(struct store_txn *t, struct key k, uint64_t *ret)
 {
     struct cursor c = {BYTES_NONE};

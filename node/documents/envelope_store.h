@@ -6,7 +6,7 @@
  *   "envelope/" id "/" hash (both hex)               the signed envelope
  *   "hash/" hash                                     id
  *   "card/" id ‖ owner ‖ ~generation ‖ ~issued       the record: hash ‖ u64be expires ‖ layout's hash ‖ operation
- *   "outline/" hash                                  a layout (envelope_layout.h)
+ *   "outline/" hash                                  a layout (envelope_layout.h), which only release 0.10 reads
  *   "bytes/", "bytes/" owner                         u64be: size of all envelopes and records, and of that owner's
  *   "count/" owner                                   u64be: their number, without those that release 0.3 stored
  *
@@ -57,7 +57,6 @@ bool envelope_store_is_indexed(struct store_txn *t); /* false until that has suc
 
 /* These lookups return ERR_NOT_FOUND or ERR_STORAGE. */
 MUST_CHECK int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret);
-MUST_CHECK int envelope_store_layout(struct store_txn *t, const struct envelope_record *c, struct bytes *ret);
 /* Finds the first record at or after `from`, in key order. It may belong to a different envelope. */
 MUST_CHECK int envelope_store_seek(struct store_txn *t, const struct envelope_record *from,
                                    struct envelope_record *ret);

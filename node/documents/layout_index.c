@@ -32,20 +32,30 @@ static void set_policy(struct layout_position *p, struct bytes name)
     memcpy(p->policy, hash, sizeof(p->policy));
 }
 
-int layout_index_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
+int layout_index_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct layout_position *ret)
 {
     struct layout_key key;
     struct hash_key by_hash;
     make_keys(hash, &key, &by_hash);
 
     struct bytes position;
-    const int rc = store_get(t, STORE_FEED, BYTES_OF_VALUE(by_hash), &position);
+    TRY(store_get(t, STORE_FEED, BYTES_OF_VALUE(by_hash), &position));
+    if (position.len != sizeof(*ret))
+        return ERR_STORAGE;
+    memcpy(ret, position.p, position.len);
+    return 0;
+}
+
+int layout_index_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct layout_key key;
+    struct hash_key by_hash;
+    make_keys(hash, &key, &by_hash);
+
+    const int rc = layout_index_find(t, hash, &key.position);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    if (position.len != sizeof(key.position))
-        return ERR_STORAGE;
 
-    memcpy(&key.position, position.p, position.len);
     TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(key)));
     return store_delete(t, STORE_FEED, BYTES_OF_VALUE(by_hash));
 }

@@ -17,6 +17,8 @@ struct layout_position { /* zeroed, it is before the first layout */
 
 /* An envelope with new repair records moves to its new layout. */
 MUST_CHECK int layout_index_put(struct store_txn *t, const struct document *envelope, struct err *err);
+/* ERR_NOT_FOUND, ERR_STORAGE. */
+MUST_CHECK int layout_index_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct layout_position *ret);
 MUST_CHECK int layout_index_delete(struct store_txn *t, const uint8_t hash[HASH_LEN]); /* a missing row is no error */
 /* Moves *at to the next layout of this policy, or of any if the name is empty, and finds its envelope with the lowest
  * hash. ERR_NOT_FOUND at the end, ERR_STORAGE. */

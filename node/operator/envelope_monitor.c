@@ -162,7 +162,17 @@ static void follow_withdrawals(struct envelope_monitor *m, const struct document
         memcpy(m->withdrawal_hashes[1], status->parts->hash, HASH_LEN);
 }
 
-/* Most new statuses only name other documents or revoke a workload, which changes no margin and no expiry. */
+/* A policy's rules decide which members may serve together. */
+static void put_policies(const struct status *s, struct buf *out)
+{
+    uint8_t all[HASH_LEN] = {0};
+    for (const struct status_entry *e = s->documents; e < s->documents + s->document_count; e++)
+        for (size_t i = 0; e->type == DOCUMENT_POLICY && i < HASH_LEN; i++)
+            all[i] ^= e->hash[i];
+    buf_put(out, BYTES_OF(all));
+}
+
+/* Most new statuses only name another inventory or revoke a workload, which changes no margin and no expiry. */
 static void hash_inputs(const struct envelope_monitor *m, const struct mesh *mesh, const struct document *roster,
                         const struct document *status, uint8_t ret[HASH_LEN])
 {
@@ -174,6 +184,7 @@ static void hash_inputs(const struct envelope_monitor *m, const struct mesh *mes
         buf_put(&all, BYTES_OF(roster->hash));
         buf_put(&all, BYTES_OF(m->withdrawal_hashes));
         buf_u64be(&all, m->stored_bytes);
+        put_policies(&status->status, &all);
         for (size_t i = 0; i < roster->roster.count; i++) {
             const char *name = roster->roster.nodes[i].name;
             buf_u8(&all,

@@ -1,24 +1,26 @@
 /* margins: evaluates each envelope's stages against the set of lost nodes. */
 #include "node/operator/margins.h"
 #include "common/admission/rules.h"
-#include "common/documents/roster_keys.h"
+#include "common/base/cleanup.h"
+#include "common/documents/repair.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_layout.h"
 #include "node/documents/envelope_summary.h"
+#include "node/documents/layout_index.h"
 #include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define CACHE_SLOTS 4096u
+#define VERDICTS_MAX 4096u
+#define PROBES_MAX 8u /* places in that table at which a layout may be */
 
-struct layout_cache { /* Envelopes with the same layout have the same margin, so it is cached. */
-    struct envelope_layout layout;
-    struct cached_score {
-        bool is_set;
-        uint8_t layout[HASH_LEN];
-        int score;
-    } scores[CACHE_SLOTS];
+struct verdict { /* Envelopes with the same layout have the same margin, so it is cached. */
+    uint8_t layout[HASH_LEN];
+    bool is_asked_for;
+    struct tolerance tolerance;
+    name_text operation, lost[MARGINS_NAMED];
+    size_t lost_count;
 };
 
 struct margins_context {
@@ -26,12 +28,14 @@ struct margins_context {
     struct margins *all;
     size_t best; /* the index of the largest margin in `all`, once that is full */
     uint64_t now_ms;
-    struct document *roster;
-    const struct shelf *shelf;          /* set while its envelopes are evaluated */
-    const struct envelope *envelope;    /* the one that is being evaluated */
-    struct layout_cache *cache;         /* NULL if the shelf holds all envelopes */
+    struct document *roster, *status;
+    const struct shelf *shelf;                     /* set while its envelopes are evaluated */
+    struct document *policies[SHELF_POLICIES_MAX]; /* those in force, for a scan, which cannot use the shelf */
+    size_t policy_count;
+    bool reads_store;                   /* false if the shelf holds all envelopes */
     uint8_t without_seal[EC_POINT_LEN]; /* MarginsGet.seal; else zero */
-    bool is_lost[];                     /* indexed like the roster's nodes */
+    struct verdict *verdicts[VERDICTS_MAX];
+    struct impact_node nodes[]; /* indexed like the roster's */
 };
 
 /* A node that takes no part in gossip is assumed to be running. */
@@ -45,24 +49,16 @@ static bool is_lost(const struct document *status, const struct mesh *mesh, cons
     return rules_in_service(status, "", node, NULL) != 0 || (mesh != NULL && mesh_is_peer_down(mesh, node));
 }
 
-int margins_context_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
-                        struct margins *all, struct tolerance *least, struct margins_context **ret)
+static int new_context(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                       struct margins *all, struct tolerance *least, struct margins_context **ret)
 {
-    struct document *roster = shelf_roster(n->shelf);
-    const struct document *status = shelf_status(n->shelf);
+    struct document *roster = shelf_roster(n->shelf), *status = shelf_status(n->shelf);
     if (roster == NULL || status == NULL)
         return ERR_DOCUMENTS;
 
-    struct margins_context *context = calloc(1, sizeof(*context) + roster->roster.count * sizeof(bool));
+    struct margins_context *context = calloc(1, sizeof(*context) + roster->roster.count * sizeof(struct impact_node));
     if (context == NULL)
         return ERR_NOMEM;
-    bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
-    if (is_partial)
-        context->cache = calloc(1, sizeof(*context->cache));
-    if (is_partial && context->cache == NULL) {
-        free(context);
-        return ERR_NOMEM;
-    }
 
     context->least = least;
     context->all = all;
@@ -70,12 +66,29 @@ int margins_context_new(const struct node *n, const struct mesh *mesh, const str
         memcpy(context->without_seal, question->seal.p, EC_POINT_LEN);
     context->now_ms = clock_now_ms(&n->clock);
     context->roster = document_ref(roster);
+    context->status = document_ref(status);
 
     for (size_t i = 0; i < roster->roster.count; i++)
-        context->is_lost[i] = is_lost(status, mesh, question, roster->roster.nodes[i].name);
+        context->nodes[i].serves = !is_lost(status, mesh, question, roster->roster.nodes[i].name);
     if (all != NULL)
         all->message.margins.margins.at = all->at;
     *ret = context;
+    return 0;
+}
+
+int margins_context_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                        struct margins *all, struct tolerance *least, struct margins_context **ret)
+{
+    TRY(new_context(n, mesh, question, all, least, ret));
+    struct margins_context *context = *ret;
+    context->reads_store = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
+
+    const struct status *status = &context->status->status;
+    for (size_t i = 0; context->reads_store && i < status->document_count; i++) {
+        struct document *policy = shelf_policy_of_entry(n->shelf, &status->documents[i]);
+        if (policy != NULL && context->policy_count < SHELF_POLICIES_MAX)
+            context->policies[context->policy_count++] = document_ref(policy);
+    }
     return 0;
 }
 
@@ -83,41 +96,78 @@ void margins_context_free(struct margins_context *context)
 {
     if (context == NULL)
         return;
+
+    for (size_t i = 0; i < context->policy_count; i++)
+        document_unref(context->policies[i]);
+    for (size_t i = 0; i < VERDICTS_MAX; i++)
+        free(context->verdicts[i]);
     document_unref(context->roster);
-    free(context->cache);
+    document_unref(context->status);
     free(context);
 }
 
-static bool is_sealed_to(const struct margins_context *context, const struct roster_node *n)
+/* ---- one layout */
+
+static const struct document *find_policy(const struct margins_context *context, const char *name)
 {
-    const struct envelope *e = context->envelope;
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
-        for (const struct envelope_member *m = s->members; m < s->members + s->count; m++)
-            if (m->profile == n->profile && roster_keys_has_seal(n, m->seal) &&
-                memcmp(m->seal, context->without_seal, EC_POINT_LEN) != 0)
-                return true;
-    return false;
+    if (context->shelf != NULL)
+        return shelf_policy_in_force(context->shelf, bytes_str(name));
+
+    for (size_t i = 0; i < context->policy_count; i++)
+        if (str_equal(context->policies[i]->name, name))
+            return context->policies[i];
+    return NULL;
 }
 
-/* With MarginsGet.seal, only the envelopes that have a share under that key are reported. */
-static bool is_asked_for(const struct margins_context *context)
+/* With MarginsGet.seal, only the envelopes that have a share under that key are reported, and that share is lost. */
+static bool exclude_seal(const struct margins_context *context, const struct envelope *e, uint16_t *excluded)
 {
-    const struct envelope *e = context->envelope;
-    if (context->without_seal[0] == 0)
-        return true;
-
-    for (size_t i = 0; i < e->stage_count; i++)
-        for (size_t k = 0; k < e->stages[i].count; k++)
-            if (memcmp(e->stages[i].members[k].seal, context->without_seal, EC_POINT_LEN) == 0)
-                return true;
-    return false;
+    bool is_asked_for = context->without_seal[0] == 0;
+    for (size_t s = 0; s < e->stage_count; s++)
+        for (size_t i = 0; i < e->stages[s].count; i++)
+            if (memcmp(e->stages[s].members[i].seal, context->without_seal, EC_POINT_LEN) == 0) {
+                excluded[s] |= (uint16_t)(1u << i);
+                is_asked_for = true;
+            }
+    return is_asked_for;
 }
 
-static bool is_available(const void *arg, const char *node)
+/* A node knows only the mirrors of its own log, which health.c adds. */
+static void evaluate(const struct margins_context *context, const struct document *d, struct verdict *v)
 {
-    const struct margins_context *context = arg;
-    const struct roster_node *n = roster_find(context->roster, bytes_str(node));
-    return n != NULL && !context->is_lost[n - context->roster->roster.nodes] && is_sealed_to(context, n);
+    const struct envelope *e = &d->envelope;
+    uint16_t excluded[STAGES_ALL_MAX] = {0};
+    v->is_asked_for = exclude_seal(context, e, excluded);
+    memcpy(v->operation, e->operation, sizeof(name_text));
+
+    const struct tolerance_question q = {.network = {context->roster, context->status, context->nodes},
+                                         .policy = find_policy(context, e->policy_name),
+                                         .envelope = d,
+                                         .ignores_mirrors = true,
+                                         .excluded = excluded};
+    struct tolerance_members members;
+    v->tolerance = tolerance_of_envelope(&q, &members);
+
+    v->lost_count = 0;
+    for (size_t s = 0; s < e->stage_count; s++)
+        for (size_t i = 0; i < e->stages[s].count && v->lost_count < MARGINS_NAMED; i++)
+            if ((members.lost[s] & 1u << i) != 0)
+                memcpy(v->lost[v->lost_count++], e->stages[s].members[i].node, sizeof(name_text));
+}
+
+/* Returns this layout's verdict, or else one for it to overwrite. NULL if memory is short. */
+static struct verdict *find_verdict(struct margins_context *context, const uint8_t layout[HASH_LEN])
+{
+    struct verdict **place = NULL;
+    for (unsigned i = 0; i < PROBES_MAX; i++) {
+        place = &context->verdicts[(((unsigned)layout[0] << 8 | layout[1]) + i) % VERDICTS_MAX];
+        if (*place == NULL || hash_equal((*place)->layout, layout))
+            break;
+    }
+
+    if (*place == NULL)
+        *place = calloc(1, sizeof(**place));
+    return *place;
 }
 
 /* ---- collecting the smallest margins */
@@ -133,44 +183,30 @@ static int score_of(const struct msg_margin *m)
     return score((int)m->bears - (int)m->lacks, m->lost.count > 0);
 }
 
-static bool is_wanted(const struct margins_context *context, int its_score)
-{
-    if (context->all == NULL)
-        return context->least->why[0] == '\0' || its_score < score(context->least->margin, true);
-    return context->all->message.margins.margins.count < MARGINS_MAX ||
-           its_score < score_of(&context->all->at[context->best]);
-}
-
-static size_t name_lost(const struct margins_context *context, name_text ret[MARGINS_NAMED])
-{
-    const struct envelope *e = context->envelope;
-    size_t count = 0;
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
-        for (size_t i = 0; i < s->count && count < MARGINS_NAMED; i++)
-            if (!is_available(context, s->members[i].node))
-                memcpy(ret[count++], s->members[i].node, sizeof(name_text));
-    return count;
-}
-
 /* When the answer is full, this replaces the entry with the largest margin. */
-static void add_margin(struct margins_context *context, const struct envelope_record *c, int margin)
+static void add_margin(struct margins_context *context, const struct envelope_record *c, const struct verdict *v)
 {
+    const int margin = v->tolerance.margin;
     size_t *count = &context->all->message.margins.margins.count;
     size_t index = context->best;
     if (*count < MARGINS_MAX)
         index = (*count)++;
+    else if (score(margin, v->lost_count > 0) >= score_of(&context->all->at[index]))
+        return;
+
     struct margin_storage *w = &context->all->storage[index];
     struct msg_margin *m = &context->all->at[index];
 
     w->record = *c;
-    memcpy(w->record.operation, context->envelope->operation, sizeof(name_text));
+    memcpy(w->record.operation, v->operation, sizeof(name_text));
+    memcpy(w->names, v->lost, v->lost_count * sizeof(name_text));
     *m = (struct msg_margin){.owner = BYTES_OF(w->record.owner),
                              .id = BYTES_OF(w->record.id),
                              .generation = c->generation,
                              .operation = bytes_str(w->record.operation),
                              .bears = margin > 0 ? (uint64_t)margin : 0,
                              .lacks = margin < 0 ? (uint64_t)-margin : 0,
-                             .lost = {w->lost, name_lost(context, w->names)}};
+                             .lost = {w->lost, v->lost_count}};
     for (size_t i = 0; i < m->lost.count; i++)
         w->lost[i].text = bytes_str(w->names[i]);
 
@@ -182,80 +218,77 @@ static void add_margin(struct margins_context *context, const struct envelope_re
             context->best = i;
 }
 
-static void evaluate(struct margins_context *context, const struct document *d, const struct envelope_record *c)
+static void add_verdict(struct margins_context *context, const struct envelope_record *c, const struct verdict *v)
 {
-    struct tolerance own = {0};
-    context->envelope = &d->envelope;
-    if (!is_asked_for(context))
-        return;
-
-    tolerance_add_envelope(context->all != NULL ? &own : context->least, &(struct chain_world){.envelope = d},
-                           is_available, context);
-    if (context->all != NULL)
-        add_margin(context, c, own.margin);
+    if (context->all == NULL)
+        tolerance_add(context->least, &v->tolerance);
+    else if (v->is_asked_for)
+        add_margin(context, c, v);
 }
 
-static void evaluate_if_newest(void *arg, struct document *d)
+static void add_current(void *arg, struct document *d)
 {
     struct margins_context *context = arg;
-    if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= context->now_ms || !shelf_is_current(context->shelf, d))
+    uint8_t layout[HASH_LEN];
+    if (d->expires_ms <= context->now_ms || envelope_layout_digest(d, layout) != 0)
         return;
-    struct envelope_record c = envelope_record_of(d);
-    evaluate(context, d, &c);
+
+    struct verdict *v = find_verdict(context, layout);
+    if (v == NULL)
+        return;
+    if (!hash_equal(v->layout, layout))
+        evaluate(context, d, v);
+    memcpy(v->layout, layout, HASH_LEN);
+
+    const struct envelope_record c = envelope_record_of(d);
+    add_verdict(context, &c, v);
 }
 
 static void add_shelf(struct margins_context *context, const struct shelf *s)
 {
     context->shelf = s;
-    shelf_each(s, evaluate_if_newest, context);
+    shelf_each_current(s, add_current, context);
 }
 
 /* ---- envelopes that are only in the store */
 
-static bool read_layout(struct margins_context *context, struct store_txn *t, const struct envelope_record *c)
+static int evaluate_stored(const struct margins_context *context, struct store_txn *t, const uint8_t hash[HASH_LEN],
+                           struct verdict *v)
 {
-    struct envelope_layout *layout = &context->cache->layout;
-    struct bytes text;
-    if (envelope_store_layout(t, c, &text) != 0 || envelope_layout_read(text, layout) != 0)
-        return false;
+    struct bytes note;
+    CLEANUP_POINTER(document_unref) struct document *stored = NULL, *effective = NULL;
+    TRY(envelope_store_note(t, hash, &note));
+    TRY(document_parse_note(note, "store", &stored, NULL));
+    TRY(repair_apply(stored, context->roster, context->status, &effective));
 
-    memcpy(layout->document.envelope.operation, c->operation, sizeof(name_text));
-    context->envelope = &layout->document.envelope;
-    return true;
+    evaluate(context, effective, v);
+    return 0;
 }
 
 void margins_add_record(struct margins_context *context, struct store_txn *t, const struct envelope_record *newest)
 {
-    if (context->cache == NULL || newest->expires_ms <= context->now_ms)
+    struct layout_position at;
+    if (!context->reads_store || newest->expires_ms <= context->now_ms || layout_index_find(t, newest->hash, &at) != 0)
         return;
 
-    const struct document *sealed = &context->cache->layout.document;
-    struct cached_score *v =
-        &context->cache->scores[((unsigned)newest->layout[0] << 8 | newest->layout[1]) % CACHE_SLOTS];
-    if (!v->is_set || !hash_equal(v->layout, newest->layout)) {
-        struct tolerance own = {0};
-        name_text lost[MARGINS_NAMED];
-        if (!read_layout(context, t, newest))
-            return;
-        tolerance_add_envelope(&own, &(struct chain_world){.envelope = sealed}, is_available, context);
-        *v = (struct cached_score){.is_set = true, .score = score(own.margin, name_lost(context, lost) > 0)};
-        memcpy(v->layout, newest->layout, HASH_LEN);
-    }
+    struct verdict *v = find_verdict(context, at.layout);
+    if (v == NULL)
+        return;
+    if (!hash_equal(v->layout, at.layout) && evaluate_stored(context, t, newest->hash, v) != 0)
+        return;
+    memcpy(v->layout, at.layout, HASH_LEN);
 
-    if (is_wanted(context, v->score) && read_layout(context, t, newest))
-        evaluate(context, sealed, newest);
+    add_verdict(context, newest, v);
 }
 
 void margins_limit(const struct node *n, const struct mesh *mesh, struct tolerance *l)
 {
-    const struct tolerance *cache = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
-    struct margins_context *context = NULL;
-    const bool has_result = cache != NULL && cache->why[0] != '\0';
-    if (has_result && (l->why[0] == '\0' || cache->margin < l->margin))
-        *l = *cache;
+    if (n->envelope_summary != NULL && n->envelope_summary->least.why[0] != '\0')
+        tolerance_add(l, &n->envelope_summary->least);
 
     /* The shelf has the envelopes that arrived after the last scan. */
-    if (margins_context_new(n, mesh, NULL, NULL, l, &context) == 0)
+    struct margins_context *context = NULL;
+    if (new_context(n, mesh, NULL, NULL, l, &context) == 0)
         add_shelf(context, n->shelf);
     margins_context_free(context);
 }
@@ -264,7 +297,6 @@ void margins_limit(const struct node *n, const struct mesh *mesh, struct toleran
 
 struct query {
     struct envelope_scan scan;
-    struct document *status;
     struct margins_context *context;
     struct margins result;
     margins_done done;
@@ -274,7 +306,6 @@ struct query {
 static void query_free(struct query *q)
 {
     margins_context_free(q->context);
-    document_unref(q->status);
     free(q);
 }
 
@@ -282,7 +313,7 @@ static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const
                                            enum envelope_rank rank)
 {
     struct query *q = arg;
-    if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, q->status, record))
+    if (rank != ENVELOPE_RANK_RENEWED && record_store_is_current(t, q->context->status, record))
         margins_add_record(q->context, t, record);
     return ENVELOPE_SCAN_CONTINUE;
 }
@@ -307,12 +338,10 @@ int margins_query(const struct node *n, const struct mesh *mesh, const struct ms
     q->arg = arg;
 
     int rc = margins_context_new(n, mesh, question, &q->result, NULL, &q->context);
-    if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE)) {
-        q->status = document_ref(shelf_status(n->shelf));
+    if (rc == 0 && q->context->reads_store)
         q->scan.visit = on_record;
-    } else if (rc == 0) {
+    else if (rc == 0)
         add_shelf(q->context, n->shelf);
-    }
 
     /* Without a roster or a status the list is empty, which must not be taken to mean that a key is unused. */
     if (rc == 0 || (rc == ERR_DOCUMENTS && question->seal.len == 0))

@@ -1,8 +1,8 @@
 /* margins: computes how many more node failures each stored envelope tolerates.
  *
  * Only the newest generation of each envelope counts, and only until it expires. A member counts as lost if it has
- * left the roster, has a different key there, is revoked or halted, has lost its gossip connection to this node, or
- * is named in the query. `mesh` may be NULL in all functions. */
+ * left the roster, has a different key there, is not admitted by the policy, is revoked or halted, has lost its gossip
+ * connection to this node, or is named in the query. `mesh` may be NULL in all functions. */
 #ifndef ENFILADE_OPERATOR_MARGINS_H
 #define ENFILADE_OPERATOR_MARGINS_H
 

@@ -27,6 +27,7 @@ target_sources(enf_admin PRIVATE
   lint_roles.c
   lint_tokens.c
   members.c
+  members_tolerance.c
   pcr_alternatives.c
   pcr_factors.c
   policy_approvers.c

@@ -9,6 +9,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/factors/solver.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
@@ -391,8 +392,8 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
     policy_context_warn_unchecked(s, TOPIC_FAILURE, r);
 
     if (s->roster != NULL && s->envelope_count == 0) {
-        struct tolerance l = {.margin = 0};
-        tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});
+        const struct document roster = {.roster = *s->roster};
+        const struct tolerance l = members_tolerance((struct members_request){s->policy, .roster = &roster});
         if (l.margin == 0)
             diagnostics_warn(r, TOPIC_LOST, "no-spare", "",
                              "whichever members a secret has, the loss of one node can block it: %s", l.why);

@@ -5,6 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_MEMBERS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_ANALYSIS_MEMBERS_H
 
+#include "common/admission/tolerance.h"
 #include "orchestrator/seal/seal.h"
 
 /* A spare is a member of a stage beyond its need. Each spare is also one more node that an attacker could use, so a
@@ -33,6 +34,12 @@ struct members_request {
  * ERR_NOMEM. */
 MUST_CHECK int members_choose(const struct members_request *r, struct seal_stage ret[STAGES_ALL_MAX], size_t *ret_count,
                               struct err *err);
+
+/* Returns the limit of a version that has these members, if all nodes work. */
+struct tolerance members_count_spares(const struct members_request *r, const struct seal_stage *stages, size_t count);
+/* The same for the members that members_choose returns if all key attestations verify, or else -1 and its reason.
+ * r.status may be NULL. */
+struct tolerance members_tolerance(struct members_request r);
 
 /* Returns ERR_POLICY, with advice, unless the last stage needs one node, as that of a token key must. */
 MUST_CHECK int members_check_key_stage(const struct policy_template *t, struct err *err);

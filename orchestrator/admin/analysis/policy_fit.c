@@ -1,6 +1,5 @@
 /* policy_fit: copies every key but those of the shape, and refuses whatever it does not know how to copy. */
 #include "orchestrator/admin/analysis/policy_fit.h"
-#include "common/admission/tolerance.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/word_list.h"
@@ -10,7 +9,6 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/base/alloc.h"
-#include <limits.h>
 #include <stdlib.h>
 
 /* ---- is it weaker? */
@@ -108,41 +106,17 @@ bool policy_fit_is_unsettled(const struct document *roster, const struct documen
     return false;
 }
 
-static int count_spare_members(const struct members_request *request)
-{
-    struct seal_stage *stages = alloc_zeroed(STAGES_ALL_MAX, sizeof(*stages));
-    size_t count = 0;
-    int spares = members_choose(request, stages, &count, &(struct err){0}) == 0 ? INT_MAX : -1;
-    for (size_t i = 0; i < count && i < request->policy->policy.templates->stage_count; i++)
-        if ((int)stages[i].count - (int)stages[i].need < spares)
-            spares = (int)stages[i].count - (int)stages[i].need;
-
-    free(stages);
-    return spares;
-}
-
 int policy_fit_tolerance(const struct document *policy, const struct document *roster, const struct document *status)
 {
     const struct roster *r = &roster->roster;
     bool *is_leaving = alloc_zeroed(r->count + 1, sizeof(*is_leaving));
-    size_t mirror_count = 0;
-    for (size_t i = 0; i < r->count; i++) {
+    for (size_t i = 0; i < r->count; i++)
         is_leaving[i] = is_unsettled(r, status, r->nodes[i].name);
-        mirror_count += !is_leaving[i] && (r->nodes[i].roles & NODE_MIRROR) != 0;
-    }
 
-    const struct members_request request = {
-        .policy = policy, .roster = roster, .status = status, .is_leaving = is_leaving};
-    const int spares = count_spare_members(&request);
+    const int margin =
+        members_tolerance((struct members_request){policy, roster, status, .is_leaving = is_leaving}).margin;
     free(is_leaving);
-
-    const enum audit_level level = tolerance_audit_level(policy);
-    if (spares < 0 || level == AUDIT_LOCAL || mirror_count == 0 || mirror_count > COMMITTEE_MAX)
-        return spares;
-
-    struct tolerance mirrors = {.margin = 0};
-    tolerance_add_mirrors(&mirrors, level, mirror_count - 1, mirror_count - 1); /* a node does not mirror itself */
-    return mirrors.margin < spares ? mirrors.margin : spares;
+    return margin;
 }
 
 bool policy_fit_is_outgrown(const struct document *policy, const struct document *roster, const struct document *status,

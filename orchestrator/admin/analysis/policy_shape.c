@@ -1,9 +1,7 @@
 /* policy_shape: tries a few shapes with the members that `secret put` would choose for them, and keeps the best. */
 #include "orchestrator/admin/analysis/policy_shape.h"
-#include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
-#include "common/walk/committee.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -34,46 +32,44 @@ static bool has_apart(const struct policy_shape *shape)
     return shape->separates_operators && shape->needs[shape->stage_count - 1] == 1;
 }
 
-/* Sets the shape's survives_ members. Errors: ERR_POLICY if the roster has too few nodes for it, ERR_NOMEM. */
+static bool has_mirrors(const struct roster *roster)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < roster->count; i++)
+        count += (roster->nodes[i].roles & NODE_MIRROR) != 0;
+    return count > 1;
+}
+
+/* Sets the shape's is_confirmed and survives_ members. Errors: ERR_POLICY if the roster has too few nodes for it,
+ * ERR_NOMEM. */
 static int try_shape(struct members_request request, struct seal_stage *members, struct policy_shape *shape)
 {
     struct policy_stage stages[POLICY_SHAPE_STAGES_MAX];
     struct policy_apart apart = {.stage = {0, 1}, .by = TRAIT_OPERATOR};
     struct policy_template template = {
         .stages = stages, .stage_count = shape->stage_count, .apart = &apart, .apart_count = has_apart(shape)};
-    const struct document policy = {.policy = {.templates = &template, .template_count = 1}};
+    const struct document policy = {
+        .policy = {.templates = &template, .template_count = 1, .stages = stages, .stage_count = shape->stage_count}};
     size_t count = 0;
 
+    shape->is_confirmed = has_mirrors(&request.roster->roster);
     for (size_t i = 0; i < shape->stage_count; i++)
-        stages[i] = (struct policy_stage){.need = shape->needs[i], .min_operators = min_operators(shape, i)};
+        stages[i] = (struct policy_stage){.need = shape->needs[i],
+                                          .min_operators = min_operators(shape, i),
+                                          .audit = shape->is_confirmed ? AUDIT_CONFIRMED : AUDIT_LOCAL};
     request.policy = &policy;
     TRY(members_choose(&request, members, &count, &(struct err){0}));
 
-    shape->survives_node = shape->survives_operator = true;
-    for (const struct seal_stage *s = members; s < members + count; s++) {
-        shape->survives_node &= s->count > s->need;
+    shape->survives_node = members_count_spares(&request, members, count).margin > 0;
+    shape->survives_operator = true;
+    for (const struct seal_stage *s = members; s < members + count; s++)
         shape->survives_operator &= members_largest_group(request.roster, s, TRAIT_OPERATOR) <= s->count - s->need;
-    }
     return 0;
 }
 
 static unsigned score(const struct policy_shape *shape)
 {
     return 1u + 4u * shape->separates_operators + 2u * shape->survives_node + shape->survives_operator;
-}
-
-static void add_audit(const struct roster *roster, struct policy_shape *shape)
-{
-    struct tolerance t = {.margin = 0};
-    size_t mirrors = 0;
-    for (size_t i = 0; i < roster->count; i++)
-        mirrors += (roster->nodes[i].roles & NODE_MIRROR) != 0;
-
-    shape->is_confirmed = mirrors > 1;
-    if (!shape->is_confirmed || mirrors > COMMITTEE_MAX)
-        return;
-    tolerance_add_mirrors(&t, AUDIT_CONFIRMED, mirrors - 1, mirrors - 1); /* a node does not mirror itself */
-    shape->survives_node &= t.margin > 0;
 }
 
 int policy_shape_choose(const struct document *roster, const struct document *status, struct policy_shape *ret,
@@ -97,7 +93,7 @@ int policy_shape_choose(const struct document *roster, const struct document *st
 
     if (rc == ERR_NOMEM)
         return err_nomem(err);
-    add_audit(&roster->roster, &best);
+    best.is_confirmed = has_mirrors(&roster->roster);
     *ret = best;
     return 0;
 }
@@ -116,8 +112,6 @@ bool policy_shape_is_better(const struct policy_shape *chosen, const struct poli
     struct policy_shape tried = *other;
     const int rc = try_shape((struct members_request){.roster = roster, .status = &no_status}, members, &tried);
     free(members);
-
-    add_audit(&roster->roster, &tried);
     return rc == 0 && score(chosen) > score(&tried);
 }
 

@@ -3,7 +3,6 @@
 #include "common/admission/rules.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/guard/spare_nodes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +34,12 @@ static void find_serving(struct counting *c)
         impact_count_mirrors(q->roster, c->now);
 }
 
+static struct tolerance count_with(const struct counting *c, const struct impact_node *nodes)
+{
+    const struct tolerance_question q = {{c->q->roster, NULL, nodes}, c->q->policy, .envelope = c->q->envelope};
+    return tolerance_of_envelope(&q, NULL);
+}
+
 static bool opens(struct counting *c, bool needs_mirrors)
 {
     const struct roster *roster = &c->q->roster->roster;
@@ -51,14 +56,13 @@ static bool opens(struct counting *c, bool needs_mirrors)
     for (size_t i = 0; i < c->copies.holder_count; i++)
         has_copy |= !is_lost(c, c->copies.at[i]);
 
-    const struct impact_state state = {c->q->roster, NULL, c->left};
-    return has_copy && spare_nodes_of_envelope(&state, c->q->policy, c->q->envelope).margin >= 0;
+    return has_copy && count_with(c, c->left).margin >= 0;
 }
 
 static void count_nodes(const struct counting *c, struct tolerance *t)
 {
     const size_t copy_count = c->q->copy_count;
-    *t = spare_nodes_of_envelope(&(struct impact_state){c->q->roster, NULL, c->now}, c->q->policy, c->q->envelope);
+    *t = count_with(c, c->now);
 
     if (copy_count > 0 && t->margin >= (int)copy_count) {
         t->margin = (int)copy_count - 1;

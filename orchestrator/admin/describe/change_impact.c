@@ -1,11 +1,11 @@
 /* change_impact: puts the guard's findings, and the repairs that it has predicted, into sentences. */
 #include "orchestrator/admin/describe/change_impact.h"
-#include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
@@ -314,9 +314,11 @@ static void check_policies(const struct change *c, struct change_words *w)
 {
     for (size_t i = 0; i < c->document_count; i++) {
         const struct document *d = c->documents[i].next;
-        struct tolerance t = {.margin = 0};
-        if (d->type == DOCUMENT_POLICY)
-            tolerance_add_policy(&t, d, change_find(c, c->phase_count, DOCUMENT_ROSTER, ""));
+        if (d->type != DOCUMENT_POLICY)
+            continue;
+
+        const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+        const struct tolerance t = members_tolerance((struct members_request){d, .roster = roster});
         if (t.margin < 0)
             change_words_add(w, WORDS_SECRETS, "Policy %s has too few nodes: %s.", d->name, t.why);
     }

@@ -4,5 +4,4 @@ target_sources(enf_admin PRIVATE
   guard_report.c
   guard_root.c
   guard_versions.c
-  spare_nodes.c
 )

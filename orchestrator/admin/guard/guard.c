@@ -1,5 +1,6 @@
 /* guard: works out the network's state at each phase, and checks every version in each of them. */
 #include "orchestrator/admin/guard/guard.h"
+#include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/policy_end.h"
@@ -10,7 +11,6 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/guard/guard_versions.h"
-#include "orchestrator/admin/guard/spare_nodes.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/documents/depot.h"
@@ -323,7 +323,7 @@ static int count_failures(const struct checking *k, size_t phases, int kind, con
     if (s.nodes == NULL || spare_members <= 0)
         return spare_members;
 
-    const int count = spare_nodes_of_envelope(&s, policy, d).margin;
+    const int count = tolerance_of_envelope(&(struct tolerance_question){s, policy, .envelope = d}, NULL).margin;
     return count > 0 ? count : 0;
 }
 

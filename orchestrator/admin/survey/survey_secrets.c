@@ -11,7 +11,6 @@
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/guard/spare_nodes.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -66,14 +65,22 @@ static const struct msg_closure *closure_at(const struct survey *s, const struct
     return c != NULL && c->awaits_enrolment == 0 ? c : NULL;
 }
 
-struct survey_stage survey_secrets_stage(const struct survey *s, const struct survey_secret *secret, size_t index)
+static struct tolerance_question question_of(const struct survey *s, const struct survey_secret *secret,
+                                             const uint16_t *excluded)
+{
+    return (struct tolerance_question){
+        {s->roster, s->status, s->impact}, secret->policy, secret->envelope, .excluded = excluded};
+}
+
+/* Adds the stage's faulty members to `excluded`. */
+static struct survey_stage examine_stage(const struct survey *s, const struct survey_secret *secret, size_t index,
+                                         uint16_t excluded[STAGES_ALL_MAX])
 {
     const struct envelope_stage *stage = &secret->sharing->stages[index];
     const struct policy_stage *rules = survey_secrets_rules(secret, index);
     struct survey_stage result = {.serving_count = 0};
     const bool is_last = index + 1 == secret->sharing->stage_count;
     const char *keyless = NULL;
-    unsigned usable = 0;
     for (size_t i = 0; i < stage->count; i++) {
         result.fault[i] = fault_of(s, rules, &stage->members[i]);
         const struct msg_closure *closure = result.fault[i] == NULL ? closure_at(s, secret, index, i) : NULL;
@@ -90,18 +97,23 @@ struct survey_stage survey_secrets_stage(const struct survey *s, const struct su
 
         result.down_count += n == NULL || n->state == SURVEY_UNREACHABLE;
         result.serving_count += result.fault[i] == NULL;
-        usable |= (unsigned)(result.fault[i] == NULL) << i;
+        excluded[stage - secret->envelope->envelope.stages] |= (uint16_t)((result.fault[i] != NULL) << i);
     }
 
-    const struct impact_state now = {s->roster, s->status, s->impact};
-    const struct spare_nodes spare = spare_nodes_of_stage(&now, secret->policy, secret->sharing, index, usable);
-    result.margin = spare.tolerance.margin;
+    const struct tolerance_question q = question_of(s, secret, excluded);
+    const struct tolerance spare = tolerance_of_stage(&q, secret->sharing, index);
+    result.margin = spare.margin;
     result.is_limited_by_mirrors = spare.is_limited_by_mirrors;
     if (keyless != NULL && result.margin < 0)
         (void)snprintf(result.why, sizeof(result.why), "the HSM of %s lacks the key", keyless);
     else
-        WORDS_COPY(result.why, spare.tolerance.why);
+        WORDS_COPY(result.why, spare.why);
     return result;
+}
+
+struct survey_stage survey_secrets_stage(const struct survey *s, const struct survey_secret *secret, size_t index)
+{
+    return examine_stage(s, secret, index, (uint16_t[STAGES_ALL_MAX]){0});
 }
 
 /* ---- one secret */
@@ -112,9 +124,10 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
     secret->lost_count = 0;
     secret->has_spares_but_for_key = false;
     int down_count = 0;
+    uint16_t excluded[STAGES_ALL_MAX] = {0};
     for (size_t i = 0; i < secret->sharing->stage_count; i++) {
         const struct envelope_stage *stage = &secret->sharing->stages[i];
-        struct survey_stage state = survey_secrets_stage(s, secret, i);
+        struct survey_stage state = examine_stage(s, secret, i, excluded);
         secret->lost_count += stage->count - (size_t)state.serving_count;
 
         /* Members refuse if their mirrors are down, so among closed stages, the one with those nodes is the cause. */
@@ -133,6 +146,14 @@ static void evaluate_sharing(const struct survey *s, struct survey_secret *secre
                            state.closure->cause.len > 0 ? (const char *)state.closure->cause.p : "");
         else
             WORDS_COPY(secret->why, state.why);
+    }
+
+    const struct tolerance_question q = question_of(s, secret, excluded);
+    struct tolerance whole = {secret->margin, .why = "a stage"};
+    tolerance_add_between_stages(&whole, &q, secret->sharing);
+    if (whole.margin < secret->margin) {
+        secret->margin = whole.margin;
+        WORDS_COPY(secret->why, whole.why);
     }
 }
 

@@ -1,7 +1,7 @@
 /* fault_tolerance: turns the number of tolerated failures into a sentence. */
 #include "orchestrator/admin/commands/files/fault_tolerance.h"
-#include "common/admission/tolerance.h"
 #include "common/walk/committee.h"
+#include "orchestrator/admin/analysis/members.h"
 #include <stdio.h>
 
 static size_t nodes_to_tolerate_one(const struct document *policy)
@@ -25,7 +25,6 @@ static size_t nodes_to_tolerate_one(const struct document *policy)
 void fault_tolerance_print(const struct document *policy, const struct shelf *s)
 {
     const struct document *roster = s != NULL ? shelf_roster(s) : NULL;
-    struct tolerance l = {.margin = 0};
     if (roster == NULL) {
         fprintf(stderr,
                 "enfilade: note: policy %s tolerates one node failure with %zu or more nodes; use --config to check it "
@@ -34,9 +33,9 @@ void fault_tolerance_print(const struct document *policy, const struct shelf *s)
         return;
     }
 
-    tolerance_add_policy(&l, policy, roster);
+    const struct tolerance l = members_tolerance((struct members_request){policy, .roster = roster});
     if (l.margin > 0)
-        fprintf(stderr, "enfilade: note: policy %s tolerates up to %d node failure%s: %s\n", policy->name, l.margin,
+        fprintf(stderr, "enfilade: note: policy %s tolerates %d node failure%s: %s\n", policy->name, l.margin,
                 l.margin > 1 ? "s" : "", l.why);
     else
         fprintf(stderr, "enfilade: warning: policy %s %s: %s; tolerating one failure takes at least %zu nodes\n",
