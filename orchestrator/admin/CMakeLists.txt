@@ -17,6 +17,7 @@ add_subdirectory(publish)
 add_subdirectory(remote)
 add_subdirectory(signer)
 add_subdirectory(survey)
+add_subdirectory(versions)
 install(TARGETS enfilade-admin RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/deploy/systemd/enfilade-issuer@.service ${PROJECT_SOURCE_DIR}/deploy/systemd/enfilade-issuer@.timer
               ${PROJECT_SOURCE_DIR}/deploy/systemd/enfilade-audit.service

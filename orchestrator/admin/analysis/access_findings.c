@@ -213,3 +213,11 @@ void access_findings_smallest(const struct access *a, const struct envelope *env
         ret->searched = size;
     }
 }
+
+bool access_findings_is_new_reader(const struct access_findings *f, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (f->at[i].way->effect == ACCESS_READS && str_equal(f->at[i].who, f->at[index].who))
+            return false;
+    return f->at[index].way->effect == ACCESS_READS;
+}

@@ -62,4 +62,7 @@ struct access_groups {
 void access_findings_smallest(const struct access *a, const struct envelope *envelope, enum access_effect effect,
                               struct access_groups *ret);
 
+/* Is this the first finding which says that its person can read? */
+bool access_findings_is_new_reader(const struct access_findings *f, size_t index);
+
 #endif

@@ -6,16 +6,15 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_stored.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
 
 struct searching {
     const struct policy_prefixes_search *search;
     json_t *keys; /* {KEY IN HEX: true} for those that were examined */
-    const uint8_t **owners;
     const char **policies;
-    size_t owner_count, policy_count;
+    size_t policy_count;
 };
 
 /* A workload decides itself when it stops reading the values of a former owner. */
@@ -54,7 +53,8 @@ static const struct document *find_policy(const struct policy_prefixes_search *s
 {
     const struct root_owner *o = root_owner_of(s->root, e->secret_name);
     const struct document *policy = prefix_policies_find(s, e->policy_name);
-    if (o == NULL || policy_owners_find(policy, e->owner) == NULL || !is_wanted(search, policy, o, e->owner))
+    if (e->secret_name[0] == '\0' || o == NULL || policy_owners_find(policy, e->owner) == NULL ||
+        !is_wanted(search, policy, o, e->owner))
         return NULL;
 
     const bool is_own =
@@ -62,8 +62,9 @@ static const struct document *find_policy(const struct policy_prefixes_search *s
     return is_own && !search->is_for_former_owners ? NULL : policy;
 }
 
-static bool is_wanted_version(void *searching, const struct envelope *e)
+static bool wants_layout(void *searching, struct document *sample)
 {
+    const struct envelope *e = &sample->envelope;
     const struct policy_prefixes_search *search = ((const struct searching *)searching)->search;
     for (size_t i = 0; i < search->set_count; i++)
         if (find_policy(search, &search->sets[i], e) != NULL)
@@ -71,8 +72,10 @@ static bool is_wanted_version(void *searching, const struct envelope *e)
     return false;
 }
 
-static void visit_version(void *searching, const struct document *d)
+static int visit_version(void *searching, const struct stored_version *stored, struct err *err)
 {
+    (void)err;
+    const struct document *d = stored->envelope;
     const struct policy_prefixes_search *search = ((const struct searching *)searching)->search;
     for (size_t i = 0; i < search->set_count; i++) {
         const struct prefix_version v = {i, longest_prefix(search, d->envelope.secret_name),
@@ -80,6 +83,7 @@ static void visit_version(void *searching, const struct document *d)
         if (v.policy != NULL)
             search->visit(search->arg, &v);
     }
+    return 0;
 }
 
 /* ---- one owner's key */
@@ -98,23 +102,15 @@ static bool is_wanted_policy(const struct policy_prefixes_search *search, const 
 
 static void search_key(struct searching *k, const uint8_t *key)
 {
-    bool has_policy = false;
     for (const struct prefix_policies *s = k->search->sets; s < k->search->sets + k->search->set_count; s++)
         for (size_t i = 0; i < s->count; i++) {
             const struct document *policy = s->at[i].document;
-            if (!is_wanted_policy(k->search, s->root, policy, key))
-                continue;
-            has_policy = true;
-            if (word_list_has(k->policies, k->policy_count, policy->name))
+            if (!is_wanted_policy(k->search, s->root, policy, key) ||
+                word_list_has(k->policies, k->policy_count, policy->name))
                 continue;
             k->policies = alloc_resize(k->policies, k->policy_count + 1, sizeof(*k->policies));
             k->policies[k->policy_count++] = policy->name;
         }
-
-    if (has_policy) {
-        k->owners = alloc_resize(k->owners, k->owner_count + 1, sizeof(*k->owners));
-        k->owners[k->owner_count++] = key;
-    }
 }
 
 static void search_root(struct searching *k, const struct root *root)
@@ -137,14 +133,17 @@ int policy_prefixes_find(struct remote *r, const struct policy_prefixes_search *
     for (size_t i = 0; search->is_for_former_owners && i < shelf_roots_count(search->sets->shelf); i++)
         search_root(&k, &shelf_roots_at(search->sets->shelf, i)->root);
 
-    const struct remote_stored_search stored = {k.owners,          k.owner_count, k.policies, k.policy_count,
-                                                is_wanted_version, visit_version, &k};
+    const struct versions_query stored = {r,
+                                          .scope = VERSIONS_OF_OWNERS,
+                                          .wants_layout = wants_layout,
+                                          .policies = k.policies,
+                                          .policy_count = k.policy_count,
+                                          .arg = &k};
     int rc = 0;
-    if (k.owner_count > 0 && r == NULL)
+    if (k.policy_count > 0 && r == NULL)
         rc = err_set(err, ERR_USAGE, "checking the stored versions needs a connection");
-    else if (k.owner_count > 0)
-        rc = remote_stored_each(r, &stored, err);
-    free(k.owners);
+    else if (k.policy_count > 0)
+        rc = versions_each(&stored, visit_version, err);
     free(k.policies);
     return rc;
 }

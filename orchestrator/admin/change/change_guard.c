@@ -88,6 +88,7 @@ static int ask(const struct change *c, const struct change_signatures *signature
     whole.after = s->after;
     whole.phase_count = end - first;
     whole.is_untrusted = true;
+    whole.keeps_removed = true;
     return guard_check(&whole, ret, err);
 }
 
@@ -274,7 +275,7 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
 {
     struct holding *h = arg;
     const struct document *d = v->envelope;
-    if (v->effect == IMPACT_NONE || v->is_removed || change_guard_allows(h->change, d))
+    if (v->effect == IMPACT_NONE || v->may_close || change_guard_allows(h->change, d))
         return;
 
     h->count++;
@@ -282,7 +283,8 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
         return;
     h->is_outage = v->effect == IMPACT_OUTAGE;
     (void)snprintf(h->first, sizeof(h->first), "version %" PRIu64 " of secret %.100s (%.200s)", d->version,
-                   d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name, v->why.text);
+                   d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
+                   v->is_removed ? "it can be restored until its owner runs `enfilade secret destroy`" : v->why.text);
 }
 
 static bool locks_out_all(const struct change *c, size_t phase)

@@ -1,17 +1,17 @@
 /* change_repair: pairs removed nodes with added ones, and asks common/admission which shares can follow. */
 #include "orchestrator/admin/change/change_repair.h"
 #include "common/admission/holders.h"
+#include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/policy_end.h"
-#include "common/documents/repair.h"
 #include "common/documents/roster_successors.h"
+#include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
-#include "orchestrator/admin/guard/guard_versions.h"
-#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
 #include <string.h>
@@ -152,6 +152,7 @@ struct holding {
     const struct shelf *shelf;
     const struct document *next_roster;
     struct err obstacle; /* the first one that delays a repair; code 0 if there is none */
+    bool may_close;      /* some version would close, or depend on an unverified share */
 };
 
 static bool is_removed(const void *arg, const char *node)
@@ -180,39 +181,58 @@ static bool is_movable_later(const struct holding *h, const struct chain_world *
     return find_route(h->repairs, &later, w->envelope, stage, m, &route, NULL) == 0;
 }
 
-/* Returns a leaving node whose share can move now, or NULL. It notes why another share can move only later. */
-static const char *find_movable(struct holding *h, const struct chain_world *w)
+static const char *name_of(const struct document *envelope)
 {
-    const struct envelope *e = &w->envelope->envelope;
-    for (size_t s = 0; s < e->stage_count; s++)
-        for (size_t i = 0; i < e->stages[s].count; i++) {
-            const struct envelope_member *m = &e->stages[s].members[i];
-            if (!is_removed(h, m->node) || !repair_is_in_service(m, w->roster, w->status))
-                continue;
-
-            struct repair_route route;
-            struct err why = {.code = 0};
-            if (find_route(h->repairs, w, w->envelope, s, m, &route, &why) == 0)
-                return m->node;
-            if (h->obstacle.code == 0 && is_movable_later(h, w, s, m))
-                (void)err_set(&h->obstacle, ERR_BUSY, "waiting, because the shares of %s cannot move yet: %.300s",
-                              m->node, why.text);
-        }
-    return NULL;
+    return envelope->envelope.secret_name[0] != '\0' ? envelope->envelope.secret_name : envelope->name;
 }
 
+/* The halt of a removed policy never ends, and an owner who has left signs nothing, so there must be another way. */
+static void note_obstacle(struct holding *h, const struct chain_world *w, const char *node, const struct err *why)
+{
+    (void)err_set(
+        &h->obstacle, ERR_BUSY,
+        "waiting, because the shares of %s cannot move yet: %.200s. That concerns version %" PRIu64
+        " of %s, and `enfilade repair` says how to go on. If nobody needs such versions, run `enfilade change "
+        "apply --skip-repair` on a signer's host, which lists what it gives up",
+        node, why->text, w->envelope->version, name_of(w->envelope));
+}
+
+/* ERR_BUSY if the share can move now. It notes why a share can move only later. */
+static int check_share(struct holding *h, const struct chain_world *w, size_t stage, const struct envelope_member *m,
+                       struct err *err)
+{
+    const struct envelope *e = &w->envelope->envelope;
+    struct repair_route route;
+    struct err why = {.code = 0};
+    if (find_route(h->repairs, w, w->envelope, stage, m, &route, &why) == 0 &&
+        shelf_team_check_policy(h->shelf, w->policy, e->owner, e->secret_name, &why) == 0)
+        return err_set(err, ERR_BUSY, "waiting for `enfilade repair` to move the shares of %s", m->node);
+
+    if (h->obstacle.code == 0 && is_movable_later(h, w, stage, m))
+        note_obstacle(h, w, m->node, &why);
+    return 0;
+}
+
+/* A share that must move already is that of a revoked node, which leaves at once. */
 static int check_shares_moved(struct holding *h, const struct chain_world *w, struct err *err)
 {
-    const char *node = find_movable(h, w);
-    if (node != NULL)
-        return err_set(err, ERR_BUSY, "waiting for `enfilade repair` to move the shares of %s", node);
+    struct tolerance_members now, next;
+    struct tolerance_question q = {{w->roster, w->status, NULL}, .envelope = w->envelope};
+    (void)tolerance_of_envelope(&q, &now);
+    q.network.roster = h->next_roster;
+    (void)tolerance_of_envelope(&q, &next);
+
+    const struct envelope *e = &w->envelope->envelope;
+    for (size_t s = 0; s < e->stage_count; s++)
+        for (size_t i = 0; i < e->stages[s].count; i++)
+            if ((next.must_move[s] & ~now.must_move[s] & 1u << i) != 0)
+                TRY(check_share(h, w, s, &e->stages[s].members[i], err));
     return 0;
 }
 
 static int check_stays_open(struct holding *h, const struct chain_world *w, struct err *err)
 {
-    const struct envelope *e = &w->envelope->envelope;
-    const char *name = e->secret_name[0] != '\0' ? e->secret_name : w->envelope->name;
+    const char *name = name_of(w->envelope);
     if (holders_suffice(w->envelope, w->roster, w->status) && !holders_suffice(w->envelope, h->next_roster, w->status))
         return err_set(err, ERR_BUSY, "waiting, because secret %s would close; `enfilade repair --dry-run` says why",
                        name);
@@ -236,53 +256,47 @@ static const struct document *find_policy(const struct shelf *s, struct bytes na
     return policy;
 }
 
-static int check_version(struct holding *h, const struct document *envelope, bool is_current, struct err *err)
+/* Returns false if the version's policy allows no repair. */
+static bool find_world(const struct holding *h, const struct document *envelope, struct chain_world *ret)
 {
-    struct chain_world w = {.policy = find_policy(h->shelf, bytes_str(envelope->envelope.policy_name)),
-                            .roster = shelf_roster(h->shelf),
-                            .status = shelf_last_status(h->shelf)};
-    if (w.policy == NULL || !w.policy->policy.repair.is_allowed)
+    *ret = (struct chain_world){find_policy(h->shelf, bytes_str(envelope->envelope.policy_name)), envelope,
+                                shelf_roster(h->shelf), shelf_last_status(h->shelf)};
+    return ret->policy != NULL && ret->policy->policy.repair.is_allowed;
+}
+
+static int check_layout(void *holding, struct document *sample, struct err *err)
+{
+    struct holding *h = holding;
+    struct chain_world w;
+    if (!find_world(h, sample, &w))
         return 0;
 
-    struct document *effective = NULL;
-    if (repair_apply(envelope, w.roster, w.status, &effective) != 0)
-        return err_nomem(err);
-    w.envelope = effective;
-    int rc = check_shares_moved(h, &w, err);
-    if (rc == 0 && is_current) /* no workload may ever open another version, and so verify its rebuilt share */
-        rc = check_stays_open(h, &w, err);
-    document_unref(effective);
-    return rc;
+    h->may_close |= check_stays_open(h, &w, NULL) != 0;
+    return check_shares_moved(h, &w, err);
 }
 
-static int check_current(void *h, const struct indexed_envelope *indexed, struct err *err)
+static int check_current(void *holding, const struct stored_version *v, struct err *err)
 {
-    return check_version(h, indexed->document, true, err);
+    struct chain_world w;
+    return find_world(holding, v->envelope, &w) ? check_stays_open(holding, &w, err) : 0;
 }
 
-static int check_readable(void *h, const struct document *envelope, bool is_removed, struct err *err)
+/* The shares of a version must move in whatever state it is, so one of each layout is enough. But no workload may ever
+ * open another version than the current one, and so verify its rebuilt share. */
+static int check_versions(struct holding *h, struct remote *r, struct err *err)
 {
-    return is_removed ? 0 : check_version(h, envelope, false, err);
-}
-
-/* The current versions come first, because they are cached. The others may have other members, and are fetched. */
-static int check_versions(struct holding *h, const struct loader *live, struct err *err)
-{
-    TRY(envelope_index_each_of(live, NULL, check_current, h, err));
-
+    const struct versions_query q = {r, .scope = VERSIONS_CURRENT, .is_repeated = true, .arg = h};
     struct err why = {.code = 0};
-    const struct guard_versions all = {.documents = live,
-                                       .status = shelf_last_status(live->shelf),
-                                       .is_quiet = true,
-                                       .visit = check_readable,
-                                       .arg = h};
-    const int rc = guard_versions_each(&all, &why);
+    int rc = versions_each_layout(&q, check_layout, &why);
+    if (rc == 0 && h->may_close && h->obstacle.code == 0)
+        rc = versions_each(&q, check_current, &why);
+
     if (rc == 0)
         return 0;
     if (rc == ERR_BUSY)
         return err_set(err, rc, "%s", why.text);
     return err_set(err, ERR_BUSY,
-                   "waiting, because the older versions could not be checked: %.400s. `enfilade change apply "
+                   "waiting, because the stored versions could not be checked: %.400s. `enfilade change apply "
                    "--skip-repair` applies the change anyway",
                    why.text);
 }
@@ -353,17 +367,12 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
     if (!removes_replaced_node(c, phase))
         return 0;
 
-    struct loader live;
-    TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
-                    &live, err));
-
     struct change_repairs repairs = {.change = c, .remote = r};
-    struct holding h = {.repairs = &repairs, .shelf = live.shelf, .next_roster = roster_after(c, phase + 1)};
-    int rc = check_versions(&h, &live, err);
+    struct holding h = {.repairs = &repairs, .shelf = r->shelf, .next_roster = roster_after(c, phase + 1)};
+    int rc = check_versions(&h, r, err);
     if (rc == 0 && repairs.rosters.has_failed) /* without them, a possible repair can look forbidden */
         rc = err_set(err, ERR_BUSY, "waiting for a node to send the past rosters");
     change_repair_done(&repairs);
-    loader_close(&live);
     TRY(rc);
 
     /* An obstacle is reported only once the repairs that are possible have been made. */

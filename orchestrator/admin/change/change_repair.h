@@ -29,9 +29,9 @@ MUST_CHECK int change_repair_check_down(struct remote *r, const struct change *c
 
 bool change_repair_is_allowed(const struct shelf *s); /* by any policy on the shelf */
 
-/* Call this before applying a phase. ERR_BUSY: a readable version of some secret still needs a node that the phase
+/* Call this before applying a phase. ERR_BUSY: a stored version that is not set aside still needs a node that the phase
  * removes, and its policy allows repair. That includes a share that cannot move until a halt, a revocation, an expiry
- * or an objection has ended, and a successor that does not serve. Other errors are those of envelope_index_each_of. */
+ * or an objection has ended, and a successor that does not serve. */
 MUST_CHECK int change_repair_check_phase(struct remote *r, const struct change *c, size_t phase, struct err *err);
 
 struct change_repairs { /* set the first two, zero the rest, and call change_repair_done in any case */

@@ -3,7 +3,7 @@
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
-#include "orchestrator/admin/guard/guard_versions.h"
+#include "orchestrator/admin/versions/versions.h"
 
 struct search {
     const struct key_impact_question *question;
@@ -54,12 +54,18 @@ static struct description find_cause(const struct key_impact_question *q, const 
     return cause;
 }
 
-static int check_version(void *search, const struct document *d, bool is_removed, struct err *err)
+static bool has_affected_policy(void *search, struct document *d)
+{
+    return json_object_get(((const struct search *)search)->causes, d->envelope.policy_name) != NULL;
+}
+
+static int check_version(void *search, const struct stored_version *v, struct err *err)
 {
     const struct search *s = search;
+    const struct document *d = v->envelope;
     const struct key_impact_question *q = s->question;
     const char *name = d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name;
-    if (is_removed || json_object_get(s->causes, d->envelope.policy_name) == NULL ||
+    if (!versions_is_in_use(v) || !has_affected_policy(search, v->envelope) ||
         json_object_get(s->secrets, name) != NULL)
         return 0;
 
@@ -90,9 +96,9 @@ int key_impact_check(const struct key_impact_question *q, struct err *err)
         return 0;
 
     struct search s = {q, causes, secrets};
-    const struct guard_versions versions = {
-        .documents = q->documents, .status = q->status, .is_quiet = true, .visit = check_version, .arg = &s};
-    const int rc = q->documents->remote != NULL ? guard_versions_each(&versions, err)
+    const struct versions_query versions = {q->documents->remote, .status = q->status, .scope = VERSIONS_NOT_SET_ASIDE,
+                                            .wants_layout = has_affected_policy, .arg = &s};
+    const int rc = q->documents->remote != NULL ? versions_each(&versions, check_version, err)
                                                 : err_set(err, ERR_UNAVAILABLE, "there is no connection");
 
     for (EACH_MEMBER(i, causes))

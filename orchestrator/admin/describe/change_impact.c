@@ -17,10 +17,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#define REBUILT "a repair has rebuilt the missing share"
+
 struct describing {
     const struct change *change;
     struct change_words *words;
     struct buf *list; /* NULL unless the versions that close are collected */
+    const struct shelf *live;
     struct change_repairs repairs;
     json_t *reduced; /* {EFFECT: {SECRET: {VERSION: true}}}, for a grouped description */
     size_t closed_count, removed_count, reduced_count, spared_count;
@@ -104,12 +107,34 @@ static bool loses_mirrors(const struct guard_version *v)
     return v->failures.after >= 0 && v->failures.after < v->failures.now;
 }
 
+/* With --skip-repair, no repair was predicted, but one may be possible once the old node has left. */
+static bool can_rebuild(struct describing *k, const struct document *envelope)
+{
+    const struct chain_world w = {shelf_policy_in_force(k->live, bytes_str(envelope->envelope.policy_name)), envelope,
+                                  change_find(k->change, k->change->phase_count, DOCUMENT_ROSTER, ""),
+                                  shelf_last_status(k->live)};
+    const struct document *repaired = NULL;
+    struct err why = {0};
+    return k->words->skips_repair && w.policy != NULL &&
+           change_repair_predict(&k->repairs, &w, &repaired, &why, NULL) == 0 && why.code == 0 && repaired != envelope;
+}
+
+static const char *remedy_for_lost_member(struct describing *k, const struct guard_version *v)
+{
+    if (can_rebuild(k, v->envelope))
+        return REBUILT;
+    if (v->envelope->envelope.key.use != KEY_USE_NONE)
+        return "its owner puts the key's lines again, with one from any node that gets the key";
+    return v->is_removed ? "its owner restores and reseals it" : "its owner reseals it";
+}
+
 static void describe_version(void *arg, const struct guard_version *v)
 {
     struct describing *k = arg;
-    if (v->is_removed) {
-        if (v->effect == IMPACT_NONE)
-            return;
+    if (v->is_removed && v->effect == IMPACT_NONE && !k->words->skips_repair)
+        return;
+
+    if (v->may_close && v->effect != IMPACT_NONE) {
         k->removed_count++;
         if (k->removed_count <= GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v,
@@ -126,12 +151,9 @@ static void describe_version(void *arg, const struct guard_version *v)
         if (k->closed_count <= GUARD_NAMED_MAX)
             add_line(k->words, WORDS_SECRETS, v, "closes for good, unless members that are down come back");
     } else if (v->loses_member && v->margin_after >= 0) {
-        describe_reduced(k, v, v->failures.after,
-                         v->envelope->envelope.key.use == KEY_USE_NONE
-                             ? "its owner reseals it"
-                             : "its owner puts the key's lines again, with one from any node that gets the key");
+        describe_reduced(k, v, v->failures.after, remedy_for_lost_member(k, v));
     } else if (v->margin_unrepaired >= 0 && v->margin_unrepaired < v->margin_before) {
-        describe_reduced(k, v, v->failures.unrepaired, "a repair has rebuilt the missing share");
+        describe_reduced(k, v, v->failures.unrepaired, REBUILT);
     } else if (loses_mirrors(v)) {
         describe_reduced(k, v, v->failures.after, "its members have more mirrors");
     }
@@ -383,8 +405,12 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
 
     const size_t repair_phase = change_repair_phase(c);
     json_auto_t *reduced = json_object();
-    struct describing k = {
-        .change = c, .words = w, .list = list, .reduced = reduced, .repairs = {.change = c, .remote = live->remote}};
+    struct describing k = {.change = c,
+                           .words = w,
+                           .list = list,
+                           .live = live->shelf,
+                           .reduced = reduced,
+                           .repairs = {.change = c, .remote = live->remote}};
     const struct guard_question q = {.documents = live,
                                      .counts_stops = true,
                                      .counts_failures = true,

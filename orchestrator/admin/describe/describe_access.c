@@ -15,8 +15,7 @@
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/describe/describe_pcrs.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -231,15 +230,9 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
         return;
 
     k->lacks_envelopes = r == NULL && concerns_all;
-    struct err why = {0};
-    if (r == NULL || remote_envelopes_each_layout(r, edited, concerns_all ? 0 : count, keep_envelope, k, &why) == 0)
-        return;
-
-    struct remote_envelopes list = {0};
-    k->lacks_envelopes = remote_envelopes_list(r, NULL, NULL, &list, &why) != 0;
-    if (list.count > 0)
-        k->lacks_envelopes |= remote_listed_fetch(r, list.at, list.count, keep_envelope, k, &why) != 0;
-    remote_envelopes_done(&list);
+    const struct versions_query q = {r, .policies = edited, .policy_count = concerns_all ? 0 : count, .arg = k};
+    if (r != NULL)
+        k->lacks_envelopes = versions_each_layout(&q, keep_envelope, &(struct err){0}) != 0;
 }
 
 enum moment { BEFORE_CHANGE, BEFORE_REPAIRS, AFTER_REPAIRS, MOMENTS };

@@ -3,5 +3,4 @@ target_sources(enf_admin PRIVATE
   guard_nodes.c
   guard_report.c
   guard_root.c
-  guard_versions.c
 )

@@ -10,9 +10,8 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
-#include "orchestrator/admin/guard/guard_versions.h"
 #include "orchestrator/admin/loader/active_versions.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/documents/depot.h"
 #include <assert.h>
 #include <inttypes.h>
@@ -21,7 +20,6 @@
 #include <string.h>
 
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
-#define OWNERS_MAX 16u /* whose versions are listed separately; for more, one list of all is cheaper */
 
 /* The last two lack the links that do not work now. In the last one, all nodes work. */
 enum { DURING, SETTLED, LINKED, ALL_LINKED, STATE_KINDS };
@@ -43,8 +41,6 @@ struct checking {
     struct impact_state during[GUARD_PHASES_MAX + 1], settled[GUARD_PHASES_MAX + 1];
     struct impact_node *nodes[GUARD_PHASES_MAX + 1][STATE_KINDS];
     struct compared_policy policies[ENTRIES_MAX];
-    uint8_t owners[OWNERS_MAX][ED25519_PUBLIC_LEN]; /* of the layouts whose versions must be read */
-    size_t owner_count;
 };
 
 /* ---- the states */
@@ -286,8 +282,8 @@ static void report_version(struct checking *k, const struct guard_version *v)
     const struct document *d = v->envelope;
     char key[2 * ED25519_PUBLIC_LEN + 1];
     hex_encode(BYTES_OF(d->envelope.owner), key);
-    k->report->closed_count += !v->is_removed && v->effect != IMPACT_OUTAGE;
-    guard_report_add(k->report, v->is_removed ? GUARD_REMOVED : GUARD_VERSION,
+    k->report->closed_count += !v->may_close && v->effect != IMPACT_OUTAGE;
+    guard_report_add(k->report, v->may_close ? GUARD_REMOVED : GUARD_VERSION,
                      "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
                      v->owner != NULL ? v->owner->name : key, v->effect == IMPACT_UNVERIFIED ? "may" : "would",
@@ -344,6 +340,36 @@ static void find_margins(const struct checking *k, const struct compared_policy 
     v->loses_member = margin_if_all_work(end, after, repaired) < v->margin_before || v->margin_after < v->margin_now;
 }
 
+/* Does the change take a share from a member that works? That share could be moved, or the member could stay. */
+static bool takes_working_member(const struct checking *k, const struct document *d)
+{
+    const struct impact_state *end = &k->settled[k->last];
+    struct tolerance_members now, after;
+    (void)tolerance_of_envelope(&(struct tolerance_question){k->settled[0], .envelope = d}, &now);
+    (void)tolerance_of_envelope(&(struct tolerance_question){*end, .envelope = d}, &after);
+
+    for (size_t i = 0; i < d->envelope.stage_count; i++)
+        if ((after.must_move[i] & ~now.lost[i]) != 0)
+            return true;
+    return false;
+}
+
+static void weigh_removed(const struct checking *k, const struct document *repaired, struct guard_version *v)
+{
+    if (v->effect == IMPACT_OUTAGE)
+        v->effect = IMPACT_NONE; /* it can still be restored once the nodes serve */
+
+    v->may_close = v->effect != IMPACT_CLOSED || !k->question->keeps_removed || !takes_working_member(k, repaired);
+    if (v->may_close)
+        return;
+
+    const struct err cause = v->why;
+    (void)err_set(&v->why, cause.code,
+                  "%.300s. That version is removed or withdrawn, but can be restored until its owner runs `enfilade "
+                  "secret destroy %s`",
+                  cause.text, repaired->envelope.secret_name[0] != '\0' ? repaired->envelope.secret_name : "NAME");
+}
+
 /* An expired envelope can be renewed, so it must not lose its members. It does not hold back a policy. */
 static int judge(struct checking *k, struct guard_version *v, struct err *err)
 {
@@ -358,12 +384,13 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
 
     CLEANUP_POINTER(document_unref) struct document *returned = NULL; /* a removed successor's shares go back */
     v->margin_unrepaired = v->failures.unrepaired = INT_MAX;
-    if (q->predict_repair != NULL && p != NULL && p->versions[q->repair_phase] != NULL && !v->is_removed) {
+    const struct compared_policy *own = find_policy(k, &d->envelope);
+    if (q->predict_repair != NULL && own != NULL && own->versions[q->repair_phase] != NULL) {
         const struct impact_state *then = &k->settled[q->repair_phase];
         if (d->envelope.repairs.count > 0 && repair_apply(d, then->roster, then->status, &returned) != 0)
             return err_nomem(err);
 
-        const struct chain_world w = {p->versions[q->repair_phase], returned != NULL ? returned : d, then->roster,
+        const struct chain_world w = {own->versions[q->repair_phase], returned != NULL ? returned : d, then->roster,
                                       then->status};
         v->margin_unrepaired = margin_if_all_work(then, w.policy, w.envelope);
         v->failures.unrepaired =
@@ -372,8 +399,8 @@ static int judge(struct checking *k, struct guard_version *v, struct err *err)
     }
 
     v->effect = worst_effect(k, p, d, repaired, &v->why);
-    if (v->is_removed && v->effect == IMPACT_OUTAGE)
-        v->effect = IMPACT_NONE; /* it can still be restored once the nodes serve */
+    if (v->is_removed)
+        weigh_removed(k, repaired, v);
 
     if (v->effect != IMPACT_NONE)
         report_version(k, v);
@@ -405,14 +432,14 @@ static int find_effective(const struct checking *k, const struct document *envel
     return 0;
 }
 
-static int check_version(void *arg, const struct document *envelope, bool is_removed, struct err *err)
+static int check_version(void *arg, const struct stored_version *stored, struct err *err)
 {
     struct checking *k = arg;
     struct document *effective = NULL;
-    TRY(find_effective(k, envelope, &effective, err));
+    TRY(find_effective(k, stored->envelope, &effective, err));
 
     struct guard_version v = {
-        .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = is_removed};
+        .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = !versions_is_in_use(stored)};
     const bool is_wanted = k->question->seal == NULL || has_share_under(&effective->envelope, k->question->seal);
     int rc = 0;
     if (is_wanted)
@@ -421,7 +448,7 @@ static int check_version(void *arg, const struct document *envelope, bool is_rem
     return rc;
 }
 
-/* ---- one envelope of each layout. After any error, every version is read. */
+/* ---- one envelope of each layout */
 
 static bool concerns_all_policies(const struct checking *k)
 {
@@ -429,91 +456,67 @@ static bool concerns_all_policies(const struct checking *k)
            k->during[k->last].status->status.revocation_count > k->during[0].status->status.revocation_count;
 }
 
-static int add_owner(struct checking *k, const uint8_t owner[ED25519_PUBLIC_LEN])
-{
-    for (size_t i = 0; i < k->owner_count; i++)
-        if (memcmp(k->owners[i], owner, ED25519_PUBLIC_LEN) == 0)
-            return 0;
-    if (k->owner_count == OWNERS_MAX)
-        return ERR_FULL;
-
-    memcpy(k->owners[k->owner_count++], owner, ED25519_PUBLIC_LEN);
-    return 0;
-}
-
 /* The other versions may be readable if this one is removed, and may have other dates. So it counts as readable, and
  * is judged both with its policy and, like an expired one, without. */
-static int judge_layout(struct checking *k, const struct document *d)
+static bool wants_layout(void *checking, struct document *sample)
 {
-    const struct guard_question *q = k->question;
+    struct checking *k = checking;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (find_effective(k, sample, &d, NULL) != 0)
+        return true;
+
     struct compared_policy *p = find_policy(k, &d->envelope);
     struct guard_version v = {.envelope = d};
     if (worst_effect(k, p, d, d, &v.why) != IMPACT_NONE || worst_effect(k, NULL, d, d, &v.why) != IMPACT_NONE)
-        return concerns_all_policies(k) ? ERR_UNAVAILABLE : add_owner(k, d->envelope.owner);
+        return true;
 
-    find_margins(k, find_policy(k, &d->envelope), d, &v);
-    const bool is_wanted = q->wants_versions != NULL && q->wants_versions(q->arg, &v);
+    const struct guard_question *q = k->question;
+    find_margins(k, p, d, &v);
     const bool may_be_absent = p != NULL && p->is_new && has_expired(d); /* for check_absent_owners */
-    if (is_wanted || may_be_absent)
-        return add_owner(k, d->envelope.owner);
+    if (may_be_absent || (q->wants_versions != NULL && q->wants_versions(q->arg, &v)))
+        return true;
 
     note_owner(k, p, &d->envelope);
-    return 0;
+    return false;
 }
 
-static int check_layout(void *arg, struct document *sample, struct err *err)
+/* ---- the whole check */
+
+static bool may_read(const struct remote *r)
 {
-    struct document *effective = NULL;
-    TRY(find_effective(arg, sample, &effective, err));
-    const int rc = judge_layout(arg, effective);
-    document_unref(effective);
-    return rc;
+    for (size_t i = 0; i < r->count; i++)
+        if ((r->nodes[i]->rights & LOGIN_READ) != 0)
+            return true;
+    return false;
 }
 
-static int check_layouts(struct checking *k)
+static int check_versions(struct checking *k, struct err *err)
 {
-    struct remote *r = k->question->documents->remote;
-    struct err why = {0};
-    if (r == NULL || k->question->seal != NULL) /* a destroyed key does not come back */
-        return ERR_USAGE;
-
     const char *names[ENTRIES_MAX];
     size_t count = 0;
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL && (p->is_new || is_newly_halted(k, k->last, p->name)))
             names[count++] = p->name;
-    return remote_envelopes_each_layout(r, names, concerns_all_policies(k) ? 0 : count, check_layout, k, &why);
-}
 
-/* ---- the whole check */
-
-static int read_versions(struct checking *k, struct guard_versions versions, struct err *err)
-{
-    if (check_layouts(k) != 0)
-        return guard_versions_each(&versions, err);
-
-    for (size_t i = 0; i < k->owner_count; i++) {
-        versions.owner = k->owners[i];
-        TRY(guard_versions_each(&versions, err));
-    }
-    return 0;
-}
-
-static int check_versions(struct checking *k, struct err *err)
-{
     const struct guard_question *q = k->question;
-    const struct guard_versions versions = {.documents = q->documents,
-                                            .status = state_after(k, k->last).status,
-                                            .is_quiet = q->is_quiet,
+    const struct versions_query versions = {.remote = q->documents->remote,
+                                            .files = q->documents,
                                             .verify = verify_envelope,
-                                            .visit = check_version,
+                                            .status = state_after(k, k->last).status,
+                                            .scope = VERSIONS_NOT_SET_ASIDE,
+                                            .wants_layout = q->seal == NULL ? wants_layout : NULL,
+                                            .policies = names,
+                                            .policy_count = concerns_all_policies(k) ? 0 : count,
+                                            .shows_progress = !q->is_quiet,
                                             .arg = k};
     struct err why = {0};
 
     k->report->is_offline = q->documents->remote == NULL;
-    why.code = read_versions(k, versions, &why);
+    why.code = versions_each(&versions, check_version, &why);
     if (why.code == ERR_NOMEM)
         return err_nomem(err);
+    if (why.code != 0 && versions.remote != NULL && !may_read(versions.remote))
+        (void)err_set(&why, why.code, "your key cannot list them before it is part of the network");
     if (why.code != 0)
         guard_report_set_unknown(k->report, &why);
     return 0;

@@ -20,6 +20,7 @@ struct guard_version { /* borrowed for one call */
     const struct document *envelope;
     const struct note_key *owner; /* NULL if the policy no longer lists the owner */
     bool is_removed;              /* it cannot be read now, but it can still be restored */
+    bool may_close;               /* it is removed, and its effect holds nothing back */
     enum impact_effect effect;    /* the worst at any phase */
     struct err why;               /* unless the effect is IMPACT_NONE */
     bool loses_member;
@@ -39,6 +40,7 @@ struct guard_question {             /* all borrowed; unused members are zero */
     size_t phase_count;
 
     bool counts_stops;       /* the revocations and halts in `after` can be findings; otherwise they count as given */
+    bool keeps_removed;      /* a removed version must not close because a working node leaves */
     bool is_untrusted;       /* anybody may have written the new rosters, so no address in them is contacted */
     bool counts_failures;    /* the nodes are also asked for their links */
     bool is_quiet;           /* no progress on stderr */

@@ -17,6 +17,5 @@ target_sources(enf_admin PRIVATE
   remote_reserve.c
   remote_rosters.c
   remote_secret.c
-  remote_stored.c
   remote_withdrawn.c
 )

@@ -69,9 +69,10 @@ struct survey_secret {
     const struct envelope_sharing *sharing; /* the template that tolerates the most failures */
     char name[SECRET_NAME_MAX + 1];         /* without a name of its own: its operation and id */
     char owner[NOTE_NAME_MAX + 1];
-    int margin;                  /* further node failures that it tolerates; negative if it cannot be opened */
-    bool has_expired;            /* its margin is negative then, but its owner chose the date, so that is no outage */
-    bool has_spares_but_for_key; /* its margin is 0 only because its token key is in one node */
+    const struct root_owner *team; /* its prefix, if that has a team; otherwise NULL */
+    int margin;                    /* further node failures that it tolerates; negative if it cannot be opened */
+    bool has_expired;              /* its margin is negative then, but its owner chose the date, so that is no outage */
+    bool has_spares_but_for_key;   /* its margin is 0 only because its token key is in one node */
     bool opens_for_former_operators; /* the shares of people who no longer operate any node are enough */
     size_t lost_count;
     bool is_large;                            /* the nodes store its value apart from the envelope */
@@ -113,9 +114,10 @@ struct survey {
 
     struct survey_secret *secrets; /* the worst first, and the expired ones last */
     size_t secret_count, secret_total;
-    size_t withdrawn_count;   /* of further secrets, whose current version a status has withdrawn */
-    size_t unadmitted_count;  /* of the examined secrets that enough nodes serve, but to no workload */
-    struct err secrets_error; /* the list may be incomplete */
+    uint8_t secrets_digest[HASH_LEN]; /* changes with any current version */
+    size_t withdrawn_count;           /* of further secrets, whose current version a status has withdrawn */
+    size_t unadmitted_count;          /* of the examined secrets that enough nodes serve, but to no workload */
+    struct err secrets_error;         /* the list may be incomplete */
 
     struct access_network network;
     struct access_findings access; /* what single people can do */

@@ -8,13 +8,14 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_team.h"
+#include "common/documents/team.h"
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -251,16 +252,47 @@ static void set_names(const struct survey *s, struct survey_secret *secret)
     else
         hex_encode(BYTES_OF(e->owner), secret->owner);
 
+    const struct root_owner *prefix = root_owner_of(root, e->secret_name);
+    if (root_owner_has_key(prefix, e->owner) && change_team_has_lines(root, e->owner, prefix->prefix))
+        secret->team = prefix;
+
     if (e->secret_name[0] != '\0')
         WORDS_COPY(secret->name, e->secret_name);
     else
         (void)snprintf(secret->name, sizeof(secret->name), "%.64s (%.32s)", e->operation, secret->envelope->name);
 }
 
+bool survey_secrets_is_single_key(const struct survey_secret *secret)
+{
+    return secret->margin == 0 && secret->has_spares_but_for_key;
+}
+
+const struct survey_secret *survey_secrets_weakest(const struct survey *s)
+{
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (!survey_secrets_is_single_key(&s->secrets[i]) && !s->secrets[i].has_expired)
+            return &s->secrets[i];
+    return s->secrets;
+}
+
+struct description survey_secrets_owners(const struct survey *s, const struct survey_secret *secret)
+{
+    const struct root *root = &shelf_root(s->remote->shelf)->root;
+    const struct note_key *owners[TEAM_MEMBERS_MAX];
+    const size_t count = secret->team != NULL ? team_members(root, secret->team, TEAM_HOLDER, owners) : 0;
+
+    struct description names = {""};
+    for (size_t i = 0; i < count; i++)
+        description_add(&names, i + 1 < count ? ", " : " and ", "%s", owners[i]->name);
+    if (count == 0)
+        description_add(&names, "", "%s", secret->owner);
+    return names;
+}
+
 bool survey_secrets_is_at_risk(const struct survey_secret *secret)
 {
-    return secret->margin <= 0 || secret->lost_count > 0 || secret->copy_count < secret->intended_copy_count ||
-           holders_have_unverified(&secret->envelope->envelope);
+    return (secret->margin <= 0 && !survey_secrets_is_single_key(secret)) || secret->lost_count > 0 ||
+           secret->copy_count < secret->intended_copy_count || holders_have_unverified(&secret->envelope->envelope);
 }
 
 bool survey_secrets_is_closed(const struct survey_secret *secret)
@@ -350,93 +382,91 @@ static bool is_named_as_expired(const struct survey *s, const struct remote_enve
     return false;
 }
 
-/* Shortens the list to the secrets that a node ranks as the worst, or else to its beginning. */
-static void keep_worst(struct survey *s, struct remote_envelopes *list)
+/* Nodes that list different versions may hold two values under one number. */
+static bool is_disputed(const struct remote_envelopes *list, size_t i)
+{
+    return (i > 0 && remote_batches_is_same_secret(&list->at[i - 1], &list->at[i])) ||
+           (i + 1 < list->count && remote_batches_is_same_secret(&list->at[i], &list->at[i + 1]));
+}
+
+/* The nodes rank the secrets only by their members, so this marks some whose large values have so many copies. */
+static size_t mark_scarce(const struct survey *s, const struct remote_envelopes *list, int copy_count, bool *is_kept)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->count && count < SCARCE_MAX; i++)
+        if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count) {
+            is_kept[i] = true;
+            count++;
+        }
+    return count;
+}
+
+/* Marks up to `room` more secrets: those that a node ranks as the worst, or else the first ones. */
+static void mark_worst(struct survey *s, const struct remote_envelopes *list, size_t room, bool *is_kept)
 {
     struct message *worst = NULL;
-    if (ask_for_worst(s, &worst, &s->secrets_error) != 0 || worst->margins.margins.count == 0) {
-        list->count = SURVEY_SECRETS_MAX;
-        message_free(worst);
-        return;
-    }
+    const size_t count = ask_for_worst(s, &worst, &s->secrets_error) == 0 ? worst->margins.margins.count : 0;
+    if (count > 0)
+        qsort(worst->margins.margins.at, count, sizeof(struct msg_margin), by_id);
 
-    qsort(worst->margins.margins.at, worst->margins.margins.count, sizeof(struct msg_margin), by_id);
-    size_t count = 0;
     for (size_t i = 0; i < list->count; i++) {
         const struct msg_margin key = {.id = BYTES_OF(list->at[i].id), .owner = BYTES_OF(list->at[i].owner)};
-        /* Nodes that list different versions may hold two values under one number. */
-        const bool is_like_next = i + 1 < list->count && remote_batches_is_same_secret(&list->at[i], &list->at[i + 1]);
-        const bool is_disputed =
-            is_like_next || (count > 0 && remote_batches_is_same_secret(&list->at[i], &list->at[count - 1]));
-        if (is_disputed || is_named_as_expired(s, &list->at[i]) ||
-            bsearch(&key, worst->margins.margins.at, worst->margins.margins.count, sizeof(key), by_id) != NULL)
-            list->at[count++] = list->at[i];
-    }
+        const bool is_copy = i > 0 && remote_batches_is_same_secret(&list->at[i - 1], &list->at[i]);
+        if (is_copy || is_kept[i] || room == 0) {
+            is_kept[i] |= is_copy && is_kept[i - 1];
+            continue;
+        }
 
-    list->count = count;
+        is_kept[i] = count == 0 || is_disputed(list, i) || is_named_as_expired(s, &list->at[i]) ||
+                     bsearch(&key, worst->margins.margins.at, count, sizeof(key), by_id) != NULL;
+        room -= is_kept[i];
+    }
     message_free(worst);
 }
 
-/* Nodes may list different versions of a secret. The most current one that verifies counts. */
-static int add_envelope(void *arg, struct document *d, struct err *err)
+static void keep_worst(void *survey, struct remote_envelopes *list)
 {
-    struct survey *s = arg;
-    struct survey_secret *secret = s->secrets, *end = s->secrets + s->secret_count;
-    (void)err;
-    while (secret < end && (!str_equal(secret->envelope->name, d->name) ||
-                            memcmp(secret->envelope->envelope.owner, d->envelope.owner, ED25519_PUBLIC_LEN) != 0))
-        secret++;
-    if (secret == s->secrets + SURVEY_SECRETS_MAX)
-        return 0;
-
-    const struct document *held = secret->envelope;
-    if (held != NULL && held->version == d->version) {
-        secret->has_two_values |= !hash_equal(held->envelope.dek_commitment, d->envelope.dek_commitment);
-        if (held->issued_ms > d->issued_ms)
-            return 0;
-    } else if (held != NULL) {
-        if (!secret_state_prefers(&(struct secret_state){0}, secret_version_of(d), secret_version_of(held)))
-            return 0;
-        secret->has_two_values = false;
+    struct survey *s = survey;
+    for (size_t i = 0; i < list->count; i++) {
+        s->secret_total += i == 0 || !remote_batches_is_same_secret(&list->at[i - 1], &list->at[i]);
+        for (size_t k = 0; k < HASH_LEN; k++)
+            s->secrets_digest[k] ^= list->at[i].hash[k];
     }
+    if (s->secret_total <= SURVEY_SECRETS_MAX)
+        return;
 
-    document_unref(secret->envelope);
-    secret->envelope = document_ref(d);
-    s->secret_count += secret == end;
-    return 0;
+    bool *is_kept = alloc_zeroed(list->count, sizeof(bool));
+    const size_t scarce_count = mark_scarce(s, list, 0, is_kept) + mark_scarce(s, list, 1, is_kept);
+    mark_worst(s, list, SURVEY_SECRETS_MAX - scarce_count, is_kept);
+
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++)
+        if (is_kept[i])
+            list->at[count++] = list->at[i];
+    list->count = count;
+    free(is_kept);
 }
 
-/* The nodes rank the secrets only by their members, so this adds some whose large values have so many copies. */
-static void fetch_scarce(struct survey *s, const struct remote_envelopes *list, int copy_count)
+static int add_secret(void *survey, const struct stored_version *v, struct err *err)
 {
-    struct remote_envelope chosen[SCARCE_MAX];
-    size_t count = 0;
-    for (size_t i = 0; i < list->count && count < SCARCE_MAX; i++)
-        if (survey_payloads_count_listed(s, list->at[i].hash) == copy_count)
-            chosen[count++] = list->at[i];
-    if (count > 0)
-        (void)!remote_listed_fetch(s->remote, chosen, count, add_envelope, s, &s->secrets_error);
+    struct survey *s = survey;
+    struct survey_secret *last = s->secret_count > 0 ? &s->secrets[s->secret_count - 1] : NULL;
+    (void)err;
+    if (last != NULL && str_equal(last->envelope->name, v->envelope->name) &&
+        memcmp(last->envelope->envelope.owner, v->envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+        last->has_two_values = true;
+    else if (s->secret_count < SURVEY_SECRETS_MAX)
+        s->secrets[s->secret_count++].envelope = document_ref(v->envelope);
+    return 0;
 }
 
 static void fetch(struct survey *s)
 {
-    struct remote_envelopes list = {0};
-    if (remote_envelopes_list(s->remote, NULL, NULL, &list, &s->secrets_error) == 0)
-        remote_listed_prune(s->remote, NULL, list.at, list.count);
-
-    size_t listed = 0;
-    for (size_t i = 0; i < list.count; i++)
-        listed += i == 0 || !remote_batches_is_same_secret(&list.at[i - 1], &list.at[i]);
-    if (listed > SURVEY_SECRETS_MAX) {
-        fetch_scarce(s, &list, 0);
-        fetch_scarce(s, &list, 1);
-        keep_worst(s, &list);
-    }
-
-    if (list.count > 0)
-        (void)!remote_listed_fetch(s->remote, list.at, list.count, add_envelope, s, &s->secrets_error);
-    s->secret_total = listed > SURVEY_SECRETS_MAX ? listed : s->secret_count;
-    remote_envelopes_done(&list);
+    const struct versions_query q = {s->remote,           .scope = VERSIONS_CURRENT, .shorten = keep_worst,
+                                     .is_repeated = true, .is_best_effort = true,    .arg = s};
+    (void)!versions_each(&q, add_secret, &s->secrets_error);
+    if (s->secret_total <= SURVEY_SECRETS_MAX) /* a node may have listed what does not exist */
+        s->secret_total = s->secret_count;
 }
 
 static int worst_first(const void *x, const void *y)

@@ -12,7 +12,12 @@ void survey_secrets_done(struct survey *s);
 /* Fills in a secret of which only `envelope` is set. A brief survey ignores the copies of a large value. */
 void survey_secrets_examine(struct survey *s, struct survey_secret *secret);
 
-/* Returns true if the secret cannot be opened, tolerates no failure, has lost a member, or has an unverified share. */
+/* Is it a token key that tolerates no failure only because it was put into a single node's HSM? That is by design. */
+bool survey_secrets_is_single_key(const struct survey_secret *secret);
+const struct survey_secret *survey_secrets_weakest(const struct survey *s); /* such a key only if there is no other */
+struct description survey_secrets_owners(const struct survey *s, const struct survey_secret *secret);
+/* Returns true if the secret cannot be opened, has lost a member, has an unverified share, or tolerates no failure and
+ * is no such key. */
 bool survey_secrets_is_at_risk(const struct survey_secret *secret);
 bool survey_secrets_is_closed(const struct survey_secret *secret); /* it has not expired, but cannot be opened */
 

@@ -1,4 +1,5 @@
 /* network: `enfilade network publish`. */
+#include "common/base/cleanup.h"
 #include "common/documents/folder.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/base/admin.h"
@@ -9,7 +10,9 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/publication.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/client/path.h"
+#include <inttypes.h>
 #include <stdlib.h>
 
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
@@ -182,8 +185,48 @@ static int publish_files(struct publication *p, const char *const *files, size_t
     return issuing_serve_active(&c->documents, err);
 }
 
+/* ---- through the nodes */
+
+static int compare_rules(void *next, const struct stored_version *v, struct err *err)
+{
+    const struct envelope *was = &v->envelope->envelope, *is = next;
+    const bool has_same_rules = str_equal(was->policy_name, is->policy_name) &&
+                                str_equal(was->operation, is->operation) &&
+                                str_equal(was->sharings->template, is->sharings->template);
+    if (has_same_rules || was->generation >= is->generation)
+        return 0;
+
+    return err_set(
+        err, ERR_USAGE,
+        "nothing was published, because this gives '%s' other rules than version %" PRIu64 " has, under "
+        "policy %s. The earlier versions would stay open under their rules, which --earlier keep accepts. To "
+        "close them afterwards, an owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
+        is->secret_name, was->generation, was->policy_name, is->secret_name, is->generation);
+}
+
+/* `seal` has asked this unless it was offline. Nobody asks for an earlier version of a secret without a name. */
+static int check_earlier(struct remote *r, struct bytes note, struct err *err)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_ENVELOPE || claim.version == 1)
+        return 0;
+
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(document_parse_note(note, "an envelope", &d, err));
+    struct envelope *e = &d->envelope;
+    const struct versions_query q = {r, .scope = VERSIONS_CURRENT, .owner = e->owner, .id = e->id, .arg = e};
+    return e->secret_name[0] != '\0' ? versions_each(&q, compare_rules, err) : 0;
+}
+
+static int check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage, struct err *err)
+{
+    for (size_t i = 0; i < count; i++)
+        TRY(check_earlier(r, notes[i], err));
+    return own_removal_check_notes(r, notes, count, allows_outage, err);
+}
+
 struct arguments {
-    const char *config, *key;
+    const char *config, *key, *earlier;
     bool allows_outage;
 };
 
@@ -192,8 +235,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const struct arguments *a = arguments;
     const size_t count = operands.count;
     struct publication p = {.allows_outage = a->allows_outage};
+    if (a->earlier != NULL && !str_equal(a->earlier, "keep"))
+        return cli_usage("network publish: --earlier takes only keep; use `enfilade secret withdraw` afterwards");
+
     if (!path_exists(operands.at[0], "config") && loader_is_connected(cli_config(a->config), NULL)) {
-        const struct publication_options how = {.check = own_removal_check_notes, .allows_outage = a->allows_outage};
+        const struct publication_options how = {.check = a->earlier != NULL ? own_removal_check_notes : check_notes,
+                                                .allows_outage = a->allows_outage};
         return publication_send_files(cli_config(a->config), a->key, operands.at, count, &how, err);
     }
 
@@ -220,6 +267,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_FLAG(struct arguments, allows_outage, GUARD_OPTION,
                 "Publish even if that closes a secret or breaks a quorum, or if a pending change removes your key."),
+    OPTION_TEXT(struct arguments, earlier, "earlier", "keep",
+                "Let an envelope give a secret another policy, operation or weakest template. The earlier versions "
+                "stay open under their own rules."),
     OPTION_TEXT(struct arguments, key, "key", "KEY", "With a connected configuration: another key to log in with."),
     OPTION_CONFIG(struct arguments, config),
 };

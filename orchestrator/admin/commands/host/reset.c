@@ -2,18 +2,17 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
-#include "common/documents/repair.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
-#include "orchestrator/admin/guard/guard_versions.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/admin/host/host_tokens.h"
 #include "orchestrator/admin/host/host_tpm_check.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/client/terminal.h"
 #include <dirent.h>
 #include <fnmatch.h>
@@ -66,30 +65,24 @@ static bool has_roster_of_join(const struct host *h)
 /* ---- what would be lost */
 
 struct dependents {
-    const struct loader *live;
     const char *node;
     size_t count;
     uint8_t last_id[ENVELOPE_ID_LEN]; /* the versions of a secret follow each other */
     struct buf *names;
 };
 
-static int add_dependent(void *arg, const struct document *envelope, bool is_removed, struct err *err)
+static int add_dependent(void *arg, const struct stored_version *v, struct err *err)
 {
     struct dependents *d = arg;
-    const struct envelope *e = &envelope->envelope;
-    if (is_removed || (d->count > 0 && memcmp(d->last_id, e->id, ENVELOPE_ID_LEN) == 0))
-        return 0;
-
-    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
-    if (repair_apply(envelope, shelf_roster(d->live->shelf), shelf_last_status(d->live->shelf), &effective) != 0)
-        return err_nomem(err);
-    if (!envelope_has_member(&effective->envelope, d->node))
+    const struct envelope *e = &v->envelope->envelope;
+    (void)err;
+    if (!envelope_has_member(e, d->node) || (d->count > 0 && memcmp(d->last_id, e->id, ENVELOPE_ID_LEN) == 0))
         return 0;
 
     memcpy(d->last_id, e->id, ENVELOPE_ID_LEN);
     if (d->count++ < NAMED_MAX)
         buf_printf(d->names, "%s%.64s", d->count > 1 ? ", " : "",
-                   e->secret_name[0] != '\0' ? e->secret_name : envelope->name);
+                   e->secret_name[0] != '\0' ? e->secret_name : v->envelope->name);
     return 0;
 }
 
@@ -102,13 +95,7 @@ static int list_dependents(const struct host *h, struct dependents *d, struct er
     if (live.remote == NULL || shelf_last_status(live.shelf) == NULL)
         return err_set(err, ERR_DOCUMENTS, "the host has no status from the nodes");
 
-    d->live = &live;
-    const struct guard_versions versions = {.documents = &live,
-                                            .status = shelf_last_status(live.shelf),
-                                            .is_quiet = true,
-                                            .visit = add_dependent,
-                                            .arg = d};
-    return guard_versions_each(&versions, err);
+    return versions_each(&(struct versions_query){live.remote, .arg = d}, add_dependent, err);
 }
 
 static void describe_shares(const struct host *h, struct buf *out)

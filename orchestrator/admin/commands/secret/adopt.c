@@ -156,7 +156,7 @@ int adopt_version(struct edit_job *j, struct err *err)
         TRY(repair_record_copy_lines(d->note, &note, err));
 
     CLEANUP_POINTER(document_unref) struct document *adopted = NULL;
-    TRY(earlier_check_note(r, j->earlier, buf_view(&note), &adopted, err));
+    TRY(earlier_check_note(r, j->earlier, j->allows_outage, buf_view(&note), &adopted, err));
     TRY(remote_publish_note(r, buf_view(&note), err));
     TRY(earlier_withdraw(r, j->earlier, adopted, err));
     if (!keeps_repairs && d->envelope.repairs.count > 0)

@@ -1,6 +1,8 @@
 /* closed: lets the survey examine one envelope. */
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/client/remote/remote_early.h"
 
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret)
 {
@@ -12,6 +14,9 @@ void closed_check(struct survey *s, struct document *envelope, struct closed *re
 
     /* A policy that awaits its first workload is no outage for `network status`, but the owner should know of it. */
     const struct envelope *e = &envelope->envelope;
+    const struct impact_state all_work = {s->roster, s->status, NULL};
+    ret->is_lasting =
+        secret.margin < 0 && s->status != NULL && impact_opens(&all_work, secret.policy, envelope, NULL) != 0;
     if (secret.margin < 0)
         WORDS_COPY(ret->why, secret.why);
     else if (survey_secrets_awaits_workload(s, e))
@@ -23,4 +28,31 @@ void closed_release_survey(struct survey *s)
 {
     survey_nodes_done(s);
     arena_done(&s->memory);
+}
+
+static int sync_and_survey(struct survey *s, struct err *err)
+{
+    TRY(remote_sync(s->remote, err));
+    return survey_nodes_take_brief(s, err);
+}
+
+int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
+                      bool *ret_is_outage, struct err *err)
+{
+    CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
+    survey_nodes_ask_early(r);
+    const int rc = sync_and_survey(&survey, err);
+    remote_early_forget(r);
+    TRY(rc);
+
+    closed_check(&survey, next, ret);
+    *ret_is_outage = false;
+    if (ret->why[0] == '\0' || current == NULL)
+        return 0;
+
+    /* During a halt neither opens, but the one that will open afterwards is better. */
+    struct closed before;
+    closed_check(&survey, current, &before);
+    *ret_is_outage = before.why[0] == '\0' || (ret->is_lasting && !before.is_lasting);
+    return 0;
 }

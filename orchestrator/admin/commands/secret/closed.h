@@ -8,10 +8,16 @@
 struct closed {
     struct tolerance now;
     char why[SURVEY_TEXT_MAX]; /* empty if a workload can open it; otherwise it can follow the word "because" */
+    bool is_lasting;           /* it would not open either if all nodes worked and nothing were halted */
 };
 
 /* The survey's nodes must have been taken. */
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret);
 void closed_release_survey(struct survey *s);
+
+/* Asks the nodes, and examines a version that is to become current. *ret_is_outage says whether that would be worse
+ * than keeping `current`, which may be NULL. Errors: those of remote_sync and survey_nodes_take_brief. */
+MUST_CHECK int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
+                                 bool *ret_is_outage, struct err *err);
 
 #endif

@@ -4,7 +4,6 @@
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
-#include "orchestrator/client/remote/remote_early.h"
 #include <inttypes.h>
 
 bool earlier_is_withdrawn(const char *option)
@@ -63,29 +62,41 @@ static bool must_open(const struct remote *r, const struct named *n, const struc
     return (current != NULL && earlier_is_withdrawn(c->earlier)) || has_other_rules(r, n, current, *c);
 }
 
-static int examine(struct remote *r, struct document *next, struct closed *ret, struct err *err)
+static bool has_same_members(const struct envelope_stage *a, const struct envelope_stage *b)
 {
-    CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
-    TRY(remote_sync(r, err));
-    TRY(survey_nodes_take_brief(&survey, err));
-    closed_check(&survey, next, ret);
-    return 0;
+    bool is_same = a->need == b->need && a->count == b->count;
+    for (size_t i = 0; is_same && i < a->count; i++)
+        is_same = str_equal(a->members[i].node, b->members[i].node);
+    return is_same;
 }
 
-int earlier_check_opens(struct remote *r, const struct named *n, const struct document *current,
-                        const struct put_choices *c, struct document *next, struct err *err)
+/* The usual new value opens whenever the current one does, so the nodes need not be asked. A token key also needs its
+ * HSMs to have it. */
+static bool opens_alike(const struct envelope *a, const struct envelope *b)
 {
-    if (!must_open(r, n, current, c))
+    bool is_alike = str_equal(a->policy_name, b->policy_name) && str_equal(a->operation, b->operation) &&
+                    a->stage_count == b->stage_count && b->key.use == KEY_USE_NONE;
+    for (size_t i = 0; is_alike && i < a->stage_count; i++)
+        is_alike = has_same_members(&a->stages[i], &b->stages[i]);
+    return is_alike;
+}
+
+int earlier_check_opens(struct remote *r, const struct named *n, struct document *current, const struct put_choices *c,
+                        struct document *next, struct err *err)
+{
+    const bool is_required = must_open(r, n, current, c);
+    if (c->allows_outage || current == NULL || (!is_required && opens_alike(&current->envelope, &next->envelope)))
         return 0;
 
     struct closed closed;
-    survey_nodes_ask_early(r);
-    const int rc = examine(r, next, &closed, err);
-    remote_early_forget(r);
-    if (rc != 0 || closed.why[0] == '\0')
-        return rc;
-    return err_set(err, ERR_POLICY, "'%s' stays as it is. No workload could open the new version, because %s", n->name,
-                   closed.why);
+    bool is_outage = false;
+    TRY(closed_check_next(r, current, next, &closed, &is_outage, err));
+    if (closed.why[0] == '\0' || (!is_outage && !is_required))
+        return 0;
+    return err_set(err, ERR_POLICY,
+                   "'%s' stays as it is. No workload could open the new version, because %s. --allow-outage stores it "
+                   "anyway",
+                   n->name, closed.why);
 }
 
 int earlier_withdraw(struct remote *r, const char *option, const struct document *next, struct err *err)
@@ -100,7 +111,8 @@ int earlier_withdraw(struct remote *r, const char *option, const struct document
                     next->version, next->envelope.secret_name, next->version);
 }
 
-int earlier_check_note(struct remote *r, const char *option, struct bytes note, struct document **ret, struct err *err)
+int earlier_check_note(struct remote *r, const char *option, bool allows_outage, struct bytes note,
+                       struct document **ret, struct err *err)
 {
     struct bytes text;
     TRY(note_text(note, &text, err));
@@ -112,16 +124,19 @@ int earlier_check_note(struct remote *r, const char *option, struct bytes note, 
 
     struct named n;
     CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
-    const struct put_choices c = {
-        .policy = e->policy_name, .operation = e->operation, .weakest = e->sharings[0].template, .earlier = option};
+    const struct put_choices c = {.policy = e->policy_name,
+                                  .operation = e->operation,
+                                  .weakest = e->sharings[0].template,
+                                  .earlier = option,
+                                  .allows_outage = allows_outage};
     TRY(named_own(r, e->secret_name, &n, err));
     TRY(remote_secret_get_latest(r, e->owner, e->id, &held, NULL, err));
 
     /* An adopted version may be older than the current one, which it then does not replace. */
     const bool is_older = held.current != NULL && held.current->envelope.origin > e->origin;
-    const struct document *replaced = is_older ? NULL : held.current;
+    struct document *replaced = is_older ? NULL : held.current;
     TRY(earlier_check(r, &n, replaced, &c, err));
-    if (!must_open(r, &n, replaced, &c))
+    if (replaced == NULL)
         return 0;
 
     CLEANUP_POINTER(document_unref) struct document *verified = NULL;

@@ -20,8 +20,9 @@ bool earlier_is_withdrawn(const char *option); /* the value of --earlier, or NUL
  * withdraw. */
 MUST_CHECK int earlier_check(const struct remote *r, const struct named *n, const struct document *current,
                              const struct put_choices *c, struct err *err);
-/* ERR_POLICY if the signed version gives the secret other rules or withdraws, but no workload could open it now. */
-MUST_CHECK int earlier_check_opens(struct remote *r, const struct named *n, const struct document *current,
+/* ERR_POLICY if no workload could open the signed version now, and it replaces one that opens, gives the secret other
+ * rules or withdraws. c->allows_outage overrides that. */
+MUST_CHECK int earlier_check_opens(struct remote *r, const struct named *n, struct document *current,
                                    const struct put_choices *c, struct document *next, struct err *err);
 /* Withdraws the versions before `next`, which is stored, if the option says so. An error names the command that
  * finishes the work. */
@@ -29,7 +30,7 @@ MUST_CHECK int earlier_withdraw(struct remote *r, const char *option, const stru
 
 /* Makes both checks for a signed envelope that no put_plan has led to, and parses it. Call document_unref on *ret in
  * any case. For a secret without a name, it only refuses the option. */
-MUST_CHECK int earlier_check_note(struct remote *r, const char *option, struct bytes note, struct document **ret,
-                                  struct err *err);
+MUST_CHECK int earlier_check_note(struct remote *r, const char *option, bool allows_outage, struct bytes note,
+                                  struct document **ret, struct err *err);
 
 #endif

@@ -50,6 +50,7 @@ struct listing {
     const char *name;   /* for `history`; else NULL */
     const char *prefix; /* for `list` */
     bool is_of_all_owners, is_of_removed;
+    bool is_full;
     bool shows_access; /* for `show`, which is `history` with more */
     struct remote *remote;
     struct remote_secret secret;         /* for `history` */
@@ -406,7 +407,7 @@ static int write_access(const struct listing *l, struct json *j, struct buf *out
 {
     if (!l->shows_access || l->secret.current == NULL)
         return 0;
-    return show_write(l->remote, l->secret.current, j, out, err);
+    return show_write(l->remote, l->secret.current, l->is_full, j, out, err);
 }
 
 static int write_json(const struct listing *l, struct buf *out, struct err *err)
@@ -437,6 +438,7 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
 
     const int rc = write_access(l, &j, out, err);
     json_close(&j, '}');
+    buf_str(out, "\n");
     return rc;
 }
 
@@ -651,6 +653,7 @@ static void write_recovery(const struct listing *l, struct buf *out)
 
 static int write_table(const struct listing *l, struct buf *out, struct err *err)
 {
+    TRY(write_access(l, NULL, out, err));
     write_readable(l, out);
     if (l->name != NULL) {
         write_origins(l, out);
@@ -672,7 +675,7 @@ static int write_table(const struct listing *l, struct buf *out, struct err *err
 
     if (l->name == NULL && l->count + l->closed_count + l->blocked_count == 0)
         (void)fprintf(stderr, "enfilade: no %s were found\n", l->is_of_removed ? "removed versions" : "secrets");
-    return write_access(l, NULL, out, err);
+    return 0;
 }
 
 static int find_and_print(struct listing *l, struct err *err)
@@ -786,9 +789,9 @@ static int run_show(void *arguments, struct operands operands, struct err *err)
 }
 
 static const char show_description[] =
-    "Lists the secret's versions. For the current one it prints the nodes that hold its shares, the failures that it "
-    "tolerates, the workloads and builds that its policy admits, and the smallest groups of people who could read or "
-    "destroy it without any workload. The failures are counted as by `enfilade network status`, from the nodes that "
+    "Prints the workloads and builds that can open the current version, how many people could read it without a "
+    "workload, the nodes that hold its shares, and the failures that it tolerates. Then it lists the versions. The "
+    "failures are counted as by `enfilade network status`, from the nodes that "
     "serve now. The rest comes from the signed documents. Workloads are compared by their names and by whether they "
     "have a TPM, but not by their measurements.\n"
     "\n"
@@ -797,11 +800,18 @@ static const char show_description[] =
     "and groups. `groups` has the arrays read, read_later, destroy and halt, each with up to 32 groups of `people` and "
     "their `way`. If no workload can open the secret now, `closed` has the reason.";
 
+static const struct command_option show_options[] = {
+    OPTION_FLAG(struct listing, is_full, "full",
+                "Also list the smallest groups of people who could read, destroy or halt it, and say whether the TPM "
+                "check protects it."),
+    NAMED_ROWS(struct listing, options),
+};
+
 const struct command command_secret_show = {
     .operands = "NAME",
     .operands_min = 1,
     .operands_max = 1,
-    COMMAND_OPTIONS(struct listing, history_options),
+    COMMAND_OPTIONS(struct listing, show_options),
     .description = show_description,
     .example = "enfilade secret show shop/db",
     .exit_codes = history_exit_codes,

@@ -129,6 +129,7 @@ static void write_json(const struct put *p, struct buf *out)
 
     named_report_missing(p->remote, "the new version", &j);
     json_close(&j, '}');
+    buf_str(out, "\n");
 }
 
 static void write_rules(const struct put *p, struct buf *out)
@@ -141,6 +142,7 @@ static void write_rules(const struct put *p, struct buf *out)
     json_text(&j, "operation", p->plan.operation);
     json_text(&j, "weakest", policy->templates[0].name[0] != '\0' ? p->plan.stages[0].template : "");
     json_close(&j, '}');
+    buf_str(out, "\n");
 }
 
 /* Returns why no workload can open the new version now, or NULL. */
@@ -306,7 +308,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     const bool exists = rc == ERR_STALE && c->if_absent && p->found > 0 && p->stored == PUT_STORED_NO;
     const bool is_kept = exists && p->difference.code == 0;
-    if (exists && !is_kept)
+    if (exists && !is_kept && p->plan.held.current != NULL && p->plan.held.current->expires_ms <= now_ms())
+        (void)err_set(err, rc,
+                      "'%s' exists, but %s. To replace it, give --if-version %" PRIu64 " instead of --if-absent",
+                      p->name, p->difference.text, p->found);
+    else if (exists && !is_kept)
         (void)err_set(err, rc, "%s. Leave out that option to keep the secret as it is, or --if-absent to replace it",
                       p->difference.text);
     if (is_kept)
@@ -349,11 +355,12 @@ static const struct command_option options[] = {
                 "Store the value only if N is the current version. With 0, only if the name is new."),
     OPTION_FLAG(struct put_command, if_absent, "if-absent",
                 "Like --if-version 0, but succeed without storing anything if the secret exists. It fails if that has "
+                "expired, or has "
                 "another --policy, --operation or --weakest than you give."),
     OPTION_FLAG(
         struct put_command, is_dry_run, "dry-run",
         "Read and store no value. Print the policy, operation and weakest template that it would get, as JSON."),
-    NAMED_OUTAGE_ROW(struct put_command, put.allows_outage),
+    NAMED_OUTAGE_ROW(struct put_command, put.choices.allows_outage),
     NAMED_ROWS(struct put_command, options),
 };
 
@@ -376,7 +383,7 @@ static const char description[] =
     "needs the configuration that `enfilade connect` writes.";
 static const char exit_codes[] =
     "0 stored, or it exists with --if-absent. Not stored: 1 internal, 2 usage, 3 the name or policy is not yours, "
-    "a pending removal of your key needs --allow-outage, no workload could open it under its new rules, or "
+    "a pending removal of your key needs --allow-outage, no workload could open the new version, or "
     "the secret is not as --if-version, --if-absent or --random requires, 4 too few nodes answer, 5 integrity. 6 "
     "stored, but too few nodes are up to open it, a change removes nodes that it needs, or the earlier versions are "
     "not withdrawn. 7 unknown: too few nodes confirmed it, but it may take effect.";

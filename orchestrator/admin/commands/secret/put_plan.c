@@ -291,6 +291,14 @@ int put_plan_check_kept(const struct put_choices *choices, const struct envelope
     return check_choice("weakest", choices->weakest, kept->sharings[0].template, err);
 }
 
+int put_plan_check_present(const struct put_choices *choices, const struct document *current, struct err *err)
+{
+    if (current->expires_ms <= now_ms())
+        return err_set(err, ERR_STALE, "its current version %" PRIu64 " %s", current->version,
+                       named_expiry(current->expires_ms).text);
+    return put_plan_check_kept(choices, &current->envelope, err);
+}
+
 /* A secret is often removed because it had the wrong rules, so the next value gets only the usual ones unasked. */
 static void doubt_removed_rules(struct put_plan *plan, const struct put_choices *c)
 {

@@ -13,6 +13,7 @@ struct put_choices { /* from the options; NULL: as in the previous version, or e
     const char *earlier;               /* see earlier.h; it is never inherited */
     bool is_for_new_secrets;           /* the plan ignores any previous version, and `held` is empty */
     const struct token_key *token_key; /* NULL: the version is a value */
+    bool allows_outage;
 };
 
 enum put_rule { PUT_RULE_POLICY, PUT_RULE_OPERATION, PUT_RULE_WEAKEST, PUT_RULES };
@@ -52,5 +53,9 @@ struct description put_plan_warning(const struct put_plan *plan, uint64_t versio
 bool put_plan_is_special(const struct envelope *e); /* Is it pinned, or does it refer to a token key? */
 bool put_plan_is_move(const struct put_plan *plan); /* Is the name new, or does it get another policy? */
 void put_plan_done(struct put_plan *plan);
+
+/* For --if-absent: ERR_STALE if the current version has other rules than the choices, or has expired. */
+MUST_CHECK int put_plan_check_present(const struct put_choices *choices, const struct document *current,
+                                      struct err *err);
 
 #endif

@@ -56,7 +56,7 @@ static int check_condition(struct put *p, const struct remote_secret *held, stru
         return 0;
 
     if (p->condition == PUT_IF_ABSENT && current > 0)
-        (void)!put_plan_check_kept(&p->choices, &held->current->envelope, &p->difference);
+        (void)!put_plan_check_present(&p->choices, held->current, &p->difference);
     p->found = current;
     if (current > 0)
         return err_set(err, ERR_STALE, "--if-version %" PRIu64 ": the current version of '%s' is %" PRIu64, p->expected,
@@ -75,7 +75,7 @@ int put_version_check_condition(struct put *p, struct err *err)
 
 int put_version_check_rules(struct put *p, struct err *err)
 {
-    TRY(own_removal_check(p->remote, &p->plan.pending, p->plan.secret.owner, p->name, p->allows_outage, err));
+    TRY(own_removal_check(p->remote, &p->plan.pending, p->plan.secret.owner, p->name, p->choices.allows_outage, err));
     if (!p->are_rules_checked)
         TRY(inherited_check(p->remote, &p->plan, &p->notice, err));
     p->are_rules_checked = true;

@@ -20,7 +20,7 @@ struct put {
     uint64_t lifetime_ms;
     enum put_condition condition;
     uint64_t expected; /* the version that must be current, or 0 */
-    bool is_quiet, allows_outage;
+    bool is_quiet;
     struct inherited_notice notice;
     struct value value; /* it may be opened after put_version_plan */
 
@@ -29,7 +29,7 @@ struct put {
     uint64_t version;
     enum put_stored stored;
     uint64_t found;        /* the current version, if the condition has failed because of it */
-    struct err difference; /* with PUT_IF_ABSENT: how that version's rules differ from the choices; or code 0 */
+    struct err difference; /* with PUT_IF_ABSENT: why that version is not as wanted; or code 0 */
     uint64_t unconfirmed;  /* the last version of an earlier attempt that some nodes may have stored */
     struct secret_tolerance tolerance;
     bool is_weakened; /* nodes or links that are unavailable now may have lowered that tolerance */

@@ -1,6 +1,7 @@
 /* restore_versions: `enfilade secret restore` and `rollback`, which bring earlier versions of a secret back. */
-#include "common/admission/impact.h"
+#include "orchestrator/admin/analysis/diff.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
+#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
@@ -10,34 +11,42 @@
 
 #define OUTPUT_MAX ((size_t)256 * 1024)
 
-/* Removed versions do not hold back a change, so the members of this one may have left since. */
-static int check_opens(const struct edit_job *j, const struct document *envelope, struct err *err)
+/* Examines the version that the edit makes current. A restore serves in emergencies, so it is refused only if it takes
+ * the place of a better version. */
+static int check_next(const struct edit_job *j, struct closed *ret, struct err *err)
 {
-    const struct shelf *shelf = j->remote->shelf;
-    const struct impact_state now = {shelf_roster(shelf), shelf_last_status(shelf), NULL};
-    const struct document *policy = shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name));
-    struct err why = {0};
-    int rc = impact_opens_repaired(&now, policy, envelope, &why);
-    if (rc == 0)
+    struct document *next = secret_state_current(&j->state, j->held.envelopes, j->held.count);
+    bool is_outage = false;
+    if (next == NULL)
         return 0;
-    return err_set(err, rc == ERR_NOMEM ? rc : ERR_POLICY,
-                   "version %" PRIu64 " of '%s' cannot be opened with today's nodes and policy: %.300s",
-                   envelope->version, j->edit.name, why.text);
+
+    TRY(closed_check_next(j->remote, j->held.current, next, ret, &is_outage, err));
+    const bool is_rollback = j->edit.kind == EDIT_ROLLBACK;
+    if (j->allows_outage || !(is_outage || (is_rollback && ret->is_lasting)))
+        return 0;
+    return err_set(err, ERR_POLICY,
+                   "nothing was %s: version %" PRIu64 " of '%s' cannot be opened, because %.400s. --allow-outage makes "
+                   "it current anyway",
+                   is_rollback ? "rolled back" : "restored", next->version, j->edit.name, ret->why);
 }
 
-static int check_rollback(const struct edit_job *j, struct err *err)
+/* A secret that only awaits its first workload is as it should be, as after a put. */
+static int report_closed(const struct edit_job *j, const struct document *current, const struct closed *closed,
+                         struct err *err)
 {
-    const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
-    if (current == NULL)
+    if (closed->why[0] == '\0')
         return 0;
+    if (j->edit.kind == EDIT_RESTORE && closed->now.margin < 0 && !j->allows_outage)
+        return err_set(err, ERR_POLICY,
+                       "the nodes keep '%s' now, but its version %" PRIu64 " cannot be opened, because %.400s. Unless "
+                       "that will end, store a new value or roll back",
+                       j->edit.name, current->version, closed->why);
 
-    int rc = check_opens(j, current, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "nothing was rolled back");
+    warnings_add("no workload can open %s now, because %s. See `enfilade network status`", j->edit.name, closed->why);
     return 0;
 }
 
-static int write_result(const struct edit_job *j, struct buf *out, struct err *err)
+static int write_result(const struct edit_job *j, const struct closed *closed, struct buf *out, struct err *err)
 {
     const char *name = j->edit.name;
     const struct document *current = secret_state_current(&j->state, j->held.envelopes, j->held.count);
@@ -51,10 +60,7 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
                        "secret rollback`",
                        name);
 
-    int rc = check_opens(j, current, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "the nodes keep '%s' now, but you must store a new value or roll back", name);
-
+    TRY(report_closed(j, current, closed, err));
     if (!j->options.json) {
         named_report_missing(j->remote, "the change", NULL);
         buf_printf(out, "%s %s. Version %" PRIu64 " is current.",
@@ -73,21 +79,39 @@ static int write_result(const struct edit_job *j, struct buf *out, struct err *e
     json_number(&json, "withdrawn_up_to", named_withdrawn_up_to(&j->state));
     named_report_missing(j->remote, "the change", &json);
     json_close(&json, '}');
+    buf_str(out, "\n");
     return 0;
 }
 
 static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
 {
+    struct closed closed = {.why = ""};
     if (j->adopted != NULL) {
         TRY(adopt_version(j, err));
-        return write_result(j, out, err);
+        TRY(check_next(j, &closed, err));
+    } else {
+        TRY(edit_publish_prepare(j, err));
+        TRY(check_next(j, &closed, err));
+        TRY(edit_publish(j, err));
     }
+    return write_result(j, &closed, out, err);
+}
 
-    TRY(edit_publish_prepare(j, err));
-    if (j->edit.kind == EDIT_ROLLBACK)
-        TRY(check_rollback(j, err));
-    TRY(edit_publish(j, err));
-    return write_result(j, out, err);
+static void ignore_difference(void *arg, bool is_weaker, struct bytes sentence)
+{
+    (void)arg;
+    (void)is_weaker;
+    (void)sentence;
+}
+
+/* It is true unless the comparison proves that `policy` admits nothing more than `other`. */
+static bool can_be_weaker(const struct shelf *shelf, const char *policy, const char *other)
+{
+    const struct document *is = shelf_policy_in_force(shelf, bytes_str(policy));
+    const struct document *was = shelf_policy_in_force(shelf, bytes_str(other));
+    bool is_weaker = true;
+    return is == NULL || was == NULL || diff_each(was, is, true, ignore_difference, NULL, &is_weaker, NULL) != 0 ||
+           is_weaker;
 }
 
 static void warn_of_other_policy(const struct edit_job *j)
@@ -102,7 +126,7 @@ static void warn_of_other_policy(const struct edit_job *j)
         warnings_add("version %" PRIu64 " of %s is under the old policy %s, which can be weaker than policy %s. To "
                      "move it there, an owner runs `enfilade secret put %s` (manual: Fit a policy to the network)",
                      current->version, j->edit.name, policy, fitted, j->edit.name);
-    else if (!str_equal(policy, newest))
+    else if (!str_equal(policy, newest) && can_be_weaker(j->remote->shelf, policy, newest))
         warnings_add("version %" PRIu64
                      " of %s is under policy %s, which can be weaker than policy %s of a later version. To move it "
                      "there, an owner runs `enfilade secret put %s --policy %s --earlier keep`",
@@ -127,7 +151,7 @@ static const char notes[] =
     "\n" USER_KEY_HELP;
 static const char exit_codes[] =
     "0 done, 1 internal, 2 usage, no such version or nothing to undo, 3 it waits for the policy role (error "
-    "`approvals`), was refused, or the version cannot be opened any more, 4 too few nodes answer.";
+    "`approvals`), was refused, or the version cannot be opened, 4 too few nodes answer.";
 
 static int run_restore(void *arguments, struct operands operands, struct err *err)
 {

@@ -143,7 +143,7 @@ static void write_enrolled(const struct showing *s, struct buf *out)
 static void write_workloads(const struct showing *s, struct buf *out)
 {
     const bool needs_token = access_subjects_are_required(s->access.policy);
-    buf_printf(out, "\nWorkloads that can open it, if they meet the conditions of policy %s\n", s->access.policy->name);
+    buf_printf(out, "Workloads that can open it, if they meet the conditions of policy %s\n", s->access.policy->name);
     if (!needs_token || !admits_unenrolled(s)) /* otherwise the subjects say it all */
         write_enrolled(s, out);
     if (!needs_token && admits_unenrolled(s))
@@ -174,30 +174,54 @@ static void write_groups(const struct access_groups *all, struct buf *out)
         buf_printf(out, "  No group of up to %zu people\n", all->searched);
 }
 
-static void write_text(const struct showing *s, struct buf *out)
+static bool is_key(const struct showing *s)
+{
+    return s->envelope->envelope.key.use != KEY_USE_NONE;
+}
+
+static void write_groups_for(const struct showing *s, enum access_effect effect, struct buf *out)
 {
     static const char *const headings[ACCESS_EFFECTS] = {"read it", "read the versions that are stored later",
                                                          "destroy it", "halt it"};
+    buf_printf(out, "\nThe smallest groups of people who could %s\n",
+               effect == ACCESS_READS && is_key(s) ? "use it" : headings[effect]);
+    if (effect == ACCESS_READS && s->unnamed != NULL)
+        buf_printf(out, "  %s, %s\n", s->unnamed->holder, s->unnamed->how);
+    write_groups(&s->groups[effect], out);
+}
+
+/* Anybody who alone can read is always named. */
+static void write_readers(const struct showing *s, struct buf *out)
+{
+    const struct access_groups *readers = &s->groups[ACCESS_READS];
+    const size_t least = readers->count > 0 ? readers->at[0].group.count : readers->searched + 1;
+    if (s->unnamed != NULL || least == 1)
+        write_groups_for(s, ACCESS_READS, out);
+    else
+        buf_printf(out, "Without a workload, it takes at least %zu people to %s it. --full lists the groups.\n", least,
+                   is_key(s) ? "use" : "read");
+}
+
+static void write_text(const struct showing *s, bool is_full, struct buf *out)
+{
     if (s->closed.why[0] != '\0') {
-        buf_str(out, "\nNo workload can open it now, because ");
+        buf_str(out, "No workload can open it now, because ");
         buf_printable(out, bytes_str(s->closed.why));
-        buf_str(out, ". See `enfilade network status`. The rest applies once that is resolved.\n");
+        buf_str(out, ". See `enfilade network status`. The rest applies once that is resolved.\n\n");
     }
 
+    write_workloads(s, out);
+    if (!is_full)
+        write_readers(s, out);
     if (s->envelope->envelope.key.is_imported)
         buf_str(out, "\nIts operator says that this key was imported, so copies may exist outside the HSMs.\n");
 
     write_members(s, out);
-    write_workloads(s, out);
-    protection_write(s->survey, s->envelope, s->access.policy, out);
-
-    for (enum access_effect effect = 0; effect < ACCESS_EFFECTS; effect++) {
-        const bool is_use = effect == ACCESS_READS && s->envelope->envelope.key.use != KEY_USE_NONE;
-        buf_printf(out, "\nThe smallest groups of people who could %s\n", is_use ? "use it" : headings[effect]);
-        if (effect == ACCESS_READS && s->unnamed != NULL)
-            buf_printf(out, "  %s, %s\n", s->unnamed->holder, s->unnamed->how);
-        write_groups(&s->groups[effect], out);
-    }
+    if (is_full)
+        protection_write(s->survey, s->envelope, s->access.policy, out);
+    for (enum access_effect effect = 0; is_full && effect < ACCESS_EFFECTS; effect++)
+        write_groups_for(s, effect, out);
+    buf_str(out, "\n");
 }
 
 /* ---- JSON */
@@ -336,7 +360,8 @@ static int analyse(struct showing *s, const struct access_network *n, const stru
     return 0;
 }
 
-int show_write(struct remote *r, struct document *envelope, struct json *j, struct buf *out, struct err *err)
+int show_write(struct remote *r, struct document *envelope, bool is_full, struct json *j, struct buf *out,
+               struct err *err)
 {
     CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
     TRY(survey_nodes_take(&survey, &(struct cli_list){.count = 0}, err));
@@ -366,7 +391,7 @@ int show_write(struct remote *r, struct document *envelope, struct json *j, stru
     if (rc == 0 && j != NULL)
         write_json(&s, j);
     else if (rc == 0)
-        write_text(&s, out);
+        write_text(&s, is_full, out);
 
     access_close(&s.access);
     access_network_close(&n);

@@ -7,7 +7,7 @@
 
 /* Appends text to `out`, or keys to the open object if j is not NULL. It synchronises the remote again. Errors:
  * ERR_FULL, and those of survey_nodes_take. */
-MUST_CHECK int show_write(struct remote *r, struct document *envelope, struct json *j, struct buf *out,
+MUST_CHECK int show_write(struct remote *r, struct document *envelope, bool is_full, struct json *j, struct buf *out,
                           struct err *err);
 
 #endif

@@ -25,21 +25,13 @@ void sole_readers_add(struct access_findings *f, const struct put *p)
     access_network_close(&network);
 }
 
-static bool is_new_reader(const struct access_findings *f, size_t index)
-{
-    for (size_t i = 0; i < index; i++)
-        if (f->at[i].way->effect == ACCESS_READS && str_equal(f->at[i].who, f->at[index].who))
-            return false;
-    return f->at[index].way->effect == ACCESS_READS;
-}
-
 void sole_readers_write(const struct access_findings *f, const char *deed, struct buf *out)
 {
     const struct access_finding *last = NULL;
     struct description names = {""};
     size_t count = 0;
     for (size_t i = 0; i < f->count; i++) {
-        if (!is_new_reader(f, i))
+        if (!access_findings_is_new_reader(f, i))
             continue;
         last = &f->at[i];
         count++;

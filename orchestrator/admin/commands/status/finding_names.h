@@ -143,6 +143,9 @@
       "Bring back the nodes that are down. If all serve, repair the secrets or put them again, as the finding says.")  \
     X(SECRET_MEMBER_LOST, WARNING, WARNING, "Secrets have lost a member, but still have a spare one.",                 \
       "Bring back the node, or run `enfilade repair`.")                                                                \
+    X(SECRET_OLDER_MEMBER_LOST, OK, WARNING,                                                                           \
+      "Older, withdrawn or removed versions have lost a member. It is a note unless a repair can replace it.",         \
+      "Run `enfilade repair`.")                                                                                        \
     X(SECRET_SHARE_UNVERIFIED, WARNING, WARNING, "Secrets have a rebuilt share that no walk has verified yet.",        \
       "Open each of them with a workload.")                                                                            \
     X(SECRET_CONFLICTING, DEGRADED, DEGRADED, "The nodes hold two different values as one version of a secret.",       \

@@ -157,6 +157,19 @@ static struct description unknown_operators_of(const struct survey *s)
     return access_findings_unknown_operators(&s->network.root->root, s->network.roster, NULL);
 }
 
+/* Names everybody but `named` who alone can read, as a sentence that follows another. */
+static struct description name_other_readers(const struct access_findings *all, const char *named)
+{
+    struct description names = {""}, text = {""};
+    for (size_t i = 0; i < all->count; i++)
+        if (access_findings_is_new_reader(all, i) && !str_equal(all->at[i].who, named))
+            description_add(&names, ", ", "%s", all->at[i].who);
+
+    if (names.text[0] != '\0')
+        description_add(&text, "", ". Others who alone can read a secret: %s", names.text);
+    return text;
+}
+
 void survey_access_find(struct survey *s)
 {
     const struct access_finding *f = first_unintended(&s->access);
@@ -166,7 +179,8 @@ void survey_access_find(struct survey *s)
     const char *fix = f->fix;
     if (s->hsm_count == 1 && str_equal(f->way->code, "shares"))
         fix = "Put only trial values into this network until you have grown it (manual: Grow it with two colleagues)";
-    findings_add(s, FINDING_ACCESS_SINGLE_PERSON, NULL, "%s. %s%s", access_findings_describe(f).text, fix,
+    findings_add(s, FINDING_ACCESS_SINGLE_PERSON, NULL, "%s%s. %s%s", access_findings_describe(f).text,
+                 name_other_readers(&s->access, f->who).text, fix,
                  s->access.count > 1 ? ". There are more such ways, which --full lists" : "");
 }
 

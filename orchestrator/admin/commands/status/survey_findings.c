@@ -370,7 +370,7 @@ static void find_secret_faults(struct survey *s)
         if (secret->has_expired) /* it is reported with the expiries */
             continue;
 
-        const bool is_key = secret->margin == 0 && secret->has_spares_but_for_key;
+        const bool is_key = survey_secrets_is_single_key(secret);
         closed += secret->margin < 0;
         keys += is_key;
         fragile += secret->margin == 0 && !is_key;

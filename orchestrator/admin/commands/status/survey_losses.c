@@ -12,6 +12,8 @@
 #include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_withdrawn.h"
+#include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/admin/versions/versions_incomplete.h"
 #include <inttypes.h>
 
 #define WITHDRAWN_SHOWN 32u /* each costs the download of its envelope */
@@ -113,6 +115,59 @@ static void find_removed_operators(struct survey *s)
     }
 }
 
+/* ---- versions that are not current */
+
+struct incomplete {
+    struct survey *survey;
+    struct description example; /* the first that can be repaired, or else the first */
+    bool is_repairable;
+};
+
+static void note_incomplete(void *incomplete, const struct document *sample)
+{
+    struct incomplete *k = incomplete;
+    const struct survey *s = k->survey;
+    const struct envelope *e = &sample->envelope;
+    const struct document *policy = shelf_policy_in_force(s->remote->shelf, bytes_str(e->policy_name));
+    if (policy == NULL || status_lists_policy_halt(s->status, policy->name) || k->is_repairable)
+        return;
+
+    const char *node = versions_incomplete_find(sample, s->roster, s->status)->node;
+    const struct tolerance_question q = {{s->roster, s->status, s->impact}, policy, .envelope = sample};
+    const int margin = tolerance_of_envelope(&q, NULL).margin;
+    k->is_repairable =
+        margin >= 0 && policy->policy.repair.is_allowed && e->key.use == KEY_USE_NONE && successor_of(s, node) != NULL;
+    if (!k->is_repairable && k->example.text[0] != '\0')
+        return;
+
+    k->example.text[0] = '\0';
+    description_add(&k->example, "", "version %" PRIu64 " of %s lacks %s, and", sample->version,
+                    e->secret_name[0] != '\0' ? e->secret_name : sample->name, node);
+    if (margin < 0)
+        description_add(&k->example, " ", "cannot be opened");
+    else
+        description_add(&k->example, " ", "tolerates %d node failure%s", margin, description_plural((size_t)margin));
+}
+
+/* While a current version lacks a member, its own finding leads to the repair of all. */
+static void find_incomplete(struct survey *s)
+{
+    for (size_t i = 0; i < s->secret_count; i++)
+        if (versions_incomplete_find(s->secrets[i].envelope, s->roster, s->status) != NULL)
+            return;
+
+    struct incomplete k = {.survey = s};
+    versions_incomplete_each(s->remote, s->secrets_digest, note_incomplete, &k);
+    if (k.example.text[0] == '\0')
+        return;
+
+    const struct finding finding = {FINDING_SECRET_OLDER_MEMBER_LOST,
+                                    .state = k.is_repairable ? SURVEY_WARNING : SURVEY_OK};
+    findings_add_with(s, finding, "older, withdrawn or removed versions have lost a member. For example, %s. %s",
+                      k.example.text,
+                      k.is_repairable ? "Run `enfilade repair`" : "`enfilade repair --dry-run` lists them");
+}
+
 /* ---- withdrawals */
 
 /* A withdrawal is only a note if no owner could end the warning by removing the secret, as after that owner has left.
@@ -185,8 +240,12 @@ void survey_losses_find(struct survey *s)
     find_former_readers(s);
     find_removed_operators(s);
 
+    if (s->sync_error.code != 0 || s->secrets_error.code != 0)
+        return;
+
+    find_incomplete(s);
     struct err why = {.code = 0};
-    if (s->sync_error.code == 0 && s->secrets_error.code == 0 && find_withdrawn(s, &why) != 0)
+    if (find_withdrawn(s, &why) != 0)
         findings_add_with(s, (struct finding){.name = FINDING_REPORT_INCOMPLETE, .state = SURVEY_WARNING},
                           "it is unknown whether a status has withdrawn secrets: %s", why.text);
 }

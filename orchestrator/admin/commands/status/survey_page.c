@@ -71,7 +71,7 @@ static void put_totals(const struct survey *s, struct buf *out)
     for (size_t i = 0; i < s->secret_count; i++)
         at_risk += survey_secrets_is_at_risk(&s->secrets[i]);
     const bool has_list = s->secret_count > 0 || s->secrets_error.code == 0;
-    const int least = s->secret_count > 0 ? s->secrets[0].margin : 0;
+    const int least = s->secret_count > 0 ? survey_secrets_weakest(s)->margin : 0;
 
     buf_printf(out, "<div class=\"totals\"><p><b class=\"%s\">%zu of %zu</b>nodes serve</p>\n",
                serving == s->node_count ? "good" : "warn", serving, s->node_count);
@@ -115,7 +115,7 @@ static void put_secrets_at_risk(const struct survey *s, struct buf *out)
         buf_str(out, "<tr><td><code>");
         html_text(out, secret->name);
         buf_str(out, "</code></td><td>");
-        html_text(out, secret->owner);
+        html_text(out, survey_secrets_owners(s, secret).text);
         buf_printf(out, "</td><td class=\"%s\">", survey_picture_margin_class(secret->margin));
         survey_text_margin(secret->margin, out);
         buf_str(out, "</td><td>");

@@ -51,6 +51,20 @@ void survey_text_time_left(uint64_t expires_ms, uint64_t now_ms, struct buf *out
     put_span(expires_ms - now_ms, out);
 }
 
+static void put_tolerance(const struct survey *s, struct buf *out)
+{
+    const struct survey_secret *weakest = survey_secrets_weakest(s);
+    if (s->unadmitted_count > 0)
+        buf_str(out, s->secret_total == 1 ? "The secret " : "The weakest secret ");
+    else if (s->secret_total == 1)
+        buf_str(out, "The secret can be opened, and it ");
+    else
+        buf_printf(out, "All %zu secrets can be opened, and the weakest ", s->secret_total);
+
+    survey_text_margin(weakest->margin, out);
+    buf_str(out, weakest->margin > s->secrets->margin ? ", apart from token keys that are in a single node." : ".");
+}
+
 void survey_text_verdict(const struct survey *s, struct buf *out)
 {
     size_t serving = 0, closed = 0, expired = 0;
@@ -71,17 +85,8 @@ void survey_text_verdict(const struct survey *s, struct buf *out)
     } else if (expired > 0) {
         buf_printf(out, "%zu of %zu secrets %s expired.%s", expired, s->secret_total, expired == 1 ? "has" : "have",
                    expired < s->secret_total && s->unadmitted_count == 0 ? " The rest can be opened." : "");
-    } else if (s->unadmitted_count > 0) {
-        buf_str(out, s->secret_total == 1 ? "The secret " : "The weakest secret ");
-        survey_text_margin(s->secrets[0].margin, out);
-        buf_str(out, ".");
     } else {
-        if (s->secret_total == 1)
-            buf_str(out, "The secret can be opened, and it ");
-        else
-            buf_printf(out, "All %zu secrets can be opened, and the weakest ", s->secret_total);
-        survey_text_margin(s->secrets[0].margin, out);
-        buf_str(out, ".");
+        put_tolerance(s, out);
     }
 
     if (s->unadmitted_count > 0)
@@ -128,14 +133,15 @@ static void put_nodes(const struct survey *s, struct buf *out)
 }
 
 /* The line stands for this secret and for `other_count` more. */
-static void put_secret(const struct survey_secret *secret, size_t other_count, const char *indent, struct buf *out)
+static void put_secret(const struct survey *s, const struct survey_secret *secret, size_t other_count,
+                       const char *indent, struct buf *out)
 {
     if (other_count > 0)
         buf_printf(out, "%seach of %s and %zu more, owned by ", indent, secret->name, other_count);
     else
         buf_printf(out, "%s%s, owned by ", indent, secret->name);
 
-    buf_printable(out, bytes_str(secret->owner));
+    buf_printable(out, bytes_str(survey_secrets_owners(s, secret).text));
     buf_str(out, ", ");
     survey_text_margin(secret->margin, out);
     buf_str(out, ": ");
@@ -147,7 +153,7 @@ static size_t count_alike(const struct survey *s, const struct survey_secret *li
 {
     size_t count = 0;
     for (const struct survey_secret *other = s->secrets; other < s->secrets + end; other++)
-        count += other->margin == like->margin && survey_secrets_is_at_risk(other) &&
+        count += other->margin == like->margin && survey_secrets_is_at_risk(other) && other->team == like->team &&
                  str_equal(other->owner, like->owner) && str_equal(other->why, like->why);
     return count;
 }
@@ -171,7 +177,7 @@ static void put_secrets_at_risk(const struct survey *s, bool is_full, size_t lin
         if (line_count == line_max || (other_count > 0 && count_alike(s, secret, i) > 0))
             continue;
 
-        put_secret(secret, other_count, "  ", out);
+        put_secret(s, secret, other_count, "  ", out);
         line_count++;
         shown += 1 + other_count;
     }
@@ -187,7 +193,7 @@ static void put_secrets_at_risk(const struct survey *s, bool is_full, size_t lin
 void survey_text_write_secrets(const struct survey *s, struct buf *out)
 {
     for (size_t i = 0; i < s->secret_count; i++)
-        put_secret(&s->secrets[i], 0, "", out);
+        put_secret(s, &s->secrets[i], 0, "", out);
 }
 
 static void put_changes(const struct survey *s, bool is_full, struct buf *out)

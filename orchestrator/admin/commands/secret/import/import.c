@@ -291,7 +291,7 @@ static const struct command_option options[] = {
     EARLIER_ROW(struct import_command, import.settings.choices.earlier),
     OPTION_TEXT(struct import_command, expires, "expires", "SPAN",
                 "How long the versions can be opened, such as 90d (default: they never expire)."),
-    NAMED_OUTAGE_ROW(struct import_command, import.settings.allows_outage),
+    NAMED_OUTAGE_ROW(struct import_command, import.settings.choices.allows_outage),
     NAMED_ROWS(struct import_command, options),
 };
 

@@ -84,7 +84,7 @@ static int keep_if_current(void *search, struct document *d, struct err *err)
         !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
         return 0;
 
-    if (put_plan_check_kept(&im->settings.choices, &d->envelope, NULL) != 0)
+    if (put_plan_check_present(&im->settings.choices, d, NULL) != 0)
         item->may_differ = true;
     item->action = IMPORT_KEEP;
     item->version = max_u64(item->version, d->version);
@@ -142,7 +142,7 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
 
     if (held->current != NULL && !im->replaces) {
         struct err why = {0};
-        if (put_plan_check_kept(&p->choices, &held->current->envelope, &why) != 0)
+        if (put_plan_check_present(&p->choices, held->current, &why) != 0)
             return err_set(err, ERR_STALE, "%s. Add --replace to store all of the file's values again", why.text);
         item->action = IMPORT_KEEP;
         item->version = held->current->version;

@@ -3,15 +3,14 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_REPAIR_REPAIR_EXCHANGE_H
 
 #include "common/admission/repair_route.h"
-#include "orchestrator/client/remote/remote.h"
+#include "orchestrator/admin/versions/versions.h"
 
 struct repair_task {           /* one slot that needs a repair */
     struct document *envelope; /* a reference to the effective envelope */
     struct chain_world world;  /* with that envelope */
     size_t stage;              /* the index in envelope.stages */
     unsigned slot;
-    bool is_removed;        /* or withdrawn; it is repaired because that can be undone */
-    bool is_older;          /* the secret has a newer readable version */
+    enum version_state state;
     uint8_t kind[HASH_LEN]; /* equal for tasks that can share a batch */
 
     struct repair_route route; /* the one to try */

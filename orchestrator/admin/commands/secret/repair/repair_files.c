@@ -3,8 +3,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/loader/envelope_index.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,30 +40,29 @@ static const struct envelope_file *find_file(const struct files *f, const uint8_
                    compare_hashes);
 }
 
-static int write_file(void *arg, struct document *envelope, struct err *err)
+static int write_file(void *files, const struct stored_version *v, struct err *err)
 {
-    if (envelope->envelope.repairs.count == 0)
+    if (v->envelope->envelope.repairs.count == 0)
         return 0;
-    return file_write(find_file(arg, envelope->hash)->path, envelope->note, 0644, err);
+    return file_write(find_file(files, v->envelope->hash)->path, v->envelope->note, 0644, err);
+}
+
+static void keep_changed(void *files, struct remote_envelopes *list)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct envelope_file *file = find_file(files, list->at[i].hash);
+        if (file != NULL && !hash_equal(file->repairs, list->at[i].repairs))
+            list->at[count++] = list->at[i];
+    }
+    list->count = count;
 }
 
 static int update(struct remote *r, struct files *f, struct err *err)
 {
-    struct remote_envelopes listed;
-    size_t count = 0;
     qsort(f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file), compare_hashes);
-    int rc = remote_envelopes_list(r, NULL, NULL, &listed, err);
-
-    for (size_t i = 0; i < listed.count; i++) {
-        const struct envelope_file *file = find_file(f, listed.at[i].hash);
-        if (file != NULL && !hash_equal(file->repairs, listed.at[i].repairs))
-            listed.at[count++] = listed.at[i];
-    }
-
-    if (rc == 0)
-        rc = remote_batches_fetch(r, listed.at, count, write_file, f, err);
-    remote_envelopes_done(&listed);
-    return rc;
+    const struct versions_query q = {r, .scope = VERSIONS_CURRENT, .shorten = keep_changed, .arg = f};
+    return versions_each(&q, write_file, err);
 }
 
 int repair_files_update(struct remote *r, const char *directory, struct err *err)

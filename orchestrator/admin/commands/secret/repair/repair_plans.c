@@ -1,7 +1,7 @@
 /* repair_plans: a consent outlasts its repair, so a plan counts only while some envelope could still follow it. */
 #include "orchestrator/admin/commands/secret/repair/repair_plans.h"
 #include "common/base/clock.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <string.h>
 
 /* Returns p->count if there is no such plan. */
@@ -89,7 +89,7 @@ static int mark_envelope(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
-/* Looks at all envelopes, unless that was done for this node. Returns its bit in p->conflicts. */
+/* Looks at all layouts, unless that was done for this node. Returns its bit in p->conflicts. */
 static int find_conflicts(struct repair_plans *p, const char *replaced, uint32_t *ret_bit, struct err *err)
 {
     for (size_t k = 0; k < REPAIR_PLANS_SEARCHES; k++) {
@@ -105,11 +105,7 @@ static int find_conflicts(struct repair_plans *p, const char *replaced, uint32_t
     (void)remote_rosters_past(&p->rosters, p->remote);
     remote_rosters_fetch(&p->rosters);
 
-    struct remote_envelopes all = {.count = 0};
-    int rc = remote_envelopes_list_all(p->remote, NULL, NULL, &all, NULL, err);
-    if (rc == 0)
-        rc = remote_batches_fetch(p->remote, all.at, all.count, mark_envelope, &search, err);
-    remote_envelopes_done(&all);
+    const int rc = versions_each_layout(&(struct versions_query){p->remote, .arg = &search}, mark_envelope, err);
 
     words_copy(p->searched[place], sizeof(name_text), rc == 0 ? replaced : "");
     *ret_bit = search.bit;

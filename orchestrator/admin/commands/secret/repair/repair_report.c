@@ -26,7 +26,7 @@ struct repair_leftover {
     struct repair_leftover *next;
     enum repair_outcome outcome;
     int code;
-    bool is_older;
+    enum version_state state;
     uint8_t owner[ED25519_PUBLIC_LEN];
     uint64_t generation;
     const char *id, *secret, *owner_name, *stage, *node, *reason;
@@ -78,7 +78,7 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
 
     l->outcome = outcome;
     l->code = why->code;
-    l->is_older = t->is_older;
+    l->state = t->state;
     l->generation = e->generation;
     memcpy(l->owner, e->owner, sizeof(l->owner));
 
@@ -88,6 +88,14 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
         r->first = l;
     r->last = l;
     r->listed_count++;
+}
+
+void repair_report_add_set_aside(struct repair_report *r, const struct document *envelope)
+{
+    r->set_aside_count++;
+    if (r->set_aside_count == 1)
+        description_add(&r->first_set_aside, "", "enfilade secret restore %s --adopt %" PRIu64,
+                        envelope->envelope.secret_name, envelope->version);
 }
 
 void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor)
@@ -155,6 +163,7 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     json_flag(&j, "dry_run", is_dry_run);
     json_flag(&j, "needs_level", false);
     json_number(&j, "envelopes", r->envelope_count);
+    json_number(&j, "set_aside", r->set_aside_count);
     for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
         json_number(&j, outcomes[i].key, r->counts[i]);
 
@@ -181,10 +190,18 @@ static void write_remedy(const struct repair_leftover *l, struct buf *out)
                    ". Once the reason for the halt has ended, the administrators run `enfilade plan --lift-halt %s "
                    "--sign`. Then repeat the repair",
                    l->halt);
-    else if (l->is_older && l->secret[0] != '\0')
+    if (l->secret[0] == '\0' || l->state == VERSION_CURRENT)
+        return;
+
+    /* A withdrawal can be undone, so it does not end the need for a repair. */
+    if (l->state == VERSION_OLDER)
         buf_printf(out,
-                   ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
+                   ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64
+                   "`. Then the owner runs",
                    l->secret, l->generation + 1);
+    else
+        buf_str(out, ". This version is removed or withdrawn. If nobody will restore it, the owner runs");
+    buf_printf(out, " `enfilade secret destroy %s`", l->secret);
 }
 
 static void write_leftovers(const struct repair_report *r, enum repair_outcome outcome, struct buf *out)
@@ -286,6 +303,12 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
     write_leftovers(r, REPAIR_WAITING, out);
     write_leftovers(r, REPAIR_FAILED, out);
     write_leftovers(r, REPAIR_IMPOSSIBLE, out);
+    if (r->set_aside_count > 0)
+        buf_printf(
+            out,
+            "\nVersions that need a repair, but are set aside: %zu. No replacement waits for them. If one must be "
+            "kept, an owner adopts it, as with `%s`, and the repair is repeated.\n",
+            r->set_aside_count, r->first_set_aside.text);
 }
 
 int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json)

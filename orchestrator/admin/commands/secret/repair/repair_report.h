@@ -4,6 +4,7 @@
 
 #include "orchestrator/admin/base/consent_list.h"
 #include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
+#include "orchestrator/cli/description.h"
 
 #define REPAIR_LISTED_MAX 200000u /* slots that are not repaired; further ones are only counted */
 #define REPAIR_UNNAMED_MAX 64u
@@ -24,6 +25,8 @@ struct repair_report { /* a zeroed one is empty */
     struct consent_list consents;
     struct successor_pair unnamed[REPAIR_UNNAMED_MAX]; /* the first lines that the roster lacks */
     size_t unnamed_count;
+    size_t set_aside_count;             /* of such versions with a share that is due */
+    struct description first_set_aside; /* the command that adopts the first */
 
     struct repair_leftover *first, *last;
     size_t listed_count;
@@ -32,6 +35,7 @@ struct repair_report { /* a zeroed one is empty */
 
 void repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
                        const struct err *why);
+void repair_report_add_set_aside(struct repair_report *r, const struct document *envelope);
 void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor);
 /* Frees and forgets everything except the number of repaired slots. */
 void repair_report_clear(struct repair_report *r);

@@ -372,7 +372,6 @@ void repair_routing_start(struct repair_routing *r)
     }
 }
 
-/* An owner who has removed a version cannot reseal it, so it is not listed as impossible. */
 static int report_task(struct repair_routing *r, const struct repair_task *t, struct progress *p, struct err *err)
 {
     if (p->outcome == REPAIR_IMPOSSIBLE && p->why.code == 0)
@@ -381,8 +380,6 @@ static int report_task(struct repair_routing *r, const struct repair_task *t, st
     if (find_consent(r, t, &p->why))
         p->outcome = REPAIR_WAITING;
 
-    if (p->outcome == REPAIR_IMPOSSIBLE && t->is_removed && p->unnamed == NULL)
-        return 0;
     repair_report_add(r->report, t, p->outcome, &p->why);
     if (p->unnamed != NULL && p->why.code == ERR_CONFIG) {
         repair_plans_add(r->plans, holder_of(t)->node, p->unnamed, false);

@@ -112,7 +112,7 @@ static int choose_members(struct making *m, struct err *err)
 
     TRY(open_remote(m, err));
     m->move.remote = *m->terms->remote;
-    m->move.allows_outage = m->terms->allows_outage;
+    m->move.choices.allows_outage = m->terms->allows_outage;
     TRY(next_policy_plan(&m->move, m->world.envelope, err));
 
     memcpy(members->stages, moved->stages, sizeof(members->stages));

@@ -8,8 +8,8 @@
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/lifetimes.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_login.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
@@ -94,8 +94,9 @@ static int count_job(void *arg, const struct indexed_envelope *e, struct err *er
     return 0;
 }
 
-static int on_fetched(void *arg, struct document *d, struct err *err)
+static int on_fetched(void *arg, const struct stored_version *v, struct err *err)
 {
+    struct document *d = v->envelope;
     struct batch *b = arg;
     if (!team_is_holder(b->root, d->envelope.owner, d->envelope.secret_name, b->owner.signer.public))
         return 0;
@@ -115,15 +116,12 @@ static int connect_as_owner(struct batch *b, struct err *err)
 
 static int fetch_own_envelopes(struct batch *b, struct err *err)
 {
-    struct remote_envelopes list;
     const uint8_t *owner = b->root->root.team_line_count > 0 ? NULL : b->owner.signer.public;
-    int rc = remote_envelopes_list(b->remote, owner, NULL, &list, err);
-    if (rc == 0)
-        rc = remote_batches_fetch(b->remote, list.at, list.count, on_fetched, b, err);
-    remote_envelopes_done(&list);
-    if (rc == 0 && b->envelopes.count == 0)
+    const struct versions_query q = {b->remote, .scope = VERSIONS_CURRENT, .owner = owner, .arg = b};
+    TRY(versions_each(&q, on_fetched, err));
+    if (b->envelopes.count == 0)
         return err_set(err, ERR_USAGE, "the nodes have no secret of %s; give the envelopes as files", b->owner_key);
-    return rc;
+    return 0;
 }
 
 /* All envelopes are read before the first is opened, so that a mistake shows at once and not after hours. */

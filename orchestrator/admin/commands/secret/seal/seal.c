@@ -301,7 +301,7 @@ static int seal_out(const struct given *g)
     if (rc == 0 && shelf.remote != NULL)
         rc = own_removal_check_name(shelf.remote, w.team, "", g->allows_outage, &err);
     if (rc == 0 && shelf.remote != NULL)
-        rc = earlier_check_note(shelf.remote, g->earlier, buf_view(&note), &named, &err);
+        rc = earlier_check_note(shelf.remote, g->earlier, g->allows_outage, buf_view(&note), &named, &err);
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
 

@@ -1,0 +1,71 @@
+/* versions: visits the stored versions of secrets. Unless a caller asks for less, it gets all that could ever open
+ * again. common/admission/tolerance.h says what each of them tolerates, and which of its shares must move. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_VERSIONS_VERSIONS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_VERSIONS_VERSIONS_H
+
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/remote/remote_envelopes.h"
+
+enum version_state {
+    VERSION_CURRENT,
+    VERSION_OLDER,     /* workloads get it by its number; also a later one, after a rollback */
+    VERSION_CLOSED,    /* removed or withdrawn, by its owner or by a status, which can be undone */
+    VERSION_SET_ASIDE, /* its signer has left the team, and an owner can adopt it */
+};
+
+struct stored_version {         /* borrowed for one call */
+    struct document *envelope;  /* verified and effective; the latest renewal */
+    enum version_state state;   /* files show no records, so there it is only older or closed */
+    size_t number, total_count; /* its place in the nodes' list, for progress */
+};
+
+enum versions_scope {
+    VERSIONS_ALL,
+    VERSIONS_NOT_SET_ASIDE, /* a thief may have put those, so they must hold nothing back */
+    VERSIONS_OF_OWNERS,     /* of those, the ones that an owner can open or restore without the administrators */
+    VERSIONS_CURRENT,
+};
+
+/* A result other than 0 stops the iteration. These functions may ask the nodes. */
+typedef int (*versions_visit)(void *arg, const struct stored_version *v, struct err *err);
+typedef int (*versions_visit_sample)(void *arg, struct document *sample, struct err *err);
+
+struct versions_query { /* all borrowed; unused members are zero */
+    struct remote *remote;
+    const struct loader *files;    /* without a remote, the envelopes on this machine are visited */
+    envelope_index_visit verify;   /* checks such a file's signature */
+    const struct document *status; /* for its withdrawals; NULL: the nodes' statuses */
+
+    enum versions_scope scope;
+    const uint8_t *owner, *id;
+    const char *prefix;
+
+    /* These two save downloads, so the caller may still get other versions. The first is asked about one version of
+     * each layout of `policies`, or of all policies if there are none. The second may remove entries from the nodes'
+     * list, which nobody has signed. */
+    bool (*wants_layout)(void *arg, struct document *sample);
+    void (*shorten)(void *arg, struct remote_envelopes *list);
+    const char *const *policies;
+    size_t policy_count;
+
+    bool is_repeated;    /* the envelopes are cached, and verified again when they are used */
+    bool is_best_effort; /* it visits what a minority lists too, before it fails, and reads no more than it was asked */
+    bool shows_progress;
+    void *arg;
+};
+
+/* Visits the versions secret by secret, the newest value first. Two values under one number are both visited. It fails
+ * unless it has seen all that a majority of the nodes stores. Errors: those of `visit`, remote_envelopes_list,
+ * remote_batches_fetch and envelope_index_add. */
+MUST_CHECK int versions_each(const struct versions_query *q, versions_visit visit, struct err *err);
+
+/* Visits at least one version of each layout (PROTOCOL.md) of q->policies, in whatever state, but none that is set
+ * aside. No roster, policy or root can tell the versions of one layout apart. If the nodes disagree about the layouts,
+ * it visits every version. */
+MUST_CHECK int versions_each_layout(const struct versions_query *q, versions_visit_sample visit, struct err *err);
+
+/* Can a workload open it, or does data depend on it? That is so for a removed key of the bridge until it is destroyed.
+ */
+bool versions_is_in_use(const struct stored_version *v);
+
+#endif
