@@ -7,24 +7,7 @@
 #ifndef ENFILADE_ADMISSION_IMPACT_H
 #define ENFILADE_ADMISSION_IMPACT_H
 
-#include "common/documents/document.h"
-
-struct impact_node {
-    bool serves;                       /* set by the caller */
-    unsigned have, mirror_count;       /* set by impact_count_mirrors: its mirrors that serve, and all of them */
-    uint32_t cosigners[COMMITTEE_MAX]; /* the former, as indices in the roster */
-};
-
-struct impact_state {                /* the network before or after a change; all borrowed */
-    const struct document *roster;   /* NULL: not known, and assumed to list every member of an envelope */
-    const struct document *status;   /* for its revoked nodes; usually the next one, in both states */
-    const struct impact_node *nodes; /* as the roster lists them; NULL: all serve */
-};
-
-/* Fills in the mirrors of each HSM node, as if all links worked. */
-void impact_count_mirrors(const struct document *roster, struct impact_node *nodes);
-/* How many of its mirrors the node needs for a stage of this level: 0 for AUDIT_LOCAL, otherwise at least 1. */
-unsigned impact_need(const struct impact_node *node, enum audit_level level);
+#include "common/admission/impact_state.h"
 
 /* Returns the number of mirrors that a node needs if the change leaves it with too few, and otherwise 0. `node` is an
  * index in after->roster, and only a serving node counts. `audit_levels` is the set of levels to check

@@ -10,7 +10,7 @@
 #define ENFILADE_COMMON_ADMISSION_TOLERANCE_H
 
 #include "common/admission/chain.h"
-#include "common/admission/impact.h"
+#include "common/admission/impact_state.h"
 
 /* The tightest of the limits that were added so far. Zero it before adding the first. */
 struct tolerance {

@@ -256,7 +256,7 @@ class Replacement(Changing):
         self.net.do("carol", "repair --dry-run")  # It exits with 3 if a share is left.
 
     def test_older_version_of_a_removed_policy(self):
-        """Withdrawing that version ends the wait without a lift of the halt."""
+        """A withdrawal can be undone, so only destroying that version ends the wait without a lift of the halt."""
         self.join("n6", "dave")
         self.agree("add --nodes n6=dave")
         self.agree("add --fit shop/")
@@ -266,25 +266,73 @@ class Replacement(Changing):
         self.begin("n3", "n5", "carol")
         for row in json.loads(self.net.do("carol", "repair --json", code=3).out)["consents"]:
             self.net[row["node"]].run(row["command"])
-        self.assertRegex(self.net.do("carol", "repair", code=3).out, r"shop/db \(version 1,.*policy carol is halted")
-        self.assertIn("the shares of n3 cannot move yet", self.net.do("c1", "change apply --wait 1s", code=4).err)
-
+        self.assertRegex(self.net.do("carol", "repair", code=3).out, r"shop/db \(version 1,.*policy carol is halted.*withdraw.*destroy shop/db")
         self.net.do("carol", "secret withdraw shop/db --before 2")
+        self.assertRegex(self.net.do("c1", "change apply --wait 1s", code=4).err, "the shares of n3 cannot move yet.*version 1 of shop/db")
+
+        [advice] = re.findall(r"If nobody will restore it.*", self.net.do("carol", "repair", code=3).out)
+        asked = self.net.do("carol", re.search("`enfilade (.*)`", advice)[1] + " --yes --json", code=3)
+        for who in ("alice", "bob"):
+            self.net.do(who, f"change sign {json.loads(asked.err)['change']} --yes")
         self.assert_settled("c1 n1 n2 n4 n5 n6")
 
-    def test_restored_version(self):
-        """The old node leaves while its only share is that of a withdrawn version. maintenance.md's repair gives that version its spare again."""
+    def test_closed_versions(self):
+        """No version that is left on the old node can be opened now. Each can again, with its spare node."""
         net = self.net
+        for name, options in (("removed", ""), ("blocked", ""), ("blocked", ""), ("expired", "--expires 2s")):
+            net.do("carol", f"secret put shop/{name} {options}", stdin=name.encode())
+        net.do("carol", "secret rm shop/removed --yes")
+        net.do("c1", "document status --withdraw-older")
+        until(lambda: '"expired"' in net.do("carol", "secret list --json").out, 20, "a version has expired")
         self.begin("n3", "n5", "carol")
         self.put("shop/db")
         net.do("carol", "secret withdraw shop/db --before 2")
+        for name in ("blocked", "expired"):
+            net.do("carol", f"secret rm shop/{name} --yes")
+
+        self.assertIn("to move the shares of n3", net.do("c1", "change apply --wait 1s", code=4).err)
+        self.assertIn("shop/removed", net.do("n3", "node reset n3", code=None).err)
+        self.people.clear(WAITS)
+        self.assert_settled("c1 n1 n2 n4 n5")
+        net.do("carol", "repair --dry-run")  # It exits with 3 if a share is left.
+
+        for name in ("db", "removed"):
+            net.do("carol", f"secret restore shop/{name}")
+        [partner] = [set(stage["members"]) - {"n5"} for stage in net.stages(name="shop/removed") if "n5" in stage["members"]]
+        net[partner.pop()].power_off()
+        self.assertEqual((net.opens(name="shop/db --version 1").out, net.opens(name="shop/removed").out), (VALUE, "removed"))
+
+    @cures("secret-older-member-lost")
+    def test_skipped_repair(self):
+        """The command lists the withdrawn version that it gives up, and status shows it until a repair has rebuilt its share."""
+        self.begin("n3", "n5", "carol")
+        self.put("shop/db")
+        self.net.do("carol", "secret withdraw shop/db --before 2")
+        skipped = self.net.do("c1", "change apply --skip-repair", seconds=90).err
+        self.assertRegex(skipped, r"shop/db .* tolerates 0 node failures instead of 1, until a repair has rebuilt .*\(version 1\)")
+        self.wait_for(lambda: "n3" not in self.states(), "n3 has left")
+
+        self.assertEqual(self.people.clear("version 1 of shop/db lacks n3")[-1], ("alice", "enfilade repair"))
         self.assert_settled("c1 n1 n2 n4 n5")
 
-        net.do("carol", "secret restore shop/db")
-        known_faults.expect("can lack its spare node when it is restored", net.do("carol", "repair --dry-run", code=None).code, faulty=3)
-        self.people.finish("carol", "enfilade repair")
-        net["n1"].power_off()
-        self.assertEqual(net.opens(name="shop/db --version 1").out, VALUE)
+    def test_version_of_an_owner_who_has_left(self):
+        """Nobody can destroy that version, and its policy stays halted."""
+        self.connect("dave")
+        self.agree("add --team pay/=dave")
+        self.type("dave", "add --team pay/=dave")
+        self.net.do("dave", "secret put pay/key", stdin=b"key")
+        old, operator = ("n3", "carol") if "n3" in self.members("pay/key") else ("n1", "alice")
+        self.net.do("dave", "secret rm pay/key --yes")
+        self.agree("remove dave --force")
+        self.begin(old, "n5", operator)
+        for row in json.loads(self.net.do("carol", "repair --json", code=3).out)["consents"]:
+            self.net[row["node"]].run(row["command"])
+        self.assertIn("pay/key (version 1", self.net.do("carol", "repair", code=3).out)
+
+        waiting = self.net.do("c1", "change apply --wait 1s", code=4).err
+        skipped = self.net.do("c1", re.search("version 1 of pay/key.*`enfilade (change apply [^`]+)`", waiting)[1], seconds=90)
+        self.assertIn("pay/key", skipped.err)
+        self.assert_settled("c1 n1 n2 n3 n4 n5".replace(f"{old} ", ""))
 
     def test_halts(self):
         """The description's consents and the repair's own advice lead to the end."""

@@ -63,7 +63,7 @@ class Access(changes.Case):
         self.assertEqual(self.groups("shop/db", "read_later"), operators | dict.fromkeys(pairs(ADMINS), "roster"))
         self.assertEqual(self.groups("shop/db", "destroy"), {frozenset(gate): "erase", frozenset(vault): "erase"})
         self.assertEqual(self.groups("shop/db", "halt"), {frozenset({OPERATORS["c1"]}): "status"})
-        text = self.w.on("bob", "secret", "show", "shop/db").out
+        text = self.w.on("bob", "secret", "show", "shop/db", "--full").out
         for words in ("n1 (alice, r1)", "It tolerates 1 node failure.", "\n  web-1\n", "\n  alice and bob, by "):
             self.assertIn(words, text)
         self.assertIn(wording.NO_SUCH_SECRET, self.w.on("frank", "secret", "show", "shop/none", code=2).err)

@@ -123,12 +123,12 @@ class Guard(Case):
             w.change("dave")
         self.assertEqual(w.on("web-1", "secret", "get", "shop/db", "--version", "1").out, "open sesame")
 
-    def step_4_a_withdrawn_version_is_named_and_a_removed_key_of_the_bridge_counts(self):
+    def step_4_a_working_node_keeps_the_last_share_of_a_withdrawn_version_or_a_removed_key(self):
         w = self.w
         w.on("frank", "secret", "withdraw", "shop/db", "--before", "2")
         change = self.without_n1("--dry-run")
-        self.says(change, "secrets", "Secret shop/db of frank has a removed or withdrawn version that can no longer be restored")
-        self.assertEqual(change["outages"], 0)
+        self.says(change, "secrets", "can be restored until its owner runs `enfilade secret destroy shop/db`")
+        self.assertEqual(change["outages"], 1)
         made = world.execute([world.BIN / "enfilade-bridge", "key", "shop/vault", "--policy", "narrow"], w.env_of("frank"), cwd=w.home("frank"))
         self.assertEqual(made.code, 0, made)
         names = [row["name"] for row in json.loads(w.on("frank", "secret", "list", "shop/vault", "--json").out)["secrets"]]
@@ -136,7 +136,7 @@ class Guard(Case):
             w.on("frank", "secret", "rm", name, "--yes")
         change = self.without_n1("--dry-run")
         self.says(change, "secrets", f"Secret {max(names)} of frank closes")
-        self.assertEqual(change["outages"], 1)
+        self.assertEqual(change["outages"], 3)
 
     def step_5_a_node_whose_hsm_is_dead_is_no_spare(self):
         self.kill_hsm("n2")
@@ -158,7 +158,7 @@ class Guard(Case):
             said = slow.communicate(b"the end", 60)[1].decode()
         self.assertNotEqual(slow.returncode, 0)
         self.assertRegex(said, "change (has begun to remove|removes)")
-        self.says(change, "secrets", "Versions that the change allows to close: 2")
+        self.says(change, "secrets", "Versions that the change allows to close: 4")
         self.assertRegex(w.on("dave", "network", "status", code=None).out, r"(?s)shop/(late|slow).*--allow-outage")
         self.assertTrue(self.opens(name="shop/late"))
         self.assertIn("revoked", w.on("web-2", "secret", "get", "shop/db", code=3).err)  # that part has not waited

@@ -62,8 +62,8 @@ class Repair(unittest.TestCase):
         done = self.repair("--replace", "n1", code=3)  # the consent selects n5, although n6 is newer
         self.assertEqual((done["repaired"], done["consents"]), (MANY + 3, []))
         self.assertEqual([(row["id"], row["code"]) for row in done["shares"]], [(self.w.secrets["closed"].id, "policy")])
-        for node in ("n1", "n5"):  # the older generation, the other policy, and two batches
-            self.assertEqual(sorted(repairs.entries(self.w, node)), sorted([1, 1, 64, MANY + 1 - 64]))
+        for node in ("n1", "n5"):  # the other policy, and two batches
+            self.assertEqual(sorted(repairs.entries(self.w, node)), sorted([1, 64, MANY + 2 - 64]))
         self.assertRegex(self.w.run("audit", "show", "n5", "--count", 1000, config="client").out, r"repair .* batch of 64\n")
         self.assertEqual(self.repair("--replace", "n1", code=3)["repaired"], 0)
         self.w.localnet("kill", "n1")
@@ -87,7 +87,7 @@ class Repair(unittest.TestCase):
 
         done = repairs.report(self.w.run("repair", "--network", self.w.net, "--json", code=3))  # it gives the other consent
         self.assertEqual((done["repaired"], done["impossible"], done["consents"]), (2, 2, []))
-        self.assertEqual(repairs.entries(self.w, "n6"), [1, 1])
+        self.assertEqual(repairs.entries(self.w, "n6"), [2])
 
     def step_4_a_stage_below_its_need_is_listed(self):
         self.net.person("status").run("document", "status", "--revoke-node", "n3", "--allow-outage")

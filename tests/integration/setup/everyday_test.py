@@ -52,10 +52,10 @@ class Healthy(unittest.TestCase):
                          rf"VERSION +STATE +ISSUED +KEPT UNTIL +POLICY +SIGNER\n +1 +withdrawn +{TIME} +{TIME} +carol +example.net/carol\n\Z")
 
     def step_4_show_has_the_permanent_properties(self):
-        lines = self.lines(f"secret show {NAME}")
+        lines = self.lines(f"secret show {NAME} --full")
         self.assertIn("It would not open if all nodes of operator carol were down, because too few mirrors would be left. "
                       "Enough of its shares would survive.", lines)
-        self.assertIn("by using a status key", lines[-1])
+        self.assertIn("by using a status key", lines[-4])
         self.assertIn("Within a team", json.loads(self.net.do("carol", f"secret show {NAME} --json").out)["within_team"])
 
     def step_5_the_report_has_dates_and_no_hashes(self):

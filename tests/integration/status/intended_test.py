@@ -66,7 +66,8 @@ class Intended(unittest.TestCase):
         self.w.on(OWNER, "secret", "put", "shop/release", "--token-key", self.w.node("n1", "key", "shop/release", "--policy", "release").out.strip())
         self.back_up_keys("n1")
         self.await_ok()
-        self.assertRegex(self.status(code=0), r"(?s)shop/release, owned by .*\n  note +1 token key is in a single node's HSM.*\nok: ")
+        self.assertRegex(self.status(code=0), r"(?s)\n  note +1 token key is in a single node's HSM.*\nok: .* the weakest tolerates 1 more")
+        self.assertNotIn("at risk", self.status(code=0))
         self.assertRegex(self.status("--without", "n1", code=4), "\noutage: .* 1 of 2 secrets")
         self.assertRegex(self.status("--without", "n2"), "warning +2 secrets tolerate no further")
 

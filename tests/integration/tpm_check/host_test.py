@@ -31,7 +31,7 @@ class Case(unittest.TestCase):
 
     def protection(self):
         """Returns what `secret show` says, in the JSON and in the text."""
-        show = f"secret show {setup_page.NAME}"
+        show = f"secret show {setup_page.NAME} --full"
         text = self.net.do("carol", show).out.partition("taken over on every node\n")[2].partition("\n")[0]
         return json.loads(self.net.do("carol", f"{show} --json").out)["tpm_check"], text
 

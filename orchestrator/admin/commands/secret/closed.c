@@ -30,24 +30,26 @@ void closed_release_survey(struct survey *s)
     arena_done(&s->memory);
 }
 
-static int sync_and_survey(struct survey *s, struct err *err)
+static int ask_nodes(struct survey *s, struct err *err)
 {
-    TRY(remote_sync(s->remote, err));
-    return survey_nodes_take_brief(s, err);
+    survey_nodes_ask_early(s->remote);
+    int rc = remote_sync(s->remote, err);
+    if (rc == 0)
+        rc = survey_nodes_take_brief(s, err);
+    remote_early_forget(s->remote);
+    return rc;
 }
 
 int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
                       bool *ret_is_outage, struct err *err)
 {
     CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
-    survey_nodes_ask_early(r);
-    const int rc = sync_and_survey(&survey, err);
-    remote_early_forget(r);
-    TRY(rc);
+    const bool replaces = current != NULL && current != next;
+    TRY(replaces ? ask_nodes(&survey, err) : survey_nodes_assume_serving(&survey, err));
 
     closed_check(&survey, next, ret);
     *ret_is_outage = false;
-    if (ret->why[0] == '\0' || current == NULL)
+    if (ret->why[0] == '\0' || !replaces)
         return 0;
 
     /* During a halt neither opens, but the one that will open afterwards is better. */

@@ -15,8 +15,9 @@ struct closed {
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret);
 void closed_release_survey(struct survey *s);
 
-/* Asks the nodes, and examines a version that is to become current. *ret_is_outage says whether that would be worse
- * than keeping `current`, which may be NULL. Errors: those of remote_sync and survey_nodes_take_brief. */
+/* Examines a version that is to become current. *ret_is_outage says whether that would be worse than keeping
+ * `current`. If that is NULL or the same, no node is asked, and all count as serving. Errors: those of remote_sync and
+ * survey_nodes_take_brief. */
 MUST_CHECK int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
                                  bool *ret_is_outage, struct err *err);
 
