@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/remote/remote_listed.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/admin/versions/versions_inside.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -113,7 +114,9 @@ static int examine(struct reading *k, struct document *d, size_t number, struct 
     const enum version_state state = k->list->at->is_set_aside ? VERSION_SET_ASIDE : find_state(k, d);
     if (k->query->scope == VERSIONS_CURRENT && state != VERSION_CURRENT) /* a node that is behind has listed it */
         return 0;
-    return k->visit(k->arg, &(struct stored_version){d, state, number, k->list->count}, err);
+
+    const struct remote_envelope *listed = state != VERSION_SET_ASIDE ? remote_secret_entry(k->list, d) : NULL;
+    return k->visit(k->arg, &(struct stored_version){d, state, listed, number, k->list->count}, err);
 }
 
 /* ---- a list */
@@ -187,10 +190,10 @@ static int list_versions(const struct versions_query *q, struct remote_envelopes
     if (q->prefix != NULL)
         return remote_envelopes_list_prefix(q->remote, q->owner, q->prefix, wants_all, ret, err);
     if (wants_all)
-        return remote_envelopes_list_all(q->remote, q->owner, q->id, ret, NULL, err);
+        return remote_envelopes_list_all(q->remote, q->owner, NULL, ret, NULL, err);
 
-    TRY(remote_envelopes_list(q->remote, q->owner, q->id, ret, err));
-    if (q->is_repeated && q->id == NULL)
+    TRY(remote_envelopes_list(q->remote, q->owner, NULL, ret, err));
+    if (q->is_repeated)
         remote_listed_prune(q->remote, q->owner, ret->at, ret->count);
     return 0;
 }
@@ -211,7 +214,7 @@ static int read_nodes(struct reading *k, struct err *err)
     if (list_rc != 0 || q->scope != VERSIONS_ALL)
         return list_rc;
 
-    TRY(remote_envelopes_list_set_aside(q->remote, q->owner, q->id, &set_aside, err));
+    TRY(remote_envelopes_list_set_aside(q->remote, q->owner, NULL, &set_aside, err));
     return read_list(k, &set_aside, err);
 }
 

@@ -13,10 +13,11 @@ enum version_state {
     VERSION_SET_ASIDE, /* its signer has left the team, and an owner can adopt it */
 };
 
-struct stored_version {         /* borrowed for one call */
-    struct document *envelope;  /* verified and effective; the latest renewal */
-    enum version_state state;   /* files show no records, so there it is only older or closed */
-    size_t number, total_count; /* its place in the nodes' list, for progress */
+struct stored_version {                   /* borrowed for one call */
+    struct document *envelope;            /* verified and effective; the latest renewal */
+    enum version_state state;             /* files show no records, so there it is only older or closed */
+    const struct remote_envelope *listed; /* what the nodes say about it; NULL for a file, or if set aside */
+    size_t number, total_count;           /* its place in the nodes' list, for progress */
 };
 
 enum versions_scope {
@@ -37,7 +38,7 @@ struct versions_query { /* all borrowed; unused members are zero */
     const struct document *status; /* for its withdrawals; NULL: the nodes' statuses */
 
     enum versions_scope scope;
-    const uint8_t *owner, *id;
+    const uint8_t *owner;
     const char *prefix;
 
     /* These two save downloads, so the caller may still get other versions. The first is asked about one version of

@@ -324,6 +324,7 @@ class Replacement(Changing):
         old, operator = ("n3", "carol") if "n3" in self.members("pay/key") else ("n1", "alice")
         self.net.do("dave", "secret rm pay/key --yes")
         self.agree("remove dave --force")
+        self.agree("remove policy/dave --force")
         self.begin(old, "n5", operator)
         for row in json.loads(self.net.do("carol", "repair --json", code=3).out)["consents"]:
             self.net[row["node"]].run(row["command"])

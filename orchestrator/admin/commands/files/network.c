@@ -10,7 +10,7 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/admin/publish/publication.h"
-#include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/client/path.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -187,9 +187,8 @@ static int publish_files(struct publication *p, const char *const *files, size_t
 
 /* ---- through the nodes */
 
-static int compare_rules(void *next, const struct stored_version *v, struct err *err)
+static int compare_rules(const struct envelope *was, const struct envelope *is, struct err *err)
 {
-    const struct envelope *was = &v->envelope->envelope, *is = next;
     const bool has_same_rules = str_equal(was->policy_name, is->policy_name) &&
                                 str_equal(was->operation, is->operation) &&
                                 str_equal(was->sharings->template, is->sharings->template);
@@ -213,9 +212,12 @@ static int check_earlier(struct remote *r, struct bytes note, struct err *err)
 
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(document_parse_note(note, "an envelope", &d, err));
-    struct envelope *e = &d->envelope;
-    const struct versions_query q = {r, .scope = VERSIONS_CURRENT, .owner = e->owner, .id = e->id, .arg = e};
-    return e->secret_name[0] != '\0' ? versions_each(&q, compare_rules, err) : 0;
+    if (d->envelope.secret_name[0] == '\0')
+        return 0;
+
+    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
+    TRY(remote_secret_get_latest(r, d->envelope.owner, d->envelope.id, &held, NULL, err));
+    return held.current != NULL ? compare_rules(&held.current->envelope, &d->envelope, err) : 0;
 }
 
 static int check_notes(struct remote *r, const struct bytes *notes, size_t count, bool allows_outage, struct err *err)

@@ -30,6 +30,23 @@ void closed_release_survey(struct survey *s)
     arena_done(&s->memory);
 }
 
+static bool has_same_members(const struct envelope_stage *a, const struct envelope_stage *b)
+{
+    bool is_same = a->need == b->need && a->count == b->count;
+    for (size_t i = 0; is_same && i < a->count; i++)
+        is_same = str_equal(a->members[i].node, b->members[i].node);
+    return is_same;
+}
+
+bool closed_is_alike(const struct envelope *a, const struct envelope *b)
+{
+    bool is_alike = str_equal(a->policy_name, b->policy_name) && str_equal(a->operation, b->operation) &&
+                    a->stage_count == b->stage_count && b->key.use == KEY_USE_NONE;
+    for (size_t i = 0; is_alike && i < a->stage_count; i++)
+        is_alike = has_same_members(&a->stages[i], &b->stages[i]);
+    return is_alike;
+}
+
 static int ask_nodes(struct survey *s, struct err *err)
 {
     survey_nodes_ask_early(s->remote);
@@ -40,16 +57,15 @@ static int ask_nodes(struct survey *s, struct err *err)
     return rc;
 }
 
-int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
-                      bool *ret_is_outage, struct err *err)
+int closed_check_next(struct remote *r, struct document *current, struct document *next, bool asks_nodes,
+                      struct closed *ret, bool *ret_is_outage, struct err *err)
 {
     CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
-    const bool replaces = current != NULL && current != next;
-    TRY(replaces ? ask_nodes(&survey, err) : survey_nodes_assume_serving(&survey, err));
+    TRY(asks_nodes ? ask_nodes(&survey, err) : survey_nodes_assume_serving(&survey, err));
 
     closed_check(&survey, next, ret);
     *ret_is_outage = false;
-    if (ret->why[0] == '\0' || !replaces)
+    if (ret->why[0] == '\0' || current == NULL)
         return 0;
 
     /* During a halt neither opens, but the one that will open afterwards is better. */

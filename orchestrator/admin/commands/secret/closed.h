@@ -15,10 +15,13 @@ struct closed {
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret);
 void closed_release_survey(struct survey *s);
 
-/* Examines a version that is to become current. *ret_is_outage says whether that would be worse than keeping
- * `current`. If that is NULL or the same, no node is asked, and all count as serving. Errors: those of remote_sync and
+/* Returns true if no failure of nodes can close one of these versions and not the other. That is so for the usual new
+ * value, but a token key also needs its HSMs to have it. */
+bool closed_is_alike(const struct envelope *a, const struct envelope *b);
+/* Examines a version that is to become current. *ret_is_outage says whether that would be worse than keeping `current`,
+ * which may be NULL. Without asks_nodes, all count as serving. Errors: those of remote_sync and
  * survey_nodes_take_brief. */
-MUST_CHECK int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
-                                 bool *ret_is_outage, struct err *err);
+MUST_CHECK int closed_check_next(struct remote *r, struct document *current, struct document *next, bool asks_nodes,
+                                 struct closed *ret, bool *ret_is_outage, struct err *err);
 
 #endif

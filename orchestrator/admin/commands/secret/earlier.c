@@ -62,35 +62,16 @@ static bool must_open(const struct remote *r, const struct named *n, const struc
     return (current != NULL && earlier_is_withdrawn(c->earlier)) || has_other_rules(r, n, current, *c);
 }
 
-static bool has_same_members(const struct envelope_stage *a, const struct envelope_stage *b)
-{
-    bool is_same = a->need == b->need && a->count == b->count;
-    for (size_t i = 0; is_same && i < a->count; i++)
-        is_same = str_equal(a->members[i].node, b->members[i].node);
-    return is_same;
-}
-
-/* The usual new value opens whenever the current one does, so the nodes need not be asked. A token key also needs its
- * HSMs to have it. */
-static bool opens_alike(const struct envelope *a, const struct envelope *b)
-{
-    bool is_alike = str_equal(a->policy_name, b->policy_name) && str_equal(a->operation, b->operation) &&
-                    a->stage_count == b->stage_count && b->key.use == KEY_USE_NONE;
-    for (size_t i = 0; is_alike && i < a->stage_count; i++)
-        is_alike = has_same_members(&a->stages[i], &b->stages[i]);
-    return is_alike;
-}
-
 int earlier_check_opens(struct remote *r, const struct named *n, struct document *current, const struct put_choices *c,
                         struct document *next, struct err *err)
 {
     const bool is_required = must_open(r, n, current, c);
-    if (c->allows_outage || current == NULL || (!is_required && opens_alike(&current->envelope, &next->envelope)))
+    if (c->allows_outage || current == NULL || (!is_required && closed_is_alike(&current->envelope, &next->envelope)))
         return 0;
 
     struct closed closed;
     bool is_outage = false;
-    TRY(closed_check_next(r, current, next, &closed, &is_outage, err));
+    TRY(closed_check_next(r, current, next, true, &closed, &is_outage, err));
     if (closed.why[0] == '\0' || (!is_outage && !is_required))
         return 0;
     return err_set(err, ERR_POLICY,

@@ -16,8 +16,8 @@
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_withdrawn.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
@@ -53,10 +53,9 @@ struct listing {
     bool is_full;
     bool shows_access; /* for `show`, which is `history` with more */
     struct remote *remote;
-    struct remote_secret secret;         /* for `history` */
-    const struct remote_envelopes *list; /* while the rows are collected */
-    struct row *rows;                    /* first `count` readable versions, and then `closed_count` others */
-    size_t count, closed_count, max;
+    struct remote_secret secret; /* for `history` */
+    struct row *rows;            /* first `count` readable versions, and then `closed_count` others */
+    size_t count, closed_count;
     struct document **set_aside; /* versions and records whose signer has left the team */
     size_t set_aside_count;
     size_t blocked_count; /* for `list`: the secrets that it leaves out, because a status has withdrawn them */
@@ -76,30 +75,27 @@ static bool is_listed(const struct listing *l, const struct envelope *e, const c
     return memcmp(e->owner, key, sizeof(e->owner)) == 0 || memcmp(e->owner, team, sizeof(e->owner)) == 0;
 }
 
-static int add_row(void *arg, struct document *d, struct err *err)
+static int add_row(void *arg, const struct stored_version *v, struct err *err)
 {
     struct listing *l = arg;
+    const struct document *d = v->envelope;
     const struct envelope *e = &d->envelope;
     const char *name = l->name != NULL ? l->name : e->secret_name;
-    if (!is_listed(l, e, name) || l->count == l->max)
+    (void)err;
+    if (l->rows == NULL)
+        l->rows = alloc_zeroed(v->total_count, sizeof(*l->rows));
+    if (!is_listed(l, e, name) || l->count == v->total_count)
         return 0;
 
-    struct secret_state state;
-    TRY(remote_envelopes_state(l->remote, l->list, e->owner, e->id, &state, err));
-    const bool wants_current = l->name == NULL && !l->is_of_removed;
-    if (wants_current && !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
-        return 0;
-
-    const struct remote_envelope *entry = remote_secret_entry(l->list, d);
     struct row *row = &l->rows[l->count++];
     *row = (struct row){.version = d->version,
                         .origin = e->origin,
                         .size = payload_plain_len(e->payload_len),
                         .issued_ms = d->issued_ms,
                         .expires_ms = d->expires_ms,
-                        .access = secret_state_access(&state, secret_version_of(d)),
-                        .delete_ms = entry != NULL ? entry->delete_ms : 0,
-                        .is_current = wants_current || d == l->secret.current};
+                        .access = v->listed->access,
+                        .delete_ms = v->listed->delete_ms,
+                        .is_current = v->state == VERSION_CURRENT};
 
     if (secret_kind_of(e) == SECRET_KIND_ENCRYPTING)
         WORDS_COPY(row->bridge_key, e->bridge_key);
@@ -132,26 +128,23 @@ static int compare_rows(const void *left, const void *right)
         return a->access == SECRET_READABLE ? -1 : 1;
     if (compare_secrets(a, b) != 0)
         return compare_secrets(a, b);
-    if (a->is_current && b->is_current && a->origin != b->origin)
-        return a->origin > b->origin ? -1 : 1;
     if (a->version != b->version)
         return a->version > b->version ? -1 : 1;
     return (a->issued_ms < b->issued_ms) - (a->issued_ms > b->issued_ms);
 }
 
-/* Nodes may hold different renewals of a version, and may differ in which version is current. */
+/* Nodes may hold different renewals of a version. */
 static void sort_and_drop_repeats(struct listing *l)
 {
     size_t kept = 0;
-    qsort(l->rows, l->count, sizeof(*l->rows), compare_rows);
+    if (l->count > 0)
+        qsort(l->rows, l->count, sizeof(*l->rows), compare_rows);
     for (size_t i = 0; i < l->count; i++) {
         const struct row *row = &l->rows[i], *before = kept > 0 ? &l->rows[kept - 1] : NULL;
-        bool is_repeat = before != NULL && compare_secrets(before, row) == 0 &&
-                         (before->version == row->version || (before->is_current && row->is_current));
-        if (is_repeat && before->version == row->version)
+        if (before != NULL && compare_secrets(before, row) == 0 && before->version == row->version) {
             memcpy(l->rows[kept - 1].first_signer, row->signer, sizeof(row->signer));
-        if (is_repeat)
             continue;
+        }
 
         l->closed_count += row->access != SECRET_READABLE;
         l->rows[kept++] = *row;
@@ -159,36 +152,14 @@ static void sort_and_drop_repeats(struct listing *l)
     l->count = kept - l->closed_count;
 }
 
-static void begin_rows(struct listing *l, const struct remote_envelopes *list)
-{
-    l->list = list;
-    l->max = list->count;
-    l->rows = alloc_zeroed(l->max + 1, sizeof(*l->rows));
-}
-
-static int fetch_closed(struct listing *l, struct remote_envelopes *held, struct err *err)
+static void keep_closed(void *listing, struct remote_envelopes *held)
 {
     size_t kept = 0;
+    (void)listing;
     for (size_t i = 0; i < held->count; i++)
         if (held->at[i].access != SECRET_READABLE)
             held->at[kept++] = held->at[i];
     held->count = kept;
-    return remote_batches_fetch(l->remote, held->at, held->count, add_row, l, err);
-}
-
-static int fetch_current(struct listing *l, const uint8_t *owner, const struct remote_envelopes *held, struct err *err)
-{
-    if (l->prefix[0] == '\0')
-        remote_listed_prune(l->remote, owner, held->at, held->count);
-    return remote_listed_fetch(l->remote, held->at, held->count, add_row, l, err);
-}
-
-static int fetch_rows(struct listing *l, const uint8_t *owner, struct remote_envelopes *held, struct err *err)
-{
-    begin_rows(l, held);
-    if (l->is_of_removed)
-        return fetch_closed(l, held, err);
-    return fetch_current(l, owner, held, err);
 }
 
 /* `history` has every version of which no other copy counts. Otherwise only what still needs a holder is shown. */
@@ -238,15 +209,16 @@ static int count_blocked(struct listing *l, const uint8_t *owner, struct err *er
 
 static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
 {
-    struct remote_envelopes held = {0};
-    int rc = remote_envelopes_list_prefix(l->remote, owner, l->prefix, l->is_of_removed, &held, err);
-    if (rc == 0)
-        rc = fetch_rows(l, owner, &held, err);
-    remote_envelopes_done(&held);
-    l->list = NULL;
-    if (rc != 0 || l->is_of_removed)
-        return rc;
+    struct versions_query q = {l->remote, .owner = owner, .prefix = l->prefix[0] != '\0' ? l->prefix : NULL, .arg = l};
+    if (l->is_of_removed) {
+        q.scope = VERSIONS_NOT_SET_ASIDE;
+        q.shorten = keep_closed;
+        return versions_each(&q, add_row, err);
+    }
 
+    q.scope = VERSIONS_CURRENT;
+    q.is_repeated = true;
+    TRY(versions_each(&q, add_row, err));
     TRY(count_blocked(l, owner, err));
     return adopt_each_set_aside(l->remote, owner, NULL, add_set_aside, l, err);
 }
@@ -261,9 +233,13 @@ static int collect_history(struct listing *l, struct err *err)
         TRY(remote_secret_get(l->remote, n.owner, n.id, &l->secret, NULL, err));
     }
 
-    begin_rows(l, &l->secret.list);
-    for (size_t i = 0; i < l->secret.count; i++)
-        TRY(add_row(l, l->secret.envelopes[i], err));
+    /* The renewals are rows too, because the earliest shows who has put the version. */
+    for (size_t i = 0; i < l->secret.count; i++) {
+        struct document *d = l->secret.envelopes[i];
+        const struct stored_version v = {d, d == l->secret.current ? VERSION_CURRENT : VERSION_OLDER,
+                                         remote_secret_entry(&l->secret.list, d), .total_count = l->secret.count};
+        TRY(add_row(l, &v, err));
+    }
 
     TRY(adopt_each_set_aside(l->remote, n.owner, n.id, add_set_aside, l, err));
     if (l->secret.highest == 0 && l->set_aside_count == 0)

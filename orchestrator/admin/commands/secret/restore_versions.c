@@ -20,7 +20,9 @@ static int check_next(const struct edit_job *j, struct closed *ret, struct err *
     if (next == NULL)
         return 0;
 
-    TRY(closed_check_next(j->remote, j->held.current, next, ret, &is_outage, err));
+    struct document *current = j->held.current;
+    const bool asks_nodes = current != NULL && current != next && !closed_is_alike(&current->envelope, &next->envelope);
+    TRY(closed_check_next(j->remote, current, next, asks_nodes, ret, &is_outage, err));
     const bool is_rollback = j->edit.kind == EDIT_ROLLBACK;
     if (j->allows_outage || !(is_outage || (is_rollback && ret->is_lasting)))
         return 0;
@@ -109,9 +111,15 @@ static bool can_be_weaker(const struct shelf *shelf, const char *policy, const c
 {
     const struct document *is = shelf_policy_in_force(shelf, bytes_str(policy));
     const struct document *was = shelf_policy_in_force(shelf, bytes_str(other));
+    if (is == NULL || was == NULL)
+        return true;
+
+    /* The comparison would call another name a difference of unknown effect. */
+    struct document renamed = *was;
+    WORDS_COPY(renamed.name, is->name);
+    WORDS_COPY(renamed.policy.name, is->name);
     bool is_weaker = true;
-    return is == NULL || was == NULL || diff_each(was, is, true, ignore_difference, NULL, &is_weaker, NULL) != 0 ||
-           is_weaker;
+    return diff_each(&renamed, is, true, ignore_difference, NULL, &is_weaker, NULL) != 0 || is_weaker;
 }
 
 static void warn_of_other_policy(const struct edit_job *j)

@@ -1,4 +1,4 @@
-/* show: what `enfilade secret show` prints about the current version, after the list of versions. */
+/* show: what `enfilade secret show` prints about the current version, before the list of versions. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_SHOW_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_SHOW_H
 

@@ -48,7 +48,7 @@ static void find_former_readers(struct survey *s)
 
     findings_add(s, FINDING_ACCESS_FORMER_OPERATORS, NULL,
                  "former operators alone could open %s%zu secret%s with the shares that their nodes had: %s. `enfilade "
-                 "secret show NAME` names them. A reseal keeps the value, so an owner changes each value at its "
+                 "secret show NAME --full` names them. A reseal keeps the value, so an owner changes each value at its "
                  "source, and runs `enfilade secret put NAME`",
                  s->secret_total > s->secret_count ? "at least " : "", names.count, description_plural(names.count),
                  access_names_describe(&names).text);

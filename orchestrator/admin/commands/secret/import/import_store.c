@@ -5,8 +5,8 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -67,40 +67,21 @@ static bool is_at_majority(const struct remote *r, const struct remote_envelopes
     return entry != NULL && entry->holder_count >= r->majority;
 }
 
-struct search {
-    struct import *import;
-    const struct remote_envelopes *list;
-};
-
-static int keep_if_current(void *search, struct document *d, struct err *err)
+/* A list is only a claim, so a secret is kept only if its envelope verifies. */
+static int keep_current(void *import, const struct stored_version *v, struct err *err)
 {
-    const struct search *s = search;
-    const struct import *im = s->import;
-    struct secret_state state;
+    const struct import *im = import;
+    const struct document *d = v->envelope;
     struct import_item *item =
         bsearch(d->envelope.secret_name, im->items, im->entries->count, sizeof(*item), compare_name);
-    TRY(remote_envelopes_state(im->settings.remote, s->list, d->envelope.owner, d->envelope.id, &state, err));
-    if (item == NULL || item->action == IMPORT_SKIP || !is_at_majority(im->settings.remote, s->list, d) ||
-        !secret_state_prefers(&state, secret_version_of(d), (struct secret_version){0}))
+    (void)err;
+    if (item == NULL || item->action == IMPORT_SKIP || v->listed->holder_count < im->settings.remote->majority)
         return 0;
 
-    if (put_plan_check_present(&im->settings.choices, d, NULL) != 0)
-        item->may_differ = true;
+    item->may_differ |= put_plan_check_present(&im->settings.choices, d, NULL) != 0;
     item->action = IMPORT_KEEP;
-    item->version = max_u64(item->version, d->version);
+    item->version = d->version;
     return 0;
-}
-
-/* A list is only a claim, so a secret is kept only if its envelope verifies. */
-static int find_kept(struct import *im, struct err *err)
-{
-    struct remote *r = im->settings.remote;
-    struct remote_envelopes list;
-    int rc = remote_envelopes_list_prefix(r, im->owner, im->prefix, false, &list, err);
-    if (rc == 0)
-        rc = remote_listed_fetch(r, list.at, list.count, keep_if_current, &(struct search){im, &list}, err);
-    remote_envelopes_done(&list);
-    return rc;
 }
 
 static bool is_listed(const struct remote_envelopes *list, const struct import_item *item)
@@ -127,9 +108,9 @@ static int find_used_names(struct import *im, struct err *err)
     remote_envelopes_done(&set_aside);
     TRY(rc);
 
-    if (has_any && !im->replaces)
-        return find_kept(im, err);
-    return 0;
+    const struct versions_query q = {
+        r, .scope = VERSIONS_CURRENT, .owner = im->owner, .prefix = im->prefix, .is_repeated = true, .arg = im};
+    return has_any && !im->replaces ? versions_each(&q, keep_current, err) : 0;
 }
 
 /* Makes the plan for one item, and sets its action by what the nodes hold now. */

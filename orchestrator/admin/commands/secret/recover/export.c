@@ -2,9 +2,9 @@
 #include "common/base/file.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
-#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/client/path.h"
 #include "orchestrator/seal/payload_file.h"
@@ -21,9 +21,6 @@ struct exporting {
     struct named_options options;
     const char *directory;
     struct remote *remote;
-    struct remote_envelopes list;
-    struct document **detached; /* references to the envelopes whose payloads are still to be fetched */
-    size_t detached_count;
     struct buf output;
     struct json j;
     size_t count, recoverable_count, failed_count;
@@ -149,16 +146,9 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
     return 0;
 }
 
-/* It must send no request, because that would free the answers that remote_batches_fetch is reading. */
-static int on_envelope(void *arg, struct document *d, struct err *err)
+static int on_version(void *exporting, const struct stored_version *v, struct err *err)
 {
-    struct exporting *x = arg;
-    if (d->envelope.payload.len > 0)
-        return save(x, d, err);
-    if (x->detached_count == x->list.count)
-        return err_set(err, ERR_INTERNAL, "more envelopes arrived than were listed");
-    x->detached[x->detached_count++] = document_ref(d);
-    return 0;
+    return save(exporting, v->envelope, err);
 }
 
 /* DIR keeps earlier versions, so without the records a removed or rolled back one would look current. */
@@ -197,17 +187,7 @@ static int copy_all(struct exporting *x, struct err *err)
     TRY(teams.rc);
     TRY(save_records(x, err));
 
-    TRY(remote_envelopes_list(x->remote, NULL, NULL, &x->list, err));
-    x->detached = alloc_zeroed(x->list.count + 1, sizeof(struct document *));
-
-    int rc = remote_batches_fetch(x->remote, x->list.at, x->list.count, on_envelope, x, err);
-    for (size_t i = 0; i < x->detached_count; i++) {
-        if (rc == 0)
-            rc = save(x, x->detached[i], err);
-        document_unref(x->detached[i]);
-    }
-    free((void *)x->detached);
-    return rc;
+    return versions_each(&(struct versions_query){x->remote, .scope = VERSIONS_CURRENT, .arg = x}, on_version, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
@@ -237,7 +217,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
         result = cli_print(&x->output);
 
     buf_done(&x->output);
-    remote_envelopes_done(&x->list);
     remote_close(x->remote);
     return result == EXIT_DONE && x->failed_count > 0 ? EXIT_UNAVAILABLE : result;
 }

@@ -20,6 +20,7 @@ static const struct {
     [REPAIR_FAILED] = {"failed", "Failed; run the command again"},
     [REPAIR_NEEDS_CONSENT] = {"needs_consent", NULL},
     [REPAIR_IMPOSSIBLE] = {"impossible", "Cannot be repaired"},
+    [REPAIR_CLOSED] = {"closed", "Removed or withdrawn, and cannot be repaired"},
 };
 
 struct repair_leftover {
@@ -175,7 +176,14 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
 
     json_open(&j, "shares", '[');
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
-        put_leftover(&j, l);
+        if (l->outcome != REPAIR_CLOSED)
+            put_leftover(&j, l);
+    json_close(&j, ']');
+
+    json_open(&j, "closed_shares", '[');
+    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
+        if (l->outcome == REPAIR_CLOSED)
+            put_leftover(&j, l);
     json_close(&j, ']');
     json_close(&j, '}');
     buf_str(out, "\n");
@@ -193,15 +201,16 @@ static void write_remedy(const struct repair_leftover *l, struct buf *out)
     if (l->secret[0] == '\0' || l->state == VERSION_CURRENT)
         return;
 
-    /* A withdrawal can be undone, so it does not end the need for a repair. */
     if (l->state == VERSION_OLDER)
         buf_printf(out,
-                   ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64
-                   "`. Then the owner runs",
+                   ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
                    l->secret, l->generation + 1);
     else
-        buf_str(out, ". This version is removed or withdrawn. If nobody will restore it, the owner runs");
-    buf_printf(out, " `enfilade secret destroy %s`", l->secret);
+        buf_str(out, ". This version is removed or withdrawn");
+
+    /* That can be undone, so a working node still waits for the version. */
+    if (l->halt != NULL)
+        buf_printf(out, ". If nobody will restore it, the owner then runs `enfilade secret destroy %s`", l->secret);
 }
 
 static void write_leftovers(const struct repair_report *r, enum repair_outcome outcome, struct buf *out)
@@ -286,7 +295,7 @@ static void write_consents(const struct consent_list *consents, struct buf *out)
 static size_t left_count(const struct repair_report *r)
 {
     size_t count = 0;
-    for (size_t i = REPAIR_DONE + 1; i < REPAIR_OUTCOMES; i++)
+    for (size_t i = REPAIR_DONE + 1; i < REPAIR_CLOSED; i++)
         count += r->counts[i];
     return count;
 }
@@ -297,12 +306,15 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
                is_dry_run ? "that can be repaired now" : "repaired", r->counts[REPAIR_DONE], left_count(r));
     if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
+    if (r->counts[REPAIR_CLOSED] > 0)
+        buf_printf(out, ", and %zu of removed or withdrawn versions", r->counts[REPAIR_CLOSED]);
     buf_str(out, ".\n");
 
     write_consents(&r->consents, out);
     write_leftovers(r, REPAIR_WAITING, out);
     write_leftovers(r, REPAIR_FAILED, out);
     write_leftovers(r, REPAIR_IMPOSSIBLE, out);
+    write_leftovers(r, REPAIR_CLOSED, out);
     if (r->set_aside_count > 0)
         buf_printf(
             out,

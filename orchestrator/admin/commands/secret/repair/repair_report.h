@@ -15,6 +15,8 @@ enum repair_outcome { /* from the best to the worst */
                       REPAIR_FAILED,  /* at a node */
                       REPAIR_NEEDS_CONSENT,
                       REPAIR_IMPOSSIBLE, /* under the current documents */
+                      REPAIR_CLOSED, /* likewise, but the version is removed or withdrawn, so the command has not failed
+                                      */
                       REPAIR_OUTCOMES
 };
 

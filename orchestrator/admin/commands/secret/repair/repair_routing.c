@@ -372,6 +372,14 @@ void repair_routing_start(struct repair_routing *r)
     }
 }
 
+/* The manual tells owners to withdraw what cannot be repaired. But during a halt, a working node waits for it. */
+static bool is_given_up(const struct repair_task *t, const struct progress *p)
+{
+    const bool is_awaited =
+        p->why.code == ERR_HALTED && repair_is_in_service(holder_of(t), t->world.roster, t->world.status);
+    return p->outcome == REPAIR_IMPOSSIBLE && t->state == VERSION_CLOSED && p->unnamed == NULL && !is_awaited;
+}
+
 static int report_task(struct repair_routing *r, const struct repair_task *t, struct progress *p, struct err *err)
 {
     if (p->outcome == REPAIR_IMPOSSIBLE && p->why.code == 0)
@@ -380,7 +388,7 @@ static int report_task(struct repair_routing *r, const struct repair_task *t, st
     if (find_consent(r, t, &p->why))
         p->outcome = REPAIR_WAITING;
 
-    repair_report_add(r->report, t, p->outcome, &p->why);
+    repair_report_add(r->report, t, is_given_up(t, p) ? REPAIR_CLOSED : p->outcome, &p->why);
     if (p->unnamed != NULL && p->why.code == ERR_CONFIG) {
         repair_plans_add(r->plans, holder_of(t)->node, p->unnamed, false);
         repair_report_add_unnamed(r->report, holder_of(t)->node, p->unnamed);
