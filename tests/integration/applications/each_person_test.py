@@ -160,7 +160,9 @@ class EachPerson(unittest.TestCase):
             text = " ".join(remark["text"] for policy in {e["policy"] for e in envelopes.values()} for remark in self.linted(policy))
             self.assertEqual({(who, deed, policy) for who, deed, later, policy in re.findall(FINDING, text) if not later}, shown)
         with self.subTest(title, by="status"):
-            access = self.said("network status")["access"]
+            report = self.said("network status")
+            access, warning = report["access"], " ".join(row["text"] for row in report["findings"] if row["name"] == "access-single-person")
+            self.assertEqual([person for person, _ in got if warning and not re.search(rf"\b{person}\b", warning)], [], warning)
             listed = re.findall(FINDING, " ".join(row["text"] for row in access["alone"]))
             self.assertEqual({(who, deed) for who, deed, later, _ in listed if not later}, {finding[:2] for finding in shown | done})
             self.assertFalse(done and "No single person" in access["summary"], access["summary"])

@@ -22,3 +22,4 @@ enf_test(status.losses PYTHON losses_test.py UNSANITIZED TIMEOUT 600 ENV COUNT_B
 enf_test(status.backups PYTHON backups_test.py TIMEOUT 900)
 enf_test(status.old_workloads.refused PYTHON old_workloads_test.py ARGS Refused TIMEOUT 300)
 enf_test(status.old_workloads.before PYTHON old_workloads_test.py ARGS BeforeTheUpgrade TIMEOUT 900)
+enf_test(status.diversity PYTHON diversity_test.py TIMEOUT 180)

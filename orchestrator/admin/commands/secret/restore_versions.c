@@ -115,11 +115,11 @@ static bool can_be_weaker(const struct shelf *shelf, const char *policy, const c
         return true;
 
     /* The comparison would call another name a difference of unknown effect. */
-    struct document renamed = *was;
-    WORDS_COPY(renamed.name, is->name);
-    WORDS_COPY(renamed.policy.name, is->name);
+    struct document renamed = *is;
+    WORDS_COPY(renamed.name, was->name);
+    WORDS_COPY(renamed.policy.name, was->name);
     bool is_weaker = true;
-    return diff_each(&renamed, is, true, ignore_difference, NULL, &is_weaker, NULL) != 0 || is_weaker;
+    return diff_each(was, &renamed, true, ignore_difference, NULL, &is_weaker, NULL) != 0 || is_weaker;
 }
 
 static void warn_of_other_policy(const struct edit_job *j)
