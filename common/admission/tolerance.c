@@ -147,11 +147,11 @@ static bool find_walk(const struct trial *t, bool uses_unverified, struct member
     struct member_candidates candidates[STAGE_MAX];
     for (size_t s = 0; s < t->pool.stage_count; s++) {
         candidates[s] = (struct member_candidates){.count = 0};
-        for (uint8_t i = 0; i < t->pool.stages[s].count; i++) {
+        for (unsigned i = 0; i < t->pool.stages[s].count; i++) {
             const struct member *m = &t->members[s][i];
             const bool has_failed = t->fates[index_of(t, t->pool.stages[s].node[i])] == FATE_FAILED;
             if (!has_failed && count_spare_mirrors(t, m) >= 0 && (uses_unverified || !m->is_unverified))
-                candidates[s].member[candidates[s].count++] = i;
+                candidates[s].member[candidates[s].count++] = (uint8_t)i;
         }
     }
     return member_set_find(&t->pool, candidates, &(struct needs){0}, ret, NULL) == 0;

@@ -450,11 +450,11 @@ static void keep_worst(void *survey, struct remote_envelopes *list)
 static int add_secret(void *survey, const struct stored_version *v, struct err *err)
 {
     struct survey *s = survey;
-    struct survey_secret *last = s->secret_count > 0 ? &s->secrets[s->secret_count - 1] : NULL;
+    const struct document *last = s->secret_count > 0 ? s->secrets[s->secret_count - 1].envelope : NULL;
     (void)err;
-    if (last != NULL && str_equal(last->envelope->name, v->envelope->name) &&
-        memcmp(last->envelope->envelope.owner, v->envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
-        last->has_two_values = true;
+    if (last != NULL && str_equal(last->name, v->envelope->name) &&
+        memcmp(last->envelope.owner, v->envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+        s->secrets[s->secret_count - 1].has_two_values = true;
     else if (s->secret_count < SURVEY_SECRETS_MAX)
         s->secrets[s->secret_count++].envelope = document_ref(v->envelope);
     return 0;
