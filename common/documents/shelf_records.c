@@ -79,27 +79,30 @@ void shelf_secret_consider(struct shelf_secret *secret, struct secret_version v,
     memcpy(secret->hash, hash, HASH_LEN);
 }
 
-/* `envelopes` includes all that the shelf has of this secret. */
-static int read_secret(const struct shelf *s, struct document *const *envelopes, size_t count, const uint8_t *owner,
-                       const uint8_t *id, struct shelf_secret *ret, struct err *err)
+/* The caller adds the envelopes on the shelf. */
+static int read_stored(const struct shelf *s, const uint8_t *owner, const uint8_t *id, struct shelf_secret *ret,
+                       struct err *err)
 {
     *ret = (struct shelf_secret){.issued_ms = 0};
     int rc = secret_state_read(shelf_last_status(s), shelf_find_record(s, owner, id), owner, id, &ret->state, err);
     if (s->archive.read_secret != NULL && s->archive.read_secret(s->archive.arg, owner, id, ret) != 0)
         return err_set(err, ERR_STORAGE, "the stored state of the secret cannot be read");
-
-    for (size_t i = 0; i < count; i++) {
-        const struct document *d = envelopes[i];
-        if (shelf_is_of_secret(d, owner, id) || mutant("SECRET_ID"))
-            shelf_secret_consider(ret, secret_version_of(d), d->issued_ms, d->hash);
-    }
     return rc;
 }
 
 int shelf_secret_read(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                       struct shelf_secret *ret, struct err *err)
 {
-    return read_secret(s, s->envelopes.at, s->envelopes.count, owner, id, ret, err);
+    const int rc = read_stored(s, owner, id, ret, err);
+    if (rc == ERR_STORAGE)
+        return rc;
+
+    for (size_t i = 0; i < s->envelopes.count; i++) {
+        const struct document *d = s->envelopes.at[i];
+        if (shelf_is_of_secret(d, owner, id) || mutant("SECRET_ID"))
+            shelf_secret_consider(ret, secret_version_of(d), d->issued_ms, d->hash);
+    }
+    return rc;
 }
 
 bool shelf_secret_has_current(const struct shelf_secret *secret)
@@ -141,11 +144,11 @@ void shelf_each_current(const struct shelf *s, void (*visit)(void *arg, struct d
 
     for (size_t first = 0, end = 0; first < count; first = end) {
         const struct envelope *e = &all[first]->envelope;
-        while (end < count && shelf_is_of_secret(all[end], e->owner, e->id))
-            end++;
-
         struct shelf_secret secret;
-        const int rc = read_secret(s, all + first, end - first, e->owner, e->id, &secret, NULL);
+        const int rc = read_stored(s, e->owner, e->id, &secret, NULL);
+        for (; end < count && shelf_is_of_secret(all[end], e->owner, e->id); end++)
+            shelf_secret_consider(&secret, secret_version_of(all[end]), all[end]->issued_ms, all[end]->hash);
+
         if (rc == ERR_STORAGE || !shelf_secret_has_current(&secret))
             continue;
         for (size_t i = first; i < end; i++)

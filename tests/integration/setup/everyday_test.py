@@ -55,7 +55,7 @@ class Healthy(unittest.TestCase):
         lines = self.lines(f"secret show {NAME} --full")
         self.assertIn("It would not open if all nodes of operator carol were down, because too few mirrors would be left. "
                       "Enough of its shares would survive.", lines)
-        self.assertIn("by using a status key", lines[-4])
+        self.assertRegex("\n".join(lines), r"could halt it\n(  .*\n)*  .*by using a status key")
         self.assertIn("Within a team", json.loads(self.net.do("carol", f"secret show {NAME} --json").out)["within_team"])
 
     def step_5_the_report_has_dates_and_no_hashes(self):
