@@ -14,30 +14,6 @@
 
 /* ---- quorums */
 
-void impact_count_mirrors(const struct document *roster, struct impact_node *nodes)
-{
-    const struct roster *r = &roster->roster;
-    for (size_t i = 0; i < r->count; i++) {
-        struct note_key mirrors[ROSTER_MIRRORS_MAX];
-        bool has_log = (r->nodes[i].roles & NODE_HSM) != 0;
-        size_t count = has_log ? roster_mirrors(roster, bytes_str(r->nodes[i].name), mirrors) : 0;
-
-        nodes[i].mirror_count = (unsigned)count;
-        nodes[i].have = 0;
-        for (size_t m = 0; m < count; m++)
-            for (uint32_t k = 0; k < r->count && nodes[i].have < count; k++)
-                if (nodes[k].serves && str_equal(r->nodes[k].mirror.name, mirrors[m].name))
-                    nodes[i].cosigners[nodes[i].have++] = k;
-    }
-}
-
-unsigned impact_need(const struct impact_node *node, enum audit_level level)
-{
-    if (level == AUDIT_LOCAL)
-        return 0;
-    return node->mirror_count > 0 ? committee_quorum_for(level, node->mirror_count) : 1;
-}
-
 static const struct impact_node *find_node(const struct impact_state *s, const char *name)
 {
     const struct roster_node *n = s->roster != NULL ? roster_find(s->roster, bytes_str(name)) : NULL;
@@ -63,42 +39,18 @@ unsigned impact_broken_quorum(const struct impact_state *before, const struct im
 
 /* ---- secrets */
 
-static bool is_member_available(const void *arg, const char *name)
+static bool is_member_available(const struct impact_state *s, const char *name)
 {
-    const struct impact_state *s = arg;
     const struct impact_node *n = find_node(s, name);
     if (status_revokes(s->status, REVOKED_NODE, bytes_str(name)) || (n != NULL && !n->serves))
         return false;
     return s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL;
 }
 
-struct holders {
-    const struct impact_state *state;
-    const struct envelope *envelope;
-};
-
-/* A node that has lost the seal key of its share is no member any more. */
-static bool can_use_share(const void *arg, const char *name)
-{
-    const struct holders *h = arg;
-    const struct envelope *e = h->envelope;
-    if (!is_member_available(h->state, name))
-        return false;
-
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
-        for (const struct envelope_member *m = s->members; m < s->members + s->count; m++)
-            if (str_equal(m->node, name) &&
-                (h->state->roster == NULL || repair_is_in_service(m, h->state->roster, h->state->status)))
-                return true;
-    return false;
-}
-
 int impact_margin(const struct impact_state *s, const struct document *policy, const struct document *envelope)
 {
-    struct tolerance t = {.margin = 0};
-    const struct chain_world w = {policy, envelope, s->roster, s->status};
-    tolerance_add_envelope(&t, &w, can_use_share, &(struct holders){s, &envelope->envelope});
-    return t.margin;
+    const struct tolerance_question q = {*s, policy, envelope, .ignores_mirrors = true};
+    return tolerance_of_envelope(&q, NULL).margin;
 }
 
 /* A rougher answer, for when the roster or the policy is not known. */
@@ -108,9 +60,7 @@ static int estimate(const struct impact_state *s, const struct document *policy,
     if (policy != NULL && !policy_owners_agree(policy, envelope))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
 
-    struct tolerance t = {.margin = 0};
-    tolerance_add_envelope(&t, &(struct chain_world){.envelope = envelope}, can_use_share,
-                           &(struct holders){s, &envelope->envelope});
+    const struct tolerance t = tolerance_of_envelope(&(struct tolerance_question){*s, .envelope = envelope}, NULL);
     if (t.margin < 0)
         return err_set(err, ERR_UNAVAILABLE, "%s", t.why);
     return 0;

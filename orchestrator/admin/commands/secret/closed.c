@@ -1,6 +1,8 @@
 /* closed: lets the survey examine one envelope. */
 #include "orchestrator/admin/commands/secret/closed.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
+#include "orchestrator/client/remote/remote_early.h"
 
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret)
 {
@@ -12,6 +14,9 @@ void closed_check(struct survey *s, struct document *envelope, struct closed *re
 
     /* A policy that awaits its first workload is no outage for `network status`, but the owner should know of it. */
     const struct envelope *e = &envelope->envelope;
+    const struct impact_state all_work = {s->roster, s->status, NULL};
+    ret->is_lasting =
+        secret.margin < 0 && s->status != NULL && impact_opens(&all_work, secret.policy, envelope, NULL) != 0;
     if (secret.margin < 0)
         WORDS_COPY(ret->why, secret.why);
     else if (survey_secrets_awaits_workload(s, e))
@@ -23,4 +28,49 @@ void closed_release_survey(struct survey *s)
 {
     survey_nodes_done(s);
     arena_done(&s->memory);
+}
+
+static bool has_same_members(const struct envelope_stage *a, const struct envelope_stage *b)
+{
+    bool is_same = a->need == b->need && a->count == b->count;
+    for (size_t i = 0; is_same && i < a->count; i++)
+        is_same = str_equal(a->members[i].node, b->members[i].node);
+    return is_same;
+}
+
+bool closed_is_alike(const struct envelope *a, const struct envelope *b)
+{
+    bool is_alike = str_equal(a->policy_name, b->policy_name) && str_equal(a->operation, b->operation) &&
+                    a->stage_count == b->stage_count && b->key.use == KEY_USE_NONE;
+    for (size_t i = 0; is_alike && i < a->stage_count; i++)
+        is_alike = has_same_members(&a->stages[i], &b->stages[i]);
+    return is_alike;
+}
+
+static int ask_nodes(struct survey *s, struct err *err)
+{
+    survey_nodes_ask_early(s->remote);
+    int rc = remote_sync(s->remote, err);
+    if (rc == 0)
+        rc = survey_nodes_take_brief(s, err);
+    remote_early_forget(s->remote);
+    return rc;
+}
+
+int closed_check_next(struct remote *r, struct document *current, struct document *next, bool asks_nodes,
+                      struct closed *ret, bool *ret_is_outage, struct err *err)
+{
+    CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
+    TRY(asks_nodes ? ask_nodes(&survey, err) : survey_nodes_assume_serving(&survey, err));
+
+    closed_check(&survey, next, ret);
+    *ret_is_outage = false;
+    if (ret->why[0] == '\0' || current == NULL)
+        return 0;
+
+    /* During a halt neither opens, but the one that will open afterwards is better. */
+    struct closed before;
+    closed_check(&survey, current, &before);
+    *ret_is_outage = before.why[0] == '\0' || (ret->is_lasting && !before.is_lasting);
+    return 0;
 }

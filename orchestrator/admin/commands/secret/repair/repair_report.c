@@ -20,13 +20,14 @@ static const struct {
     [REPAIR_FAILED] = {"failed", "Failed; run the command again"},
     [REPAIR_NEEDS_CONSENT] = {"needs_consent", NULL},
     [REPAIR_IMPOSSIBLE] = {"impossible", "Cannot be repaired"},
+    [REPAIR_CLOSED] = {"closed", "Removed or withdrawn, and cannot be repaired"},
 };
 
 struct repair_leftover {
     struct repair_leftover *next;
     enum repair_outcome outcome;
     int code;
-    bool is_older;
+    enum version_state state;
     uint8_t owner[ED25519_PUBLIC_LEN];
     uint64_t generation;
     const char *id, *secret, *owner_name, *stage, *node, *reason;
@@ -78,7 +79,7 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
 
     l->outcome = outcome;
     l->code = why->code;
-    l->is_older = t->is_older;
+    l->state = t->state;
     l->generation = e->generation;
     memcpy(l->owner, e->owner, sizeof(l->owner));
 
@@ -88,6 +89,14 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
         r->first = l;
     r->last = l;
     r->listed_count++;
+}
+
+void repair_report_add_set_aside(struct repair_report *r, const struct document *envelope)
+{
+    r->set_aside_count++;
+    if (r->set_aside_count == 1)
+        description_add(&r->first_set_aside, "", "enfilade secret restore %s --adopt %" PRIu64,
+                        envelope->envelope.secret_name, envelope->version);
 }
 
 void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor)
@@ -155,6 +164,7 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     json_flag(&j, "dry_run", is_dry_run);
     json_flag(&j, "needs_level", false);
     json_number(&j, "envelopes", r->envelope_count);
+    json_number(&j, "set_aside", r->set_aside_count);
     for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
         json_number(&j, outcomes[i].key, r->counts[i]);
 
@@ -166,7 +176,14 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
 
     json_open(&j, "shares", '[');
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
-        put_leftover(&j, l);
+        if (l->outcome != REPAIR_CLOSED)
+            put_leftover(&j, l);
+    json_close(&j, ']');
+
+    json_open(&j, "closed_shares", '[');
+    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
+        if (l->outcome == REPAIR_CLOSED)
+            put_leftover(&j, l);
     json_close(&j, ']');
     json_close(&j, '}');
     buf_str(out, "\n");
@@ -181,10 +198,19 @@ static void write_remedy(const struct repair_leftover *l, struct buf *out)
                    ". Once the reason for the halt has ended, the administrators run `enfilade plan --lift-halt %s "
                    "--sign`. Then repeat the repair",
                    l->halt);
-    else if (l->is_older && l->secret[0] != '\0')
+    if (l->secret[0] == '\0' || l->state == VERSION_CURRENT)
+        return;
+
+    if (l->state == VERSION_OLDER)
         buf_printf(out,
                    ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
                    l->secret, l->generation + 1);
+    else
+        buf_str(out, ". This version is removed or withdrawn");
+
+    /* That can be undone, so a working node still waits for the version. */
+    if (l->halt != NULL)
+        buf_printf(out, ". If nobody will restore it, the owner then runs `enfilade secret destroy %s`", l->secret);
 }
 
 static void write_leftovers(const struct repair_report *r, enum repair_outcome outcome, struct buf *out)
@@ -269,7 +295,7 @@ static void write_consents(const struct consent_list *consents, struct buf *out)
 static size_t left_count(const struct repair_report *r)
 {
     size_t count = 0;
-    for (size_t i = REPAIR_DONE + 1; i < REPAIR_OUTCOMES; i++)
+    for (size_t i = REPAIR_DONE + 1; i < REPAIR_CLOSED; i++)
         count += r->counts[i];
     return count;
 }
@@ -280,12 +306,21 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
                is_dry_run ? "that can be repaired now" : "repaired", r->counts[REPAIR_DONE], left_count(r));
     if (r->counts[REPAIR_NEEDS_CONSENT] > 0)
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
+    if (r->counts[REPAIR_CLOSED] > 0)
+        buf_printf(out, ", and %zu of removed or withdrawn versions", r->counts[REPAIR_CLOSED]);
     buf_str(out, ".\n");
 
     write_consents(&r->consents, out);
     write_leftovers(r, REPAIR_WAITING, out);
     write_leftovers(r, REPAIR_FAILED, out);
     write_leftovers(r, REPAIR_IMPOSSIBLE, out);
+    write_leftovers(r, REPAIR_CLOSED, out);
+    if (r->set_aside_count > 0)
+        buf_printf(
+            out,
+            "\nVersions that need a repair, but are set aside: %zu. No replacement waits for them. If one must be "
+            "kept, an owner adopts it, as with `%s`, and the repair is repeated.\n",
+            r->set_aside_count, r->first_set_aside.text);
 }
 
 int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json)

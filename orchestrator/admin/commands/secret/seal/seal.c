@@ -301,7 +301,7 @@ static int seal_out(const struct given *g)
     if (rc == 0 && shelf.remote != NULL)
         rc = own_removal_check_name(shelf.remote, w.team, "", g->allows_outage, &err);
     if (rc == 0 && shelf.remote != NULL)
-        rc = earlier_check_note(shelf.remote, g->earlier, buf_view(&note), &named, &err);
+        rc = earlier_check_note(shelf.remote, g->earlier, g->allows_outage, buf_view(&note), &named, &err);
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
 
@@ -393,7 +393,8 @@ static const struct command_option options[] = {
     OPTION_TEXT(struct given, expires, "expires", "SPAN", "How long the envelope can be opened (default: 365d)."),
     OPTION_LIST(struct given, documents, "documents", "FILE",
                 "In place of --config, once for each document: the root first, then the roster and status."),
-    OPTION_FLAG(struct given, allows_outage, "allow-outage", "Publish even if a pending change removes your key."),
+    OPTION_FLAG(struct given, allows_outage, "allow-outage",
+                "Publish even if no workload could open it, or if a pending change removes your key."),
     ATTESTATION_ROW(struct given, attestations),
     LOADER_OFFLINE_ROW(struct given, is_offline),
     OPTION_CONFIG(struct given, config),
