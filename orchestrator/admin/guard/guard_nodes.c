@@ -54,7 +54,7 @@ static void ask_voters(struct remote *r, const struct message *question, enum me
 
     for (size_t i = 0; i < r->count; i++)
         questions[i] = r->nodes[i]->is_voter && (!skips_silent || r->nodes[i]->answer != NULL) ? question : NULL;
-    (void)remote_ask_within(r, questions, expected, ASK_MS);
+    (void)remote_ask_reachable(r, questions, expected, ASK_MS);
     free((void *)questions);
 }
 

@@ -127,6 +127,10 @@ size_t remote_ask_each(struct remote *r, const struct message *const *questions,
 /* The same for requests that take long. It waits up to limit_ms for all answers, and prints no progress. */
 size_t remote_ask_within(struct remote *r, const struct message *const *questions, enum message_type expected,
                          unsigned limit_ms);
+/* The same with progress. If it has waited in vain for a node's connection, the next calls skip that node for limit_ms,
+ * unless it answers a sync. Its question is then set to NULL. */
+size_t remote_ask_reachable(struct remote *r, const struct message **questions, enum message_type expected,
+                            unsigned limit_ms);
 
 /* Sets *err to "WHAT: n1, n2: reason; n3: reason" for the voters whose `err` is set. Returns their most common code if
  * so many refused that no majority is possible, and otherwise ERR_UNAVAILABLE. */

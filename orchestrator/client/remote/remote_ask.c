@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SLOW_ROUND_MS 1000u
+
 struct remote_node *remote_find(const struct remote *r, const char *name)
 {
     for (size_t i = 0; i < r->count; i++)
@@ -46,6 +48,26 @@ size_t remote_ask_within(struct remote *r, const struct message *const *question
     r->private->is_quiet = true;
     size_t count = remote_round_run(r, &round);
     r->private->is_quiet = was_quiet;
+    return count;
+}
+
+/* A host that is off fails only after seconds, even where the network reports that before the limit. */
+size_t remote_ask_reachable(struct remote *r, const struct message **questions, enum message_type expected,
+                            unsigned limit_ms)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->view == NULL && r->nodes[i]->connection->silent_until_ms > loop_now_ms(r->private->loop))
+            questions[i] = NULL;
+
+    const uint64_t start_ms = loop_now_ms(r->private->loop);
+    const struct remote_round round = {
+        .questions = questions, .expected = expected, .need = SIZE_MAX, .waits_for_all = true, .limit_ms = limit_ms};
+    const size_t count = remote_round_run(r, &round);
+
+    const uint64_t end_ms = loop_now_ms(r->private->loop);
+    for (size_t i = 0; i < r->count && end_ms > start_ms + SLOW_ROUND_MS; i++)
+        if (questions[i] != NULL && !r->nodes[i]->connection->is_ready)
+            r->nodes[i]->connection->silent_until_ms = end_ms + limit_ms;
     return count;
 }
 

@@ -4,7 +4,7 @@ foreach(case new_node_is_lost new_node_is_revoked new_node_is_unreachable new_no
         urgent_change old_node_reboots old_node_returns no_share_can_move puts_before_the_first_step)
   enf_test(advice.replacement.${case} PYTHON replacement_test.py ARGS Replacement.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
-foreach(case lost_change leaver_signs_last new_server removed_status_key same_person nothing_to_add a_week input)
+foreach(case lost_change lost_node leaver_signs_last new_server removed_status_key same_person nothing_to_add a_week input)
   enf_test(advice.apart.${case} PYTHON apart_test.py ARGS Apart.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 foreach(case services revoked_nodes removed_node backups expiry clock)

@@ -52,6 +52,12 @@ class Apart(Changing):
         self.assertRegex(self.type("bob", "add --replace bob=dave --wait 20s"), "no longer accept your key|is applied")
         self.wait_for(lambda: self.changes("--all")[-1]["state"] == "applied", "the change is applied")
 
+    def test_lost_node(self):
+        self.join("n5", "carol")
+        self.net["n3"].power_off()
+        said = self.type("alice", "add --replace n3=n5 --nodes n5=carol")
+        self.assertRegex(said, "(?s)Node n3 did not answer.*waiting for n3")
+
     def test_new_server(self):
         self.join("c9", "alice", "--role config --status-key")
         self.assertIn("Node c1 leaves at once", self.type("alice", "add --replace c1=c9 --nodes c9=alice --signers c9 --dry-run"))
