@@ -289,7 +289,8 @@ static int check_deliverable(const struct invocation *o, struct err *err)
         return err_set(
             err, ERR_USAGE,
             "nothing was proposed, because secrets would close; --dry-run names them. Have their owners store them on "
-            "other nodes (`secret put`, or `reseal --replace NODE`) and withdraw the old versions. If a policy's "
+            "other nodes (`secret put`, or `reseal --replace NODE`), and withdraw and destroy the old versions. If a "
+            "policy's "
             "stages change, publish them under a new name first, and put the secrets with --policy. --" GUARD_OPTION
             " proposes the change anyway");
     return 0;

@@ -414,7 +414,7 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
             "nothing was signed, because secrets would close. If a node is down, start it. If one is halted, "
             "lift the halt or revoke the node. Otherwise give a node a successor with `enfilade add "
             "--replace OLD=NEW`, or have the owners put the secrets on other nodes or under another policy, "
-            "and withdraw the old versions. --force accepts the loss");
+            "and withdraw and destroy the old versions. --force accepts the loss");
     if (s->words.takes_names && e->adds_prefix && sees_secrets(s, key))
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because stored secrets would close for the workloads that learn the new "
