@@ -3,7 +3,7 @@
  * An input is the hash of the trusted root, followed by the proof.
  * Every signature verifies and every log's root is zero, so that altered entries reach the rules.
  * tests/integration/audit/proof_test.py saves the seeds in the directory that PROOF_SEEDS names. */
-#include "orchestrator/admin/commands/audit/proof.h"
+#include "orchestrator/admin/ledger/proof.h"
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -36,7 +36,7 @@ bool has_erased, is_revoked, has_leaked, has_misled, has_hidden;
 bool is_start_forged, is_end_unbacked;
 byte lost; /* a bit for each node */
 
-/* node/ledger/names_window.c and orchestrator/admin/commands/audit/row_finder.c; `me` is 4 for a reader. */
+/* node/ledger/names_window.c and orchestrator/admin/ledger/row_finder.c; `me` is 4 for a reader. */
 inline collect(me)
 {
     asked = (me < 4 -> 1 << me : is_revoked << 2); answers = 0; is_settled = false;

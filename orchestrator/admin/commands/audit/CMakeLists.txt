@@ -14,47 +14,25 @@ target_sources(enfilade-admin PRIVATE
   audit_trust.c
   audit_verbs.c
   audit_verify.c
-  candidates.c
-  coverage.c
   follow_changes.c
   follow_cursor.c
   follow_events.c
   follow_issuers.c
   follow_names.c
   follow_read.c
-  history.c
   html_changes.c
   html_nodes.c
   html_stats.c
   html_walks.c
-  key_input.c
   leaves.c
   ledger_export.c
-  log_period.c
   lookup_signature.c
-  node_access.c
-  progress.c
-  proof_logs.c
   proof_make.c
   proof_print.c
-  proof_read.c
   proof_summary.c
   proof_verify.c
-  proof_walks.c
-  row_finder.c
-  row_version.c
-  temp_file.c
   verify_continuity.c
   verify_copies.c
   verify_state.c
-  walk_history.c
-  walk_history_batches.c
-  walk_history_changes.c
-  walk_history_details.c
-  walk_history_names.c
-  walk_history_outcomes.c
-  walk_history_passes.c
-  walk_history_stats.c
-  walk_history_totals.c
 )
 enf_assets(enfilade-admin index.html page.css page.js tlog.js)

@@ -8,8 +8,8 @@
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
-#include "orchestrator/admin/commands/audit/progress.h"
+#include "orchestrator/admin/ledger/node_access.h"
+#include "orchestrator/admin/ledger/progress.h"
 #include "orchestrator/client/remote/remote_policies.h"
 #include "orchestrator/client/remote/remote_voters.h"
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #include "common/ledger/fork.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>

@@ -5,8 +5,8 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
-#include "orchestrator/admin/commands/audit/key_input.h"
 #include "orchestrator/admin/commands/audit/lookup_signature.h"
+#include "orchestrator/admin/ledger/key_input.h"
 #include "orchestrator/seal/jwe.h"
 #include <errno.h>
 #include <inttypes.h>

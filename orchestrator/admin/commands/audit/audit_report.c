@@ -9,8 +9,8 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/html.h"
-#include "orchestrator/admin/commands/audit/key_input.h"
-#include "orchestrator/admin/commands/audit/proof.h"
+#include "orchestrator/admin/ledger/key_input.h"
+#include "orchestrator/admin/ledger/proof.h"
 #include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "common/ledger/policy_file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/commands/audit/history.h"
+#include "orchestrator/admin/ledger/history.h"
 #include "orchestrator/admin/loader/loader.h"
 
 struct audit_log {

@@ -7,7 +7,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/client/boot_log.h"
 #include <inttypes.h>
 #include <string.h>

@@ -6,10 +6,10 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/ledger_export.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
-#include "orchestrator/admin/commands/audit/progress.h"
-#include "orchestrator/admin/commands/audit/proof.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
+#include "orchestrator/admin/ledger/node_access.h"
+#include "orchestrator/admin/ledger/progress.h"
+#include "orchestrator/admin/ledger/proof.h"
 #include "orchestrator/client/path.h"
 #include <libgen.h>
 #include <stdlib.h>

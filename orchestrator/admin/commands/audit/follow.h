@@ -5,8 +5,8 @@
 #include "common/evidence/issuer_keys.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/commands/audit/coverage.h"
-#include "orchestrator/admin/commands/audit/row_finder.h"
+#include "orchestrator/admin/ledger/coverage.h"
+#include "orchestrator/admin/ledger/row_finder.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 
 #define FOLLOW_NOT_STARTED UINT64_MAX

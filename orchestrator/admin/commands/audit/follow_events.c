@@ -7,8 +7,8 @@
 #include "common/ledger/entry.h"
 #include "common/walk/context.h"
 #include "orchestrator/admin/commands/audit/follow.h"
-#include "orchestrator/admin/commands/audit/key_input.h"
-#include "orchestrator/admin/commands/audit/walk_history.h"
+#include "orchestrator/admin/ledger/key_input.h"
+#include "orchestrator/admin/ledger/walk_history.h"
 #include <inttypes.h>
 #include <string.h>
 

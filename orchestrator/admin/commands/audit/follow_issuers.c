@@ -8,7 +8,7 @@
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/commands/audit/follow.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/client/path.h"
 
 #define TURN_MS 2000u /* for one node in one round */

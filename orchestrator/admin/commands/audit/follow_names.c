@@ -3,8 +3,8 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/commands/audit/follow.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/describe/describe_published.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <string.h>
 
 /* ---- policies */

@@ -11,8 +11,8 @@
 #include "common/ledger/subtrees.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/follow.h"
-#include "orchestrator/admin/commands/audit/log_period.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/log_period.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

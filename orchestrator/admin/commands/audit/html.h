@@ -6,7 +6,7 @@
 
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
-#include "orchestrator/admin/commands/audit/walk_history.h"
+#include "orchestrator/admin/ledger/walk_history.h"
 
 /* html_stats.c: the totals, the timeline, and the tables of weeks and denials. */
 void html_stats(const struct walk_history *c, struct buf *out);

@@ -1,7 +1,7 @@
 /* html_nodes: renders the state of the ledger: each log on a timeline, the mirrors' copies, and forks. */
 #include "common/ledger/fork.h"
 #include "orchestrator/admin/commands/audit/html.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
 
 /* ---- logs */

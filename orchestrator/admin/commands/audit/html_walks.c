@@ -7,7 +7,7 @@
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/html.h"
-#include "orchestrator/admin/commands/audit/key_input.h"
+#include "orchestrator/admin/ledger/key_input.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -9,8 +9,8 @@
 #include "common/ledger/tiles.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/leaves.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
-#include "orchestrator/admin/commands/audit/progress.h"
+#include "orchestrator/admin/ledger/node_access.h"
+#include "orchestrator/admin/ledger/progress.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

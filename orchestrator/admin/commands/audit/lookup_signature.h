@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_LOOKUP_SIGNATURE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_LOOKUP_SIGNATURE_H
 
-#include "orchestrator/admin/commands/audit/walk_history.h"
+#include "orchestrator/admin/ledger/walk_history.h"
 
 struct lookup_signature { /* zero it before the first use */
     struct buf file;

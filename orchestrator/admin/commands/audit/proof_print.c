@@ -3,7 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/commands/audit/proof.h"
+#include "orchestrator/admin/ledger/proof.h"
 #include <stdlib.h>
 
 #define ROW_MAX ((size_t)64 << 20)

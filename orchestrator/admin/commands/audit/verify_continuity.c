@@ -7,8 +7,8 @@
 #include "common/base/mutant.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,9 +6,9 @@
  * code is 4. */
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/commands/audit/leaves.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
-#include "orchestrator/admin/commands/audit/progress.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
+#include "orchestrator/admin/ledger/node_access.h"
+#include "orchestrator/admin/ledger/progress.h"
 #include <string.h>
 #include <time.h>
 

@@ -3,8 +3,8 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_VERIFYING_H
 
 #include "orchestrator/admin/commands/audit/audit_trust.h"
-#include "orchestrator/admin/commands/audit/coverage.h"
 #include "orchestrator/admin/commands/audit/verify_state.h"
+#include "orchestrator/admin/ledger/coverage.h"
 #include <inttypes.h>
 
 struct verify_continuity {

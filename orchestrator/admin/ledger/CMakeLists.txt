@@ -1,0 +1,24 @@
+target_sources(enf_admin PRIVATE
+  candidates.c
+  coverage.c
+  history.c
+  key_input.c
+  log_period.c
+  node_access.c
+  progress.c
+  proof_logs.c
+  proof_read.c
+  proof_walks.c
+  row_finder.c
+  row_version.c
+  temp_file.c
+  walk_history.c
+  walk_history_batches.c
+  walk_history_changes.c
+  walk_history_details.c
+  walk_history_names.c
+  walk_history_outcomes.c
+  walk_history_passes.c
+  walk_history_stats.c
+  walk_history_totals.c
+)
