@@ -2,16 +2,19 @@ target_sources(enf_admin PRIVATE
   candidates.c
   coverage.c
   history.c
-  key_input.c
+  key_names.c
+  log_check.c
   log_period.c
+  log_reader.c
   node_access.c
   progress.c
   proof_logs.c
   proof_read.c
   proof_walks.c
   row_finder.c
-  row_version.c
+  row_parts.c
   temp_file.c
+  walk_end.c
   walk_history.c
   walk_history_batches.c
   walk_history_changes.c

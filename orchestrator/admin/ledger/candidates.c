@@ -7,7 +7,6 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/base/config.h"
@@ -219,17 +218,15 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
 }
 
 /* Asks the node that has granted, or the first one that answers if that node has left or is down. */
-static bool ask_for_documents(const struct client_config *config, const char *node, const struct message *question,
-                              struct message **ret)
+static struct message *ask_for_documents(const struct client_config *c, const char *node,
+                                         struct msg_document_want *want)
 {
-    const struct client_node *own = audit_node(config, node);
-    if (own != NULL && node_access_ask(own, question, MESSAGE_DOCUMENTS, ret, NULL) == 0)
-        return true;
-
-    for (const struct client_node *n = config->nodes; n < config->nodes + config->node_count; n++)
-        if (n != own && node_access_exists(n) && node_access_ask(n, question, MESSAGE_DOCUMENTS, ret, NULL) == 0)
-            return true;
-    return false;
+    const struct client_node *own = node_access_find(c, node);
+    struct message *m = own != NULL ? node_access_documents(own, want, 1) : NULL;
+    for (size_t i = 0; m == NULL && i < c->node_count; i++)
+        if (&c->nodes[i] != own)
+            m = node_access_documents(&c->nodes[i], want, 1);
+    return m;
 }
 
 /* Only envelopes with a new id are taken, so that none is replaced to which a walk points. */
@@ -241,12 +238,8 @@ static void fetch_envelopes(struct candidates *c, const char *node, const uint8_
         return;
 
     struct msg_document_want want = {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name)};
-    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    if (!ask_for_documents(c->shelf->config, node, &question, &m))
-        return;
-
-    for (size_t i = 0; i < m->documents.notes.count; i++) {
+    CLEANUP_POINTER(message_free) struct message *m = ask_for_documents(c->shelf->config, node, &want);
+    for (size_t i = 0; m != NULL && i < m->documents.notes.count; i++) {
         const struct bytes note = m->documents.notes.at[i].text;
         struct document_claim claim;
         if (document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE && str_equal(claim.name, name))

@@ -38,15 +38,20 @@ static bool has_hash(struct document *const *all, size_t count, struct bytes has
     return false;
 }
 
-static bool has_note(struct document *const *all, size_t count, struct bytes note)
+bool history_hash_note(struct bytes note, uint8_t ret[HASH_LEN])
 {
     struct bytes text;
-    uint8_t hash[HASH_LEN];
     if (note_text(note, &text, NULL) != 0)
         return false;
 
-    sha256(text, hash);
-    return has_hash(all, count, BYTES_OF(hash));
+    sha256(text, ret);
+    return true;
+}
+
+static bool has_note(struct document *const *all, size_t count, struct bytes note)
+{
+    uint8_t hash[HASH_LEN];
+    return history_hash_note(note, hash) && has_hash(all, count, BYTES_OF(hash));
 }
 
 static void take_on_shelf(struct history *h, struct bytes note, const char *source)
@@ -151,14 +156,11 @@ static void take_part(struct history *h, struct bytes text, const char *source)
 static void fetch(struct history *h, size_t node, struct msg_document_want *wants, size_t count, take_note take)
 {
     const struct client_node *n = &h->shelf->config->nodes[node];
-    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {wants, count}};
-    struct message *answer = NULL;
     if (count == 0 || h->nodes[node].held == NULL)
         return;
-    if (node_access_ask(n, &question, MESSAGE_DOCUMENTS, &answer, NULL) != 0)
-        return;
 
-    for (size_t i = 0; i < answer->documents.notes.count; i++)
+    struct message *answer = node_access_documents(n, wants, count);
+    for (size_t i = 0; answer != NULL && i < answer->documents.notes.count; i++)
         take(h, answer->documents.notes.at[i].text, n->node);
     message_free(answer);
 }
@@ -315,8 +317,6 @@ static int load(struct loader *shelf, bool is_lazy, struct history *ret, struct 
     const size_t node_count = shelf->config->node_count;
     struct history *h = ret;
     *h = (struct history){.shelf = shelf, .is_lazy = is_lazy, .nodes = alloc_zeroed(node_count + 1, sizeof(*h->nodes))};
-    if (h->nodes == NULL)
-        return err_nomem(err);
 
     if (shelf_last_status(shelf->shelf) != NULL)
         take_status(h, shelf_last_status(shelf->shelf)->note, "");
@@ -460,17 +460,36 @@ int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *
     return 0;
 }
 
-/* Another document could replace one to which a walk points. */
-static void take_wanted(struct history *h, struct bytes note, const char *source)
+struct bytes history_fetch_note(const struct history *h, const struct client_node *only, enum document_type type,
+                                const uint8_t hash[HASH_LEN], struct message **ret_answer)
 {
-    struct bytes text;
-    uint8_t hash[HASH_LEN];
-    if (note_text(note, &text, NULL) != 0)
-        return;
+    const struct client_config *c = h->shelf->config;
+    struct msg_document_want want = {.type = bytes_str(document_type_name(type)), .hash = BYTES(hash, HASH_LEN)};
+    for (const struct client_node *n = c->nodes; n < c->nodes + c->node_count; n++) {
+        struct message *m = only == NULL || n == only ? node_access_documents(n, &want, 1) : NULL;
+        const struct bytes note =
+            m != NULL && m->documents.notes.count > 0 ? m->documents.notes.at[0].text : BYTES_NONE;
 
-    sha256(text, hash);
-    if (hash_equal(hash, h->wanted_hash))
-        take_on_shelf(h, note, source);
+        uint8_t found[HASH_LEN];
+        if (note.len > 0 && history_hash_note(note, found) && hash_equal(found, hash)) {
+            *ret_answer = m;
+            return note;
+        }
+        message_free(m);
+    }
+    return BYTES_NONE;
+}
+
+/* A node may send the right text with false signatures, so the next is asked until the shelf takes it. */
+static void fetch_policy(struct history *h, const uint8_t hash[HASH_LEN])
+{
+    const struct client_config *c = h->shelf->config;
+    for (size_t i = 0; i < c->node_count && shelf_find_hash(h->shelf->shelf, DOCUMENT_POLICY, hash) == NULL; i++) {
+        CLEANUP_POINTER(message_free) struct message *m = NULL;
+        const struct bytes note = history_fetch_note(h, &c->nodes[i], DOCUMENT_POLICY, hash, &m);
+        if (note.len > 0)
+            take_on_shelf(h, note, c->nodes[i].node);
+    }
 }
 
 void history_fetch_policy(struct history *h, const char *name, struct bytes hash)
@@ -484,12 +503,8 @@ void history_fetch_policy(struct history *h, const char *name, struct bytes hash
         if (e->type != DOCUMENT_POLICY || !is_wanted || h->is_asked[i])
             continue;
 
-        struct msg_document_want want = {.type = bytes_str("policy"), .hash = BYTES_OF(e->hash)};
         h->is_asked[i] = true;
-        h->wanted_hash = e->hash;
-        for (size_t node = 0; node < h->shelf->config->node_count; node++)
-            if (shelf_find_hash(h->shelf->shelf, DOCUMENT_POLICY, e->hash) == NULL)
-                fetch(h, node, &want, 1, take_wanted);
+        fetch_policy(h, e->hash);
     }
 }
 

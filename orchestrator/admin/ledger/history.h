@@ -34,7 +34,6 @@ struct history {
     struct history_node *nodes;
     bool is_lazy;
     bool is_asked[2 * SHELF_POLICIES_MAX];    /* for each document that `status` names */
-    const uint8_t *wanted_hash;               /* during history_fetch_policy */
     struct err newer_roster, newer_inventory; /* set if a node has a newer one that could not be fetched or verified */
 };
 
@@ -47,6 +46,11 @@ MUST_CHECK int history_load(struct loader *shelf, struct history *ret, struct er
 MUST_CHECK int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err);
 /* If a lazy history lacks the active policy with this name or this hash, it asks the nodes once for it. */
 void history_fetch_policy(struct history *h, const char *name, struct bytes hash);
+/* Returns the first note with this hash that a node sends, or nothing. Its signatures are not verified. `only` is the
+ * one node to ask, or NULL for all. The caller frees *ret_answer, which holds the note. */
+struct bytes history_fetch_note(const struct history *h, const struct client_node *only, enum document_type type,
+                                const uint8_t hash[HASH_LEN], struct message **ret_answer);
+bool history_hash_note(struct bytes note, uint8_t ret[HASH_LEN]); /* false if it is malformed */
 /* Returns true if the chain of signed roots leads from the root with this hash to the current one. */
 bool history_continues_root(struct history *h, const uint8_t hash[HASH_LEN]);
 /* Returns the newest roster in which this node has a log, or NULL. */

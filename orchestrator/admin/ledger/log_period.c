@@ -3,9 +3,6 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/ledger/cosign.h"
-#include "common/ledger/entry.h"
-#include "common/ledger/subtrees.h"
-#include "orchestrator/admin/ledger/node_access.h"
 
 #define BOUNDARIES_MAX 64u /* two for each reset of the clock; the log before those resets is read whole */
 #define SEARCH_STEP 16u    /* entries; reading this many is cheaper than searching among them */
@@ -16,7 +13,9 @@ struct boundary { /* an entry that the proof depends on */
 };
 
 struct proof {
-    const struct log_period *period;
+    struct log_reader *reader;
+    const struct history *history;
+    uint64_t since_ms, until_ms;
     struct checkpoint confirmed;
     uint64_t reset_index;
     struct boundary boundaries[BOUNDARIES_MAX]; /* the last entry first */
@@ -35,13 +34,6 @@ static void proof_release(struct proof *f)
         boundary_done(&f->boundaries[i]);
 }
 
-static int ask_subtrees(const struct log_period *p, uint64_t from, uint64_t to, struct message **ret, struct err *err)
-{
-    const struct message question = {.type = MESSAGE_SUBTREES_GET,
-                                     .subtrees_get = {bytes_str(p->author->name), from, to}};
-    return node_access_ask(p->holder, &question, MESSAGE_SUBTREES, ret, err);
-}
-
 /* ---- searching. After any failure, less is skipped. */
 
 /* An older status may lack a reset. So may one with a future date, which is what a reset undoes. */
@@ -55,25 +47,24 @@ static bool knows_all_resets(const struct history *h)
 
 static int fetch_confirmed(struct proof *f)
 {
-    const struct log_period *p = f->period;
-    const struct document *roster = history_roster_of(p->history, p->author->name);
+    const struct log_reader *p = f->reader;
+    const struct document *roster = history_roster_of(f->history, p->author->name);
     struct mirrors mirrors;
     mirrors.count = roster_mirrors(roster, bytes_str(p->author->name), mirrors.key);
     if (mirrors.count == 0)
         return ERR_QUORUM;
 
     CLEANUP_POINTER(message_free) struct message *m = NULL;
-    TRY(ask_subtrees(p, 0, 0, &m, NULL));
+    TRY(log_ask_confirmed(p->holder, p->author->name, &m));
     f->reset_index = m->subtrees.reset_index;
     return checkpoint_confirmed(m->subtrees.confirmed, &p->author->log, &mirrors, &f->confirmed, NULL);
 }
 
 /* Call boundary_done also after a failure. */
-static int fetch_boundary(const struct log_period *p, uint64_t index, struct boundary *ret)
+static int fetch_boundary(const struct log_reader *p, uint64_t index, struct boundary *ret)
 {
-    const struct message question = {.type = MESSAGE_LOG_GET, .log_get = {bytes_str(p->author->name), index, 1}};
     *ret = (struct boundary){.index = index, .skip_from = index};
-    TRY(node_access_ask(p->holder, &question, MESSAGE_ENTRIES, &ret->page, NULL));
+    TRY(log_ask_page(p->holder, p->author->name, index, 1, &ret->page, NULL));
     if (ret->page->entries.entries.count != 1)
         return ERR_NOT_FOUND;
     return entry_parse(ret->page->entries.entries.at[0].entry, &ret->parsed, NULL);
@@ -87,8 +78,8 @@ static void add_last_old(struct proof *f, uint64_t first, uint64_t end)
     for (uint64_t step = SEARCH_STEP; end - found.index > SEARCH_STEP; step *= 4) {
         step = min_u64(step, (end - found.index) / 2);
         struct boundary tried;
-        const int rc = fetch_boundary(f->period, end - step, &tried);
-        if (rc == 0 && tried.parsed->entry.time_ms < f->period->since_ms) {
+        const int rc = fetch_boundary(f->reader, end - step, &tried);
+        if (rc == 0 && tried.parsed->entry.time_ms < f->since_ms) {
             boundary_done(&found);
             found = tried;
         } else {
@@ -110,8 +101,8 @@ static uint64_t add_first_late(struct proof *f, uint64_t first)
     struct boundary found = {.index = end - 1}, last = {0};
     while (found.index - first > SEARCH_STEP) {
         struct boundary tried;
-        const int rc = fetch_boundary(f->period, first + (found.index - first) / 2, &tried);
-        if (rc == 0 && tried.parsed->entry.time_ms >= f->period->until_ms) {
+        const int rc = fetch_boundary(f->reader, first + (found.index - first) / 2, &tried);
+        if (rc == 0 && tried.parsed->entry.time_ms >= f->until_ms) {
             boundary_done(&found);
             found = tried;
         } else {
@@ -120,7 +111,7 @@ static uint64_t add_first_late(struct proof *f, uint64_t first)
         }
     }
 
-    if (found.page == NULL || fetch_boundary(f->period, end - 1, &last) != 0) {
+    if (found.page == NULL || fetch_boundary(f->reader, end - 1, &last) != 0) {
         boundary_done(&found);
         boundary_done(&last);
         return end;
@@ -136,8 +127,8 @@ static uint64_t add_first_late(struct proof *f, uint64_t first)
 static void find_boundaries(struct proof *f, uint64_t minimum)
 {
     uint64_t end = f->confirmed.size, index = f->reset_index;
-    const uint64_t resets = f->period->history->status->status.clock_resets;
-    if (f->period->until_ms > 0 && resets == 0) /* after a reset, entries of the period can follow later ones */
+    const uint64_t resets = f->history->status->status.clock_resets;
+    if (f->until_ms > 0 && resets == 0) /* after a reset, entries of the period can follow later ones */
         end = add_first_late(f, minimum);
 
     for (uint64_t number = resets; number > 0; number--) {
@@ -145,7 +136,7 @@ static void find_boundaries(struct proof *f, uint64_t minimum)
             return;
 
         struct boundary reset;
-        const int rc = fetch_boundary(f->period, index, &reset);
+        const int rc = fetch_boundary(f->reader, index, &reset);
         if (rc != 0 || reset.parsed->entry.type != ENTRY_CLOCK || reset.parsed->entry.count != number) {
             boundary_done(&reset);
             return;
@@ -164,46 +155,35 @@ static void find_boundaries(struct proof *f, uint64_t minimum)
 
 /* ---- reading */
 
-static int read_up_to(const struct log_period *p, const struct merkle_range *range, uint64_t end, struct err *err)
+static int read_confirmed(struct log_reader *r, uint64_t end, struct err *err)
 {
-    TRY(audit_read_entries(p->holder, p->author->name, range->size, end, p->visit, p->arg, err));
-    if (range->size != end)
-        return err_set(err, ERR_UNAVAILABLE, "its copy lacks confirmed entries");
-    return 0;
+    TRY(log_reader_read_to(r, end, err));
+    return r->range->size == end ? 0 : err_set(err, ERR_UNAVAILABLE, "its copy lacks confirmed entries");
 }
 
-static int read_with_skips(const struct proof *f, struct merkle_range *range, struct err *err)
+static int read_with_skips(const struct proof *f, struct err *err)
 {
-    const struct log_period *p = f->period;
     for (size_t i = f->count; i-- > 0;) {
         const struct boundary *b = &f->boundaries[i];
-        TRY(read_up_to(p, range, b->skip_from, err));
-
-        CLEANUP_POINTER(message_free) struct message *m = NULL;
-        TRY(ask_subtrees(p, b->skip_from, b->index, &m, err));
-        if (!subtrees_append(range, b->index, m->subtrees.hashes))
-            return err_set(err, ERR_INTEGRITY, "it sent the wrong number of hashes for the skipped entries");
-        TRY(p->visit(p->arg, b->index, b->page->entries.entries.at[0].entry, err));
+        TRY(read_confirmed(f->reader, b->skip_from, err));
+        TRY(log_reader_skip_to(f->reader, b->index, err));
+        TRY(log_reader_take(f->reader, b->page->entries.entries.at[0].entry, err));
     }
-    TRY(read_up_to(p, range, f->confirmed.size, err));
 
-    uint8_t root[HASH_LEN];
-    merkle_range_root(range, root);
-    if (!hash_equal(root, f->confirmed.root))
-        return err_set(err, ERR_INTEGRITY, "its entries do not match the root that the mirrors cosigned");
-    return 0;
+    TRY(read_confirmed(f->reader, f->confirmed.size, err));
+    return log_check_range(f->reader->range, &f->confirmed, err);
 }
 
-int log_period_read(const struct log_period *p, struct audit_copy *io, struct err *err)
+int log_period_read(struct log_reader *r, const struct history *h, uint64_t since_ms, uint64_t until_ms,
+                    struct err *err)
 {
-    CLEANUP(proof_release) struct proof f = {.period = p};
-    const bool has_period = p->since_ms > 0 || p->until_ms > 0;
-    const bool is_ordered = has_period && knows_all_resets(p->history) && fetch_confirmed(&f) == 0;
-    TRY(audit_read_head(p->holder, p->author->name, io, err));
+    CLEANUP(proof_release) struct proof f = {r, h, since_ms, .until_ms = until_ms};
+    const bool is_ordered = (since_ms > 0 || until_ms > 0) && knows_all_resets(h) && fetch_confirmed(&f) == 0;
+    TRY(log_reader_open(r, err));
 
-    if (is_ordered && io->minimum < f.confirmed.size && f.confirmed.size <= io->size) {
-        find_boundaries(&f, io->minimum);
-        TRY(read_with_skips(&f, io->range, err));
+    if (is_ordered && r->minimum < f.confirmed.size && f.confirmed.size <= r->head.size) {
+        find_boundaries(&f, r->minimum);
+        TRY(read_with_skips(&f, err));
     }
-    return audit_read_entries(p->holder, p->author->name, io->range->size, io->size, p->visit, p->arg, err);
+    return log_reader_finish(r, err);
 }

@@ -4,21 +4,11 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_LEDGER_LOG_PERIOD_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_LEDGER_LOG_PERIOD_H
 
-#include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/history.h"
+#include "orchestrator/admin/ledger/log_reader.h"
 
-struct log_period {
-    const struct history *history;
-    const struct client_node *holder;
-    const struct roster_node *author;
-    uint64_t since_ms; /* 0: from the start */
-    audit_visit visit; /* must append each entry to the copy's range */
-    void *arg;
-    uint64_t until_ms; /* 0: to the end */
-};
-
-/* Like audit_read with an empty range, to which it appends the hashes of what it skips. Nothing is proven until the
- * caller has compared that range with the checkpoint. */
-MUST_CHECK int log_period_read(const struct log_period *p, struct audit_copy *io, struct err *err);
+/* Opens, reads and finishes a reader whose range is empty. since_ms and until_ms are 0 where there is no limit. */
+MUST_CHECK int log_period_read(struct log_reader *r, const struct history *h, uint64_t since_ms, uint64_t until_ms,
+                               struct err *err);
 
 #endif

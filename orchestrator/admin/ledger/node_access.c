@@ -14,12 +14,12 @@ static struct {
     bool was_refused;
 } session;
 
-static bool is_listed(const struct client_config *c, const struct cli_list *without, const char *node)
+const struct client_node *node_access_find(const struct client_config *c, const char *name)
 {
     for (size_t i = 0; i < c->node_count; i++)
-        if (str_equal(c->nodes[i].node, node))
-            return true;
-    return word_list_has(without->at, without->count, node);
+        if (str_equal(c->nodes[i].node, name))
+            return &c->nodes[i];
+    return NULL;
 }
 
 int node_access_open(struct loader *l, const struct cli_list *without, struct err *err)
@@ -36,11 +36,13 @@ int node_access_open(struct loader *l, const struct cli_list *without, struct er
     session.failures = alloc_zeroed(most, sizeof(*session.failures));
 
     for (size_t i = 0; i < r->count; i++) {
-        if (!r->nodes[i]->is_voter || is_listed(c, without, r->nodes[i]->name))
+        const char *name = r->nodes[i]->name;
+        if (!r->nodes[i]->is_voter || node_access_find(c, name) != NULL ||
+            word_list_has(without->at, without->count, name))
             continue;
         struct client_node *n = &c->nodes[c->node_count++];
         *n = (struct client_node){.control = NULL};
-        memcpy(n->node, r->nodes[i]->name, sizeof(n->node));
+        memcpy(n->node, name, sizeof(n->node));
     }
 
     session.remote = r;
@@ -115,6 +117,12 @@ struct message *node_access_get(const struct client_node *n, enum message_type t
 {
     struct message question = {.type = type}, *answer = NULL;
     return node_access_ask(n, &question, expected, &answer, err) == 0 ? answer : NULL;
+}
+
+struct message *node_access_documents(const struct client_node *n, struct msg_document_want *wants, size_t count)
+{
+    struct message question = {MESSAGE_GET_DOCUMENTS, .get_documents.wants = {wants, count}}, *answer = NULL;
+    return node_access_ask(n, &question, MESSAGE_DOCUMENTS, &answer, NULL) == 0 ? answer : NULL;
 }
 
 int node_access_ask_denials(const void *node, const struct message *question, struct message **ret_answer,

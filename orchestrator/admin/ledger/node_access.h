@@ -15,6 +15,7 @@
 MUST_CHECK int node_access_open(struct loader *l, const struct cli_list *without, struct err *err);
 void node_access_close(void);
 
+const struct client_node *node_access_find(const struct client_config *c, const char *name); /* NULL if unknown */
 bool node_access_is_connected(void);
 bool node_access_exists(const struct client_node *n); /* is there a way to ask it? */
 /* Returns true once a node has refused a request because the key is not an auditor's. */
@@ -30,6 +31,8 @@ MUST_CHECK int node_access_ask(const struct client_node *n, const struct message
                                struct message **ret_answer, struct err *err);
 struct message *node_access_get(const struct client_node *n, enum message_type type, enum message_type expected,
                                 struct err *err);
+/* Returns NULL if the node does not answer. The caller verifies the documents. */
+struct message *node_access_documents(const struct client_node *n, struct msg_document_want *wants, size_t count);
 /* The `ask` of a denials_reader whose node is a struct client_node. */
 MUST_CHECK int node_access_ask_denials(const void *node, const struct message *question, struct message **ret_answer,
                                        struct err *err);

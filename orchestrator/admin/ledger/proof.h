@@ -10,6 +10,7 @@
 #include "common/documents/entry_row.h"
 #include "common/ledger/checkpoint.h"
 #include "common/ledger/entry.h"
+#include "orchestrator/admin/ledger/walk_end.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -82,13 +83,12 @@ struct proof_event { /* a grant or a denial that counts */
     uint8_t opened[HASH_LEN];          /* a hash of the secret and the workload in `details`, or zero */
 };
 
-enum proof_outcome { PROOF_GRANTED, PROOF_ALL_BUT_LAST, PROOF_UNKNOWN, PROOF_PARTIAL };
-
 struct proof_walk {
     const struct proof_event *first, *end; /* all with its walk id and policy */
     const struct proof_event *opened;      /* the one whose details are shown */
     uint64_t first_ms, time_ms;            /* of its first and last grant */
-    enum proof_outcome outcome;
+    struct walk_end ended;
+    bool is_all_but_last; /* it has enough grants for all stages but the last */
     bool is_denied, lacks_salt;
 };
 
@@ -120,10 +120,11 @@ struct proof {
     struct proof_policy policies[PROOF_ITEMS_MAX];
     struct proof_log logs[PROOF_ITEMS_MAX]; /* first those with a head, and then those that are only named */
     size_t root_count, roster_count, policy_count, head_count, log_count;
-    struct buf events;     /* an array of struct proof_event */
-    struct buf last_items; /* an array of struct proof_item: the last of each log about each other one */
-    struct buf mentions;   /* the hashes of documents in the log that is being read (proof_logs.c) */
-    struct buf tree_roots; /* for each entry, the root of its log up to and including it */
+    struct buf events;        /* an array of struct proof_event */
+    struct buf other_denials; /* the walk ids of the denials that name no policy */
+    struct buf last_items;    /* an array of struct proof_item: the last of each log about each other one */
+    struct buf mentions;      /* the hashes of documents in the log that is being read (proof_logs.c) */
+    struct buf tree_roots;    /* for each entry, the root of its log up to and including it */
     struct arena memory;
 };
 
@@ -147,20 +148,5 @@ MUST_CHECK int proof_logs_judge(struct proof *p, uint64_t now_ms, struct err *er
 
 /* proof_walks.c: sets the walks, in no particular order, and each log's missing_salts. */
 void proof_walks_find(struct proof *p);
-
-/* proof_summary.c: appends the first lines, or the first row of the JSON. It reorders the walks. ERR_NOMEM. */
-MUST_CHECK int proof_summary(struct proof *p, bool json, bool with_trust, struct buf *out, struct err *err);
-struct json;
-void proof_put_text(struct json *j, const char *key, struct bytes text); /* null if it is empty */
-
-/* proof_print.c. This, proof_verify.c and proof_make.c return what command.run returns. */
-int proof_print(struct proof *p, bool with_walks, bool json, struct err *err);
-
-/* proof_verify.c */
-struct audit_given;
-int proof_verify_file(const char *path, const struct audit_given *g, struct err *err);
-
-/* proof_make.c: until_ms may be UINT64_MAX. */
-int proof_make(const struct audit_given *g, uint64_t since_ms, uint64_t until_ms, struct err *err);
 
 #endif

@@ -7,10 +7,10 @@
 #include "common/ledger/cosign.h"
 #include "common/ledger/subtrees.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/ledger/log_check.h"
 #include "orchestrator/admin/ledger/proof.h"
-#include "orchestrator/admin/ledger/row_version.h"
+#include "orchestrator/admin/ledger/row_parts.h"
 #include "proto/frame.h"
-#include <limits.h>
 #include <stdlib.h>
 
 #define DOCUMENTS_BYTES_MAX ((size_t)64 << 20) /* of the roots and rosters together */
@@ -205,24 +205,15 @@ static int add_policy(struct proof *p, struct bytes text, struct err *err)
     TRY(document_parse(text, "a policy", &d, err));
 
     struct proof_policy *added = &p->policies[p->policy_count++];
-    *added =
-        (struct proof_policy){.is_other = !str_equal(d->name, p->policy), .need = UINT_MAX, .need_but_last = UINT_MAX};
+    *added = (struct proof_policy){.is_other = !str_equal(d->name, p->policy),
+                                   .need = walk_end_fewest_grants(&d->policy, 0),
+                                   .need_but_last = walk_end_fewest_grants(&d->policy, 1)};
     added->lifetime_ms = d->policy.chain_lifetime_ms + UINT64_C(2) * CLOCK_SKEW_MS;
     sha256(text, added->hash);
 
-    for (const struct policy_template *t = d->policy.templates; t < d->policy.templates + d->policy.template_count;
-         t++) {
-        unsigned need = 0, before = 0;
-        for (size_t i = 0; i < t->stage_count; i++) {
-            before = need;
-            need += t->stages[i].need;
-            added->has_local_stage |= t->stages[i].audit == AUDIT_LOCAL;
-        }
-        if (need < added->need)
-            added->need = need;
-        if (before < added->need_but_last)
-            added->need_but_last = before;
-    }
+    for (size_t i = 0; i < d->policy.template_count; i++)
+        for (size_t k = 0; k < d->policy.templates[i].stage_count; k++)
+            added->has_local_stage |= d->policy.templates[i].stages[k].audit == AUDIT_LOCAL;
     p->has_local_stage |= !added->is_other && added->has_local_stage;
     return 0;
 }
@@ -374,9 +365,7 @@ static int read_versions(struct reading *r, const struct msg_entry *e, struct pr
         CLEANUP_POINTER(message_free) struct message *m = NULL;
         TRY(open_row(r->proof, e, row, &m, err));
 
-        struct row_version version = {.details = row->details};
-        WORDS_COPY_BYTES(version.holders, row->holders);
-        row_version_describe(&version, &lines);
+        row_parts_describe_version(row->holders, &m->entry_details, &lines);
         buf_str(&lines, "\n");
     }
 
@@ -416,9 +405,11 @@ static int read_salt(struct reading *r, const struct msg_entry *e, struct proof_
 static int read_event(struct reading *r, struct proof_log *log, const struct msg_entry *e, struct err *err)
 {
     struct proof *p = r->proof;
-    const bool is_of_walk = e->walk_id.len > 0 && e->policy_hash.len > 0;
-    if (!is_of_walk || e->time_ms >= p->until_ms + PROOF_MARGIN_MS)
-        return advance(r, err);
+    const bool is_of_walk = e->walk_id.len > 0 && e->time_ms < p->until_ms + PROOF_MARGIN_MS;
+    if (is_of_walk && e->type == ENTRY_DENY && e->policy_hash.len == 0)
+        buf_put(&p->other_denials, e->walk_id);
+    if (!is_of_walk || e->policy_hash.len == 0)
+        return buf_ok(&p->other_denials) ? advance(r, err) : fail_full(err);
 
     struct proof_event event = {.index = e->index,
                                 .time_ms = e->time_ms,
@@ -444,11 +435,6 @@ static int read_event(struct reading *r, struct proof_log *log, const struct msg
 
     buf_put(&p->events, BYTES(&event, sizeof(event)));
     return buf_ok(&p->events) ? 0 : fail_full(err);
-}
-
-static bool contradicts(uint64_t size, const uint8_t root[HASH_LEN], const struct checkpoint *c)
-{
-    return size == c->size && !hash_equal(root, c->root) && !mutant("PROOF_TREE");
 }
 
 static int read_policies(struct reading *r, struct err *err)
@@ -477,8 +463,10 @@ static int read_entry(struct reading *r, struct proof_log *log, struct err *err)
     merkle_range_append(&log->range, leaf, NULL, NULL);
     merkle_range_root(&log->range, root);
     buf_put(&r->proof->tree_roots, BYTES_OF(root));
-    if (contradicts(log->range.size, root, &log->confirmed) || contradicts(log->range.size, root, &log->head))
-        return err_set(err, ERR_INTEGRITY, "the entries up to it do not match the signed checkpoint");
+    if (log->range.size == log->confirmed.size)
+        TRY(log_check_range(&log->range, &log->confirmed, err));
+    if (log->range.size == log->head.size)
+        TRY(log_check_range(&log->range, &log->head, err));
 
     TRY(proof_logs_add(r->proof, log, &m->entry, err));
     return read_event(r, log, &m->entry, err);
@@ -514,6 +502,7 @@ int proof_read(FILE *file, const struct proof_question *q, uint64_t now_ms, stru
     struct proof *p = alloc_zeroed(1, sizeof(*p));
     p->memory.max = PROOF_BYTES_MAX;
     buf_init(&p->events, PROOF_BYTES_MAX);
+    buf_init(&p->other_denials, PROOF_BYTES_MAX);
     buf_init(&p->gaps, PROOF_BYTES_MAX);
     buf_init(&p->last_items, PROOF_BYTES_MAX);
     buf_init(&p->mentions, PROOF_BYTES_MAX);
@@ -546,6 +535,7 @@ void proof_free(struct proof *p)
 
     free(p->walks);
     buf_done(&p->events);
+    buf_done(&p->other_denials);
     buf_done(&p->gaps);
     buf_done(&p->last_items);
     buf_done(&p->mentions);

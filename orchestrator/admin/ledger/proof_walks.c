@@ -24,19 +24,34 @@ static int by_walk(const void *a, const void *b)
     return order != 0 ? order : strcmp(x->log->name, y->log->name);
 }
 
-/* Entries do not name their stage, so a walk that was refused can have enough grants, from two nodes of one stage. */
-static enum proof_outcome outcome_of(const struct proof *p, const struct proof_policy *policy, unsigned log_count,
-                                     const struct proof_walk *w)
+static int by_shared_id(const void *a, const void *b)
 {
-    if (policy == NULL)
-        return PROOF_UNKNOWN;
-    if (log_count >= policy->need)
-        return w->is_denied && !mutant("PROOF_DENIED") ? PROOF_UNKNOWN : PROOF_GRANTED;
-    if (log_count >= policy->need_but_last)
-        return PROOF_ALL_BUT_LAST;
+    return memcmp(a, b, WALK_ID_LEN - 1);
+}
 
-    const bool may_lack_grants = policy->has_local_stage || w->first_ms < p->whole_since_ms + policy->lifetime_ms;
-    return may_lack_grants && !mutant("PROOF_PARTIAL") ? PROOF_UNKNOWN : PROOF_PARTIAL;
+/* A member names no policy when it ends a request that others may have granted. Such a denial says nothing against a
+ * walk that has enough grants. */
+static bool has_other_denial(const struct proof *p, const struct proof_walk *w)
+{
+    const size_t count = p->other_denials.len / WALK_ID_LEN;
+    return count > 0 && bsearch(w->first->walk_id, p->other_denials.p, count, WALK_ID_LEN, by_shared_id) != NULL;
+}
+
+/* A proof has no envelopes, so it knows only how many logs have a grant. `policy` is NULL without its text. */
+static void find_end(const struct proof *p, const struct proof_policy *policy, unsigned log_count, struct proof_walk *w)
+{
+    struct walk_facts facts = {.may_lack_grants = true};
+    if (policy != NULL) {
+        const bool may_be_cut = w->first_ms < p->whole_since_ms + policy->lifetime_ms;
+        facts.has_enough_grants = log_count >= policy->need;
+        facts.may_lack_grants = (policy->has_local_stage || may_be_cut) && !mutant("PROOF_PARTIAL");
+        w->is_all_but_last = !facts.has_enough_grants && log_count >= policy->need_but_last;
+        w->is_denied |= !facts.has_enough_grants && has_other_denial(p, w);
+    }
+
+    facts.is_denied = w->is_denied;
+    facts.denial_may_stand = w->is_denied && !mutant("PROOF_DENIED");
+    w->ended = walk_end_of(facts);
 }
 
 /* Only a node of the newest roster can name a walk whose other salts are lost, because any other may be made up. */
@@ -70,7 +85,7 @@ static void add_group(struct proof *p, struct proof_walk w, unsigned log_count)
     }
 
     count_missing_salts(&w);
-    w.outcome = outcome_of(p, policy, log_count, &w);
+    find_end(p, policy, log_count, &w);
     for (w.opened = w.first; is_listed && w.opened < w.end; w.opened++)
         if (w.opened == w.first || (w.opened->details.len > 0 && !hash_equal(w.opened->opened, w.opened[-1].opened))) {
             p->walks[p->walk_count++] = w;
@@ -85,6 +100,8 @@ void proof_walks_find(struct proof *p)
     const size_t count = p->events.len / sizeof(*events);
     if (count > 0)
         qsort(events, count, sizeof(*events), by_walk);
+    if (p->other_denials.len > 0)
+        qsort(p->other_denials.p, p->other_denials.len / WALK_ID_LEN, WALK_ID_LEN, by_shared_id);
     p->walks = alloc_zeroed(count + 1, sizeof(*p->walks));
 
     size_t counted_for[PROOF_ITEMS_MAX] = {0}; /* for each log, 1 + the first event of the last walk that it granted */

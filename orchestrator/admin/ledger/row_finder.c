@@ -1,9 +1,7 @@
 /* row_finder: keeps the last page of rows from each node, and asks a node only when the earlier ones do not suffice. */
 #include "orchestrator/admin/ledger/row_finder.h"
-#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include <stdlib.h>
 
@@ -18,16 +16,31 @@ struct holder_page {
     bool is_over;
 };
 
-void row_finder_init(struct row_finder *f, const struct history *h, const char *author, struct msg_salts_get question)
+void row_finder_init(struct row_finder *f, const struct history *h, const char *author)
 {
     *f = (struct row_finder){.history = h,
                              .author = author,
-                             .question = question,
+                             .question = {.with_inputs = SALTS_WITH_ENDINGS, .with_details = SALTS_LEVEL_6_DETAILS},
                              .pages = alloc_zeroed(h->shelf->config->node_count + 1, sizeof(*f->pages))};
+}
+
+static void forget_decoded(struct row_finder *f)
+{
+    while (f->decoded_count > 0)
+        message_free(f->decoded[--f->decoded_count]);
+}
+
+/* The part has been verified, so only a lack of memory makes this return NULL. */
+static const struct message *decode(struct row_finder *f, enum message_type type, struct bytes packed)
+{
+    if (packed.len == 0 || message_unpack(type, packed, &f->decoded[f->decoded_count], NULL) != 0)
+        return NULL;
+    return f->decoded[f->decoded_count++];
 }
 
 void row_finder_done(struct row_finder *f)
 {
+    forget_decoded(f);
     for (size_t i = 0; f->pages != NULL && i < f->history->shelf->config->node_count; i++)
         message_free(f->pages[i].answer);
     free(f->pages);
@@ -80,7 +93,7 @@ static struct entry_row verify(const struct row_finder *f, const char *holder, c
     if (row.false_parts != 0 && to->false_holder == NULL)
         to->false_holder = holder;
     if ((row.false_parts & ROW_APPROVALS) != 0)
-        to->false_approvals = sent->approvals;
+        to->notes = sent->approvals;
     return row;
 }
 
@@ -102,7 +115,7 @@ static void take(const struct row_finder *f, const char *holder, const struct ms
 static void find_parts(struct row_finder *f, const struct msg_entry *e, unsigned needed, struct found_row *ret)
 {
     const struct client_config *c = f->history->shelf->config;
-    const struct client_node *author = audit_node(c, f->author);
+    const struct client_node *author = node_access_find(c, f->author);
     unsigned answer_count = 0;
 
     for (size_t turn = 0; turn <= c->node_count && (needed & ~ret->row.parts) != 0; turn++) {
@@ -126,28 +139,35 @@ static void find_parts(struct row_finder *f, const struct msg_entry *e, unsigned
 
 /* ---- comparing what no entry commits to */
 
-static bool needs_comparison(const struct row_finder *f, const struct msg_entry *e, struct bytes details)
+bool row_finder_is_rule(enum document_type type)
 {
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    if (message_unpack(MESSAGE_ENTRY_DETAILS, details, &m, NULL) != 0)
-        return true;
-
-    const bool is_about_secret = m->entry_details.type.len == 0;
-    const bool is_proven = entry_is_grant(e) && m->entry_details.device.len > 0;
-    return is_about_secret && (!is_proven || f->compares_all);
+    return type == DOCUMENT_ROOT || type == DOCUMENT_ROSTER || type == DOCUMENT_INVENTORY || type == DOCUMENT_POLICY;
 }
 
-static void add_version(struct found_row *to, const char *holder, struct bytes details)
+static bool needs_comparison(const struct row_finder *f, const struct msg_entry *e, const struct msg_entry_details *d)
+{
+    if (d->type.len > 0)
+        return f->compares_rules && row_finder_is_rule(document_type_from(d->type));
+
+    const bool is_proven = entry_is_grant(e) && d->device.len > 0;
+    return !is_proven || f->compares_all;
+}
+
+static void add_version(struct row_finder *f, struct found_row *to, const char *holder, struct bytes packed)
 {
     struct row_version *v = to->versions;
-    while (v < to->versions + to->version_count && !bytes_equal(v->details, details))
+    while (v < to->versions + to->version_count && !bytes_equal(v->packed, packed))
         v++;
-    if (v == to->versions + ROW_VERSIONS_MAX)
-        return;
-    to->version_count += v == to->versions + to->version_count;
+
+    if (v == to->versions + to->version_count) {
+        const struct message *m =
+            to->version_count < ROW_VERSIONS_MAX ? decode(f, MESSAGE_ENTRY_DETAILS, packed) : NULL;
+        if (m == NULL)
+            return;
+        to->versions[to->version_count++] = (struct row_version){packed, .details = &m->entry_details};
+    }
 
     const struct row_version before = *v;
-    v->details = details;
     (void)entry_row_add_holder(bytes_str(before.holders), holder, v->holders);
 }
 
@@ -162,7 +182,7 @@ static void compare(struct row_finder *f, const struct msg_entry *e, struct foun
 {
     const struct client_config *c = f->history->shelf->config;
     const char *first_operator = NULL;
-    io->versions[io->version_count++].details = io->row.views.details;
+    io->versions[io->version_count++] = (struct row_version){io->row.views.details, .details = io->details};
     io->has_one_operator = true;
 
     for (size_t i = 0; i < c->node_count; i++) {
@@ -175,7 +195,7 @@ static void compare(struct row_finder *f, const struct msg_entry *e, struct foun
         if (!agrees && (verify(f, holder, e, sent, io).parts & ROW_DETAILS) == 0)
             continue;
 
-        add_version(io, holder, sent->details);
+        add_version(f, io, holder, sent->details);
         if (first_operator == NULL)
             first_operator = operator_of(f, holder);
         io->has_one_operator &= str_equal(operator_of(f, holder), first_operator);
@@ -185,9 +205,17 @@ static void compare(struct row_finder *f, const struct msg_entry *e, struct foun
 void row_finder_find(struct row_finder *f, const struct msg_entry *e, unsigned needed, struct found_row *ret)
 {
     *ret = (struct found_row){.row.views.index = e->index};
+    forget_decoded(f);
     find_parts(f, e, needed, ret);
 
-    const bool has_details = (needed & ret->row.parts & ROW_DETAILS) != 0;
-    if (has_details && needs_comparison(f, e, ret->row.views.details) && !mutant("READER_SECOND_OPINION"))
+    const struct message *details = decode(f, MESSAGE_ENTRY_DETAILS, ret->row.views.details);
+    const struct message *ending = decode(f, MESSAGE_REQUEST_ENDING, ret->row.views.ending);
+    ret->details = details != NULL ? &details->entry_details : NULL;
+    ret->ending = ending != NULL ? &ending->request_ending : NULL;
+    if ((ret->row.parts & ROW_APPROVALS) != 0)
+        ret->notes = ret->row.views.approvals;
+
+    const bool has_details = details != NULL && (needed & ROW_DETAILS) != 0;
+    if (has_details && needs_comparison(f, e, ret->details) && !mutant("READER_SECOND_OPINION"))
         compare(f, e, ret);
 }

@@ -1,9 +1,9 @@
 /* walk_history: reads each log from the first node that has a complete copy, and saves its entries as events. */
 #include "orchestrator/admin/ledger/walk_history.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
-#include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/ledger/candidates.h"
@@ -14,17 +14,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NEW_LOG_MS 600000u /* a new log records the earlier resets of the clock within this time */
+#define NEW_LOG_MS 600000u  /* a new log records the earlier resets of the clock within this time */
+#define STARTING_MS 600000u /* after its start, a node logs within this time what has happened while it was down */
 
 struct reading {
     struct walk_history *walks;
     size_t node;
-    struct audit_copy copy;
+    struct log_reader copy;
     struct merkle_range range;
     struct time_span span;
     uint64_t count, first_ms;
     uint64_t pruned_below; /* according to the PRUNE entries that were read */
-    uint64_t reset_ms, last_ms, new_until_ms;
+    uint64_t reset_ms, last_ms, new_until_ms, starting_until_ms;
     bool is_restored;
     bool has_local_error; /* a local error, which another copy of the log would not fix */
 };
@@ -70,6 +71,8 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     v.type = e->type;
     v.code = e->code;
     v.count = e->count > 0 ? e->count : 1;
+
+    v.follows_start = e->time_ms < r->starting_until_ms;
 
     v.has_walk = e->walk_id.len == WALK_ID_LEN;
     if (v.has_walk)
@@ -119,18 +122,17 @@ static void note_reset(struct reading *r, uint64_t index, const struct msg_entry
 static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)
 {
     struct reading *r = arg;
-    uint8_t leaf[HASH_LEN];
-    struct message *m = NULL;
-    merkle_leaf(entry, leaf);
-    merkle_range_append(&r->range, leaf, NULL, NULL);
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     r->count++;
-    progress_report("reading the log of", r->walks->coverage.logs[r->node].name, index, r->copy.size);
+    progress_report("reading the log of", r->walks->coverage.logs[r->node].name, index, r->copy.head.size);
     coverage_add_entry(&r->walks->coverage, entry);
 
     TRY(entry_parse(entry, &m, err));
     if (r->count == 1)
         r->first_ms = m->entry.time_ms;
     note_reset(r, index, &m->entry);
+    if (m->entry.type == ENTRY_START)
+        r->starting_until_ms = m->entry.time_ms + STARTING_MS;
     if (m->entry.type == ENTRY_PRUNE) {
         r->pruned_below = max_u64(r->pruned_below, m->entry.minimum);
         r->is_restored |= m->entry.minimum == index; /* pruning always keeps some earlier entries */
@@ -140,32 +142,7 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     if (is_wanted(r->walks, &m->entry))
         rc = add_event(r, index, &m->entry, entry, err);
     r->has_local_error = rc != 0;
-    message_free(m);
     return rc;
-}
-
-static bool is_altered(int code)
-{
-    return code == ERR_INTEGRITY || code == ERR_SIGNATURE || code == ERR_FORMAT;
-}
-
-/* Checks that the copy is complete and matches a checkpoint that its author signed. */
-static int verify_log(const struct reading *r, struct bytes note, struct err *err)
-{
-    const struct roster_node *author = r->walks->coverage.logs[r->node].author;
-    struct checkpoint c;
-    uint8_t root[HASH_LEN];
-    if (note.len == 0)
-        return err_set(err, ERR_UNAVAILABLE, "that node has no signed checkpoint of it");
-
-    TRY(checkpoint_open(note, &author->log, &c, err));
-    if (r->range.size < c.size) /* a mirror's checkpoint can be ahead of its entries */
-        return err_set(err, ERR_UNAVAILABLE, "incomplete: %" PRIu64 " of %" PRIu64 " entries", r->range.size, c.size);
-
-    merkle_range_root(&r->range, root);
-    if (!hash_equal(root, c.root))
-        return err_set(err, ERR_INTEGRITY, "its entries do not match the root that %s signed", author->name);
-    return 0;
 }
 
 const char *walk_history_batch_text(struct walk_history *c, struct bytes text)
@@ -173,24 +150,16 @@ const char *walk_history_batch_text(struct walk_history *c, struct bytes text)
     return text.len > 0 ? alloc_copy(&c->batch_memory, text) : NULL;
 }
 
-bool walk_history_is_altered(const struct log_source *s)
-{
-    return is_altered(s->err.code);
-}
-
 static int read_copy(struct reading *r, const struct client_node *holder, uint64_t since_ms, uint64_t until_ms,
                      struct err *err)
 {
     struct walk_history *c = r->walks;
-    *r = (struct reading){.walks = c, .node = r->node, .copy.range = &r->range, .span = {UINT64_MAX, 0}};
+    *r = (struct reading){.walks = c, .node = r->node, .span = {UINT64_MAX, 0}};
+    r->copy = (struct log_reader){holder, c->coverage.logs[r->node].author, &r->range, on_entry, .arg = r};
     temp_file_truncate(&c->event_file, c->source[r->node].at);
 
-    const struct log_period period = {&c->history, holder,  c->coverage.logs[r->node].author, since_ms, on_entry,
-                                      r,           until_ms};
-    int rc = log_period_read(&period, &r->copy, err);
-    if (rc == 0)
-        rc = verify_log(r, buf_view(&r->copy.note), err);
-    buf_done(&r->copy.note);
+    const int rc = log_period_read(&r->copy, &c->history, since_ms, until_ms, err);
+    log_reader_close(&r->copy);
     return rc;
 }
 
@@ -220,21 +189,27 @@ static int read_period(struct reading *r, const struct client_node *holder, stru
     return 0;
 }
 
-/* Reads the log from one node, or keeps nothing of it. Only a local failure is returned as an error. */
-static int read_log(struct walk_history *c, size_t node, const struct client_node *holder, struct err *err)
+struct attempt {
+    struct walk_history *walks;
+    size_t node;
+    struct err local_error; /* which another copy of the log would not fix */
+};
+
+/* Reads the log from one node, or keeps nothing of it. Returns false if another node should be tried. */
+static bool read_log(void *attempt, const struct client_node *holder)
 {
-    struct log_source *s = &c->source[node];
-    struct reading r = {.walks = c, .node = node};
+    struct attempt *a = attempt;
+    struct walk_history *c = a->walks;
+    struct log_source *s = &c->source[a->node];
+    struct reading r = {.walks = c, .node = a->node};
     struct err why = {0};
-    if (s->holder != NULL || holder == NULL || !node_access_exists(holder))
-        return 0;
 
     s->at = c->event_file.len;
     const int rc = read_period(&r, holder, &why);
     if (rc == 0) {
         s->holder = holder->node;
         s->size = r.range.size;
-        coverage_mark_read(&c->coverage, c->coverage.logs[node].name, s->size);
+        coverage_mark_read(&c->coverage, c->coverage.logs[a->node].name, s->size);
         s->read_count = r.count;
         s->is_pruned = r.copy.minimum > 0;
         s->is_restored = r.is_restored;
@@ -244,59 +219,31 @@ static int read_log(struct walk_history *c, size_t node, const struct client_nod
         c->has_skipped |= has_skipped(&r);
         s->count = (c->event_file.len - s->at) / sizeof(struct log_event);
         widen(&c->span, r.span.from_ms, r.span.to_ms);
-        return 0;
+        return true;
     }
 
-    if (r.has_local_error)
-        return err_set(err, rc, "%s", why.text);
+    if (r.has_local_error) {
+        (void)err_set(&a->local_error, rc, "%s", why.text);
+        return true;
+    }
 
     /* Discard the events of this copy. Keep the first error, unless a later one shows that a copy was altered. */
     temp_file_truncate(&c->event_file, s->at);
-    if (s->err.code == 0 || (is_altered(rc) && !is_altered(s->err.code))) {
+    if (s->err.code == 0 || (log_check_is_altered(rc) && !log_check_is_altered(s->err.code))) {
         s->err = why;
         (void)err_wrap(&s->err, rc, "at %s", holder->node);
     }
-    return 0;
-}
-
-/* Returns 0 unless the node shows a checkpoint that the author has signed. */
-static uint64_t signed_size(const struct client_node *holder, const struct roster_node *author)
-{
-    struct merkle_range range = {0};
-    struct audit_copy copy = {.range = &range};
-    struct checkpoint c;
-    const bool is_signed = node_access_exists(holder) && audit_read_head(holder, author->name, &copy, NULL) == 0 &&
-                           checkpoint_open(buf_view(&copy.note), &author->log, &c, &(struct err){0}) == 0;
-    buf_done(&copy.note);
-    return is_signed && !mutant("READER_LONGEST") ? c.size : 0;
-}
-
-/* The longest copy is tried first, so that one node cannot hide the end of a log whose author is gone. */
-static int read_copies(struct walk_history *c, size_t node, const struct client_node *own, struct err *err)
-{
-    const struct client_config *config = c->shelf->config;
-    uint64_t *ranks = alloc_in(&c->memory, config->node_count + 1, sizeof(*ranks)); /* 0 once it was tried */
-    for (size_t k = 0; k < config->node_count; k++)
-        ranks[k] = &config->nodes[k] == own ? 0 : 1 + signed_size(&config->nodes[k], c->coverage.logs[node].author);
-
-    for (size_t best = 0; c->source[node].holder == NULL; ranks[best] = 0) {
-        for (size_t k = 0; k < config->node_count; k++)
-            best = ranks[k] > ranks[best] ? k : best;
-        if (config->node_count == 0 || ranks[best] == 0)
-            break;
-        TRY(read_log(c, node, &config->nodes[best], err));
-    }
-    return 0;
+    return false;
 }
 
 int walk_history_read_logs(struct walk_history *c, struct err *err)
 {
     c->span = (struct time_span){UINT64_MAX, 0};
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
-        const struct client_node *own = audit_node(c->shelf->config, c->coverage.logs[i].name);
-        TRY(read_log(c, i, own, err));
-        if (c->source[i].holder == NULL)
-            TRY(read_copies(c, i, own, err));
+        struct attempt a = {c, .node = i};
+        log_reader_choose(c->shelf->config, c->coverage.logs[i].author, read_log, &a);
+        if (a.local_error.code != 0)
+            return err_set(err, a.local_error.code, "%s", a.local_error.text);
     }
     return 0;
 }

@@ -12,25 +12,17 @@
 #include "common/base/arena.h"
 #include "common/base/duration.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/coverage.h"
+#include "orchestrator/admin/ledger/log_check.h"
 #include "orchestrator/admin/ledger/row_finder.h"
 #include "orchestrator/admin/ledger/temp_file.h"
+#include "orchestrator/admin/ledger/walk_end.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/remote/remote_secret.h"
-#include "proto/request_ending.h"
 
 #define WALK_HISTORY_BATCH ((size_t)131072)    /* events */
 #define WALK_TRAIL_MS (DAY_MS + CLOCK_SKEW_MS) /* entries are read for at least this long after the period */
 #define WALK_LONGEST_MS (32 * DAY_MS)          /* more than any policy's chain_lifetime_s */
-
-enum outcome {
-    OUTCOME_GRANTED,
-    OUTCOME_REFUSED,
-    OUTCOME_UNFINISHED, /* no node refused, but it has too few grants for its envelope or policy */
-    OUTCOME_COUNT
-};
-const char *walk_history_outcome_name(enum outcome outcome);
 
 struct log_event { /* one log entry, of any type except FRONTIER */
     size_t node;   /* the index of its log in the coverage */
@@ -40,12 +32,11 @@ struct log_event { /* one log entry, of any type except FRONTIER */
      * entries of one document. */
     bool has_walk;
     bool has_policy;
+    bool follows_start;              /* its node had just started, so it may be about something that happened earlier */
     const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
     uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
     struct walk_record *walk_record; /* while it is in a batch */
 };
-
-enum approval_scope { SCOPE_UNKNOWN /* the signed text is gone */, SCOPE_REQUEST, SCOPE_STANDING };
 
 struct walk_approver {
     const char *name, *comment; /* comment: may be NULL */
@@ -53,6 +44,8 @@ struct walk_approver {
     bool is_in_grant; /* a grant's entry names this approver */
     bool is_revoked;  /* by the newest status */
     enum approval_scope scope;
+    uint64_t signed_ms; /* these two as in struct row_answer */
+    char id[APPROVAL_SHORT_ID_LEN + 1];
     /* The key is checked against the policy, and the signature against the text that the node stored. */
     bool is_checked, is_invalid;
     struct walk_approver *next;
@@ -101,7 +94,8 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     bool lacks_entries; /* it counts as granted because the grants that it lacks may be in entries that are missing */
     bool is_denied;     /* a node logs the denial of a shared walk for only one of its secrets, and it counts for all */
     uint64_t denial_code;
-    bool has_late_refusal;          /* after its request had ended without a grant */
+    bool has_late_refusal; /* after its request had ended without a grant */
+    unsigned ending_weight;
     uint64_t ending_ms;             /* of the first entry that has `ending` */
     enum request_ending ending;     /* of its request for approval; REQUEST_PENDING if no node has stored one */
     const struct log_event *denial; /* the last one, or NULL */
@@ -289,7 +283,7 @@ void walk_history_done(struct walk_history *c);
 
 /* Returns a copy in the batch's memory, or NULL if the text is empty. */
 const char *walk_history_batch_text(struct walk_history *c, struct bytes text);
-bool walk_history_is_altered(const struct log_source *s);
+
 /* Returns the walk's workload, or else its subject or its build, or "guest", or NULL if the caller is not known. */
 const char *walk_history_caller(const struct walk_record *p);
 /* Returns the name of the walk's secret, or the operation of one that has no name, or NULL if it is not known. */
@@ -327,12 +321,10 @@ const char *walk_history_answer(const struct walk_approver *a); /* such as "appr
 /* These return the words that follow the name of somebody who refused too late, or whose key is revoked, or "". */
 const char *walk_history_lateness(const struct walk_record *p, const struct walk_approver *a);
 const char *walk_history_revocation(const struct walk_approver *a);
-const char *walk_history_ending_name(uint64_t ending);        /* NULL unless a request has ended without a grant */
-const char *walk_history_ending(const struct walk_record *p); /* the same, and NULL for a granted walk */
+const char *walk_history_ending(const struct walk_record *p); /* NULL unless a request has ended without a grant */
 
 /* walk_history_details.c: adds the EntryDetails of a verified row to the entry's walk. */
-MUST_CHECK int walk_history_take_details(struct walk_history *c, const struct log_event *e,
-                                         const struct found_row *found, struct err *err);
+void walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct found_row *found);
 
 /* walk_history_changes.c */
 /* Decides whether the filter wants changes. With a filter by secret, it creates c->candidates and fetches `held`. Call
@@ -343,8 +335,6 @@ void walk_history_changes_add(struct walk_history *c, const struct walk_record *
 /* Sorts the changes, and drops renewals and the changes that other nodes have logged again later. */
 void walk_history_changes_finish(struct secret_changes *s);
 void walk_history_changes_done(struct secret_changes *s);
-/* Returns true for a put or a reseal, and false for a record. */
-bool walk_history_change_has_version(const struct secret_change *change);
 
 /* walk_history_totals.c: adds a walk of the batch, and merges the equal rows before the batch's memory is freed. */
 void walk_history_totals_add(struct walk_totals *t, const struct walk_record *p);

@@ -1,11 +1,11 @@
 /* walk_history_changes: lists the puts and removals of secrets that the logs' DOCUMENT entries record.
  *
  * A document is identified by the envelopes that still exist, or else by a node's details. */
-#include "common/documents/policy_owners.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/ledger/candidates.h"
+#include "orchestrator/admin/ledger/key_names.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include <stdlib.h>
 #include <string.h>
@@ -13,11 +13,6 @@
 static bool is_renewal(const struct secret_change *change)
 {
     return change->action != NULL && str_equal(change->action, "renew");
-}
-
-bool walk_history_change_has_version(const struct secret_change *change)
-{
-    return str_equal(change->action, "put") || str_equal(change->action, "reseal") || is_renewal(change);
 }
 
 void walk_history_changes_begin(struct walk_history *c)
@@ -63,29 +58,6 @@ static const struct document *find_envelope(const struct walk_history *c, const 
     return c->filter.secret != NULL ? shelf_find_hash(c->shelf->shelf, DOCUMENT_ENVELOPE, hash) : NULL;
 }
 
-struct signer_search {
-    const uint8_t *key;
-    const char *name;
-};
-
-static void find_in_root(struct signer_search *s, const struct root *root)
-{
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (memcmp(root->owners[i].key.public, s->key, ED25519_PUBLIC_LEN) == 0)
-            s->name = root->owners[i].key.name;
-}
-
-static void find_signer(void *arg, struct document *d)
-{
-    struct signer_search *s = arg;
-    if (d->type == DOCUMENT_ROOT)
-        find_in_root(s, &d->root);
-
-    const struct note_key *owner = policy_owners_find(d, s->key);
-    if (s->name == NULL && owner != NULL)
-        s->name = owner->name;
-}
-
 /* Returns a copy of the name, or without one the bytes in hex. */
 static const char *keep_name(struct walk_history *c, const char *name, struct bytes otherwise)
 {
@@ -107,18 +79,19 @@ static bool matches_signer(const char *pattern, const char *name)
 static void append(struct walk_history *c, struct secret_change change)
 {
     struct secret_changes *s = &c->changes;
-    struct signer_search signer = {change.owner, NULL};
+
     s->is_cut = s->count == SECRET_CHANGES_MAX;
     if (s->is_cut)
         return;
 
     if (s->at == NULL)
         s->at = alloc_zeroed(SECRET_CHANGES_MAX, sizeof(*s->at));
-    shelf_each(c->shelf->shelf, find_signer, &signer);
+    if (change.signer == NULL)
+        change.signer = key_names_owner(c->shelf->shelf, change.owner);
 
     change.action = keep_name(c, change.action, BYTES_NONE);
     change.secret = keep_name(c, change.secret, BYTES_OF(change.id));
-    change.signer = keep_name(c, change.signer != NULL ? change.signer : signer.name, BYTES_OF(change.owner));
+    change.signer = keep_name(c, change.signer, BYTES_OF(change.owner));
 
     if (change.held_by != NULL)
         change.held_by = alloc_text(&c->memory, change.held_by);

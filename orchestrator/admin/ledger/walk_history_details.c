@@ -86,56 +86,52 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
 }
 
 /* A document is listed once for each version, and a walk gets the callers of all. So a filter finds either. */
-static int take_version(struct walk_history *c, const struct log_event *e, const struct row_version *v, struct err *err)
+static void take_version(struct walk_history *c, const struct log_event *e, const struct row_version *v)
 {
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    TRY(message_unpack(MESSAGE_ENTRY_DETAILS, v->details, &m, err));
     if (e->type == ENTRY_DOCUMENT) {
         struct walk_record version = {e->walk_record->events, e->walk_record->event_count, .is_disputed = true};
-        take(c, e, &m->entry_details, v->holders, &version);
+        if (v->details->type.len > 0)
+            return;
+        take(c, e, v->details, v->holders, &version);
         walk_history_changes_add(c, &version);
-        return 0;
+        return;
     }
 
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, ROW_DESCRIPTION_MAX);
-    row_version_describe(v, &text);
-    take_caller(c, e, &m->entry_details);
+    row_parts_describe_version(bytes_str(v->holders), v->details, &text);
+    take_caller(c, e, v->details);
     add_statement(c, e, STATEMENT_VERSION, buf_view(&text));
-    return 0;
 }
 
-int walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct found_row *found,
-                              struct err *err)
+void walk_history_take_details(struct walk_history *c, const struct log_event *e, const struct found_row *found)
 {
     struct walk_record *p = e->walk_record;
-    const struct msg_salt *row = &found->row.views;
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    TRY(message_unpack(MESSAGE_ENTRY_DETAILS, row->details, &m, err));
-    if (m->entry_details.type.len > 0)
-        return 0; /* a document that is about no secret */
+    const struct msg_entry_details *d = found->details;
+    if (d->type.len > 0)
+        return; /* a document that is about no secret */
 
     const bool is_disputed = found->version_count > 1;
     c->stats.disputed_count += is_disputed;
     for (size_t i = 0; is_disputed && i < found->version_count; i++)
-        TRY(take_version(c, e, &found->versions[i], err));
+        take_version(c, e, &found->versions[i]);
 
     /* The walk's id depends on the generation, so all its nodes must have seen the same one. */
     const bool had_details = p->has_details;
-    if (had_details && (found->row.parts & ROW_SALT) != 0 && p->version != m->entry_details.version) {
+    if (had_details && (found->row.parts & ROW_SALT) != 0 && p->version != d->version) {
         p->has_false_details = true;
-        return 0;
+        return;
     }
 
     const char *only_holder = found->has_one_operator && !is_disputed ? found->versions[0].holders : "";
-    take_caller(c, e, &m->entry_details);
-    take(c, e, &m->entry_details, only_holder, p);
+    take_caller(c, e, d);
+    take(c, e, d, only_holder, p);
     add_statement(c, e, STATEMENT_HOLDER, bytes_str(found->holders));
     add_statement(c, e, STATEMENT_ONLY_HOLDER, bytes_str(only_holder));
 
     /* The envelope shows the walk's use and outcome. If it is not on the shelf, the candidates can still find it. */
     const bool lacks_envelope = p->has_details && !had_details && p->envelope == NULL;
-    if (lacks_envelope && !c->history.is_lazy && candidates_secret(c->candidates, row->salt, e->secret) != NULL)
+    if (lacks_envelope && !c->history.is_lazy &&
+        candidates_secret(c->candidates, found->row.views.salt, e->secret) != NULL)
         p->envelope = shelf_find_envelope(c->shelf->shelf, p->owner, p->id);
-    return 0;
 }

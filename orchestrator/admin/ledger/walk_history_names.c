@@ -4,16 +4,15 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
-#include "common/documents/approval.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/ledger/candidates.h"
-#include "orchestrator/admin/ledger/key_input.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/ledger/progress.h"
+#include "orchestrator/admin/ledger/row_parts.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include <stdlib.h>
 #include <string.h>
@@ -104,7 +103,7 @@ static void add_build(struct walk_history *c, struct walk_record *p, const struc
 
 /* The denial of an approved request names no policy. Another entry of the walk may, and so does the signed text. */
 static bool is_known_approver(struct walk_history *c, const struct log_event *e, const struct msg_approver *named,
-                              const struct approval *a)
+                              const struct row_answer *a)
 {
     const struct document *policy = e->policy != NULL ? e->policy : e->walk_record->events[0]->policy;
     if (policy == NULL && !e->has_policy) {
@@ -126,59 +125,34 @@ static void name_approvers(struct walk_history *c, const struct log_event *e, co
         if (named->name.len == 0)
             continue;
 
-        struct approval a;
-        enum approval_scope scope = SCOPE_UNKNOWN;
-        if (notes.len > 0 && approval_proves(notes, entry, i, &a, &(struct err){0}) == 0)
-            scope = a.kind == APPROVAL_STANDING ? SCOPE_STANDING : SCOPE_REQUEST;
-        struct walk_approver *who = approver_of(c, e->walk_record, named->name, entry->type == ENTRY_DENY, scope);
+        const struct row_answer a = row_parts_answer(entry, notes, i);
+        struct walk_approver *who = approver_of(c, e->walk_record, named->name, entry->type == ENTRY_DENY, a.scope);
         who->is_in_grant |= e->type != ENTRY_DENY;
         who->is_revoked |= c->history.status != NULL && status_revokes(c->history.status, REVOKED_APPROVER, named->key);
 
         /* A node could name anybody, so the approver must be in the policy and must have signed. */
-        if ((e->policy != NULL && !is_approver(&e->policy->policy, named)) || (notes.len > 0 && scope == SCOPE_UNKNOWN))
+        if ((e->policy != NULL && !is_approver(&e->policy->policy, named)) ||
+            (notes.len > 0 && a.scope == SCOPE_UNKNOWN))
             who->is_invalid = true;
 
         if (who->is_invalid || notes.len == 0)
             continue;
 
-        unicode_line_text text;
+        who->signed_ms = a.signed_ms;
+        WORDS_COPY(who->id, a.id);
         who->is_checked = who->is_checked || is_known_approver(c, e, named, &a);
         if (who->comment == NULL)
-            who->comment = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.comment, text)));
+            who->comment = walk_history_batch_text(c, bytes_str(a.comment));
         if (a.reason[0] != '\0' && (e->walk_record->reason == NULL || !who->has_refused))
-            e->walk_record->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(a.reason, text)));
+            e->walk_record->reason = walk_history_batch_text(c, bytes_str(a.reason));
     }
 }
 
 /* ---- how a request for approval has ended */
 
-/* Members may see different endings. The later one in this list says more. */
-static const struct {
-    enum request_ending ending;
-    const char *name;
-} endings[] = {{REQUEST_CANCELLED, "cancelled"},
-               {REQUEST_EXPIRED, "expired"},
-               {REQUEST_OBSOLETE, "obsolete"},
-               {REQUEST_FAILED, "failed"},
-               {REQUEST_REFUSED, "refused"}};
-
-/* Counts from 1, and returns 0 for any other ending. */
-static size_t rank_of(uint64_t ending)
-{
-    size_t rank = COUNT_OF(endings);
-    while (rank > 0 && endings[rank - 1].ending != ending)
-        rank--;
-    return rank;
-}
-
-const char *walk_history_ending_name(uint64_t ending)
-{
-    return rank_of(ending) > 0 ? endings[rank_of(ending) - 1].name : NULL;
-}
-
 const char *walk_history_ending(const struct walk_record *p)
 {
-    return p->outcome != OUTCOME_GRANTED ? walk_history_ending_name(p->ending) : NULL;
+    return p->outcome != OUTCOME_GRANTED && p->ending != REQUEST_PENDING ? walk_end_request_name(p->ending) : NULL;
 }
 
 /* The row keeps the cause from the entry with which that member had logged the ending. */
@@ -194,32 +168,30 @@ static void pass_over_late_refusal(struct walk_record *p, const struct log_event
     }
 }
 
-static int take_ending(struct walk_history *c, const struct log_event *e, const struct msg_entry *entry,
-                       struct bytes packed, struct err *err)
+static void take_ending(struct walk_history *c, const struct log_event *e, const struct msg_entry *entry,
+                        const struct msg_request_ending *ending)
 {
     struct walk_record *p = e->walk_record;
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    TRY(message_unpack(MESSAGE_REQUEST_ENDING, packed, &m, err));
-    const struct msg_request_ending *ending = &m->request_ending;
-
     const struct msg_entry approvals = entry_row_approvals_of(entry, ending);
     name_approvers(c, e, &approvals, ending->notes);
 
-    approval_string reason;
-    unicode_line_text text;
-    WORDS_COPY_BYTES(reason, ending->reason);
+    unicode_line_text reason;
     if (p->reason == NULL)
-        p->reason = walk_history_batch_text(c, bytes_str(unicode_line_decode(reason, text)));
+        p->reason = walk_history_batch_text(c, bytes_str(row_parts_reason(ending, reason)));
 
-    if (entry->approvers.count > 0 && rank_of(ending->ending) > 0 && ending->ending != REQUEST_REFUSED)
+    /* Whether it was granted follows from the grants, and not from what a denial says about them. */
+    const unsigned weight = ending->ending != REQUEST_GRANTED ? walk_end_weight(ending->ending, e->follows_start) : 0;
+    if (entry->approvers.count > 0 && weight > 0 && ending->ending != REQUEST_REFUSED)
         pass_over_late_refusal(p, e);
 
     if (ending->ending == p->ending)
         p->ending_ms = min_u64(p->ending_ms, e->time_ms);
-    if (rank_of(ending->ending) <= rank_of(p->ending))
-        return 0;
+    if (weight <= p->ending_weight)
+        return;
+
+    p->ending_ms = ending->ending == p->ending ? p->ending_ms : e->time_ms;
     p->ending = (enum request_ending)ending->ending;
-    p->ending_ms = e->time_ms;
+    p->ending_weight = weight;
 
     /* The members that the workload did not return to log later, and do not know the cause. */
     if (p->denial->code == err_wire(ERR_APPROVALS) && e->code != p->denial->code) {
@@ -227,7 +199,6 @@ static int take_ending(struct walk_history *c, const struct log_event *e, const 
         p->denial_code = e->code;
         p->message = NULL;
     }
-    return 0;
 }
 
 /* ---- one log's rows and records */
@@ -252,7 +223,7 @@ static int take_input(struct walk_history *c, struct walk_record *p, const struc
         return 0;
 
     struct arena *memory = c->filter.matches_input != NULL ? &c->batch_memory : NULL;
-    const int rc = key_input_open(row->views.input, memory, &p->input, &(struct err){0});
+    const int rc = row_parts_input(row->views.input, memory, &p->input, &(struct err){0});
     p->has_input = rc == 0;
     p->has_false_input |= rc != 0;
     return rc == ERR_NOMEM ? err_nomem(err) : 0;
@@ -304,8 +275,8 @@ static int take_names(const struct naming *n, const struct log_event *e, const s
     p->is_hidden |= found->is_hidden;
     p->has_row |= (found->row.parts & ROW_DETAILS) != 0;
     p->has_salt |= e->type == ENTRY_GRANT && (has_salt || found->is_hidden);
-    if ((found->row.parts & ROW_DETAILS) != 0)
-        TRY(walk_history_take_details(c, e, found, err));
+    if (found->details != NULL)
+        walk_history_take_details(c, e, found);
     if (!p->is_opened && has_salt)
         try_candidates(n, e, &found->row.views);
     return take_input(c, p, &found->row, err);
@@ -324,10 +295,9 @@ static int name_entry(const struct naming *n, struct row_finder *rows, const str
 
     struct found_row found;
     row_finder_find(rows, entry, needed, &found);
-    name_approvers(c, e, entry,
-                   (found.row.parts & ROW_APPROVALS) != 0 ? found.row.views.approvals : found.false_approvals);
-    if ((found.row.parts & ROW_ENDING) != 0)
-        TRY(take_ending(c, e, entry, found.row.views.ending, err));
+    name_approvers(c, e, entry, found.notes);
+    if (found.ending != NULL)
+        take_ending(c, e, entry, found.ending);
     if (!p->wants_names)
         return 0;
 
@@ -366,19 +336,18 @@ static int name_event(const struct naming *n, struct row_finder *rows, const str
 static int read_rows(const struct naming *n, size_t node, struct err *err)
 {
     const struct walk_history *c = n->walks;
-    struct msg_salts_get question = {.with_inputs = SALTS_WITH_ENDINGS, .with_details = SALTS_LEVEL_6_DETAILS};
+    CLEANUP(row_finder_done) struct row_finder rows;
+    row_finder_init(&rows, &c->history, c->coverage.logs[node].name);
+    rows.compares_all = c->filter.subject != NULL;
+
     uint8_t own_id[ENVELOPE_ID_LEN];
     const struct document *root = shelf_root(c->shelf->shelf);
     const char *name = c->filter.secret;
     const bool has_one_id = name != NULL && team_find_former(root, name) == NULL;
     if (has_one_id && node_access_owner() != NULL) {
         secret_name_id(c->shelf->config->network, team_of_key(root, name, node_access_owner()), name, own_id);
-        question.secret_id = BYTES_OF(own_id);
+        rows.question.secret_id = BYTES_OF(own_id);
     }
-
-    CLEANUP(row_finder_done) struct row_finder rows;
-    row_finder_init(&rows, &c->history, c->coverage.logs[node].name, question);
-    rows.compares_all = c->filter.subject != NULL;
 
     /* All logs have each removal, but a row that calls it another document is not compared. So the logs of former
      * nodes get their rows from different holders. */
@@ -395,8 +364,8 @@ static void write_unmet_factors(const struct msg_explain *x, struct buf *out)
 {
     for (const struct msg_factor_result *f = x->factors.at; f < x->factors.at + x->factors.count; f++)
         if (f->met == 0)
-            buf_printf(out, "%s%.*s: expected %.*s, got %.*s", out->len > 0 ? "; " : "", AUDIT_STR(f->name),
-                       AUDIT_STR(f->expected), AUDIT_STR(f->actual));
+            buf_printf(out, "%s%.*s: expected %.*s, got %.*s", out->len > 0 ? "; " : "", PRINTF_BYTES(f->name),
+                       PRINTF_BYTES(f->expected), PRINTF_BYTES(f->actual));
 }
 
 static const char *message_of(struct walk_history *c, const struct msg_explain *x)
@@ -445,7 +414,7 @@ static int ask_denials(const void *source, const struct message *question, struc
 static int ask_node(struct naming *n, size_t node, struct err *err)
 {
     struct walk_history *c = n->walks;
-    const struct client_node *own = audit_node(c->shelf->config, c->coverage.logs[node].name);
+    const struct client_node *own = node_access_find(c->shelf->config, c->coverage.logs[node].name);
     const bool has_author = own != NULL && node_access_exists(own);
     if (has_author && !c->source[node].is_asked && c->filter.secret == NULL && !c->history.is_lazy)
         candidates_ask(c->candidates, own);

@@ -20,12 +20,6 @@ bool walk_history_is_document(const struct walk_record *p)
     return p->events[0]->type == ENTRY_DOCUMENT;
 }
 
-const char *walk_history_outcome_name(enum outcome outcome)
-{
-    static const char *const names[OUTCOME_COUNT] = {"granted", "refused", "unfinished"};
-    return names[outcome];
-}
-
 /* Nodes store an input with every grant for a token key. If there is none, only the envelope shows what the use was. */
 const char *walk_history_use_name(const struct walk_record *p)
 {
@@ -229,15 +223,7 @@ bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_r
     for (size_t i = 0; i < p->event_count; i++)
         count += p->events[i]->type == ENTRY_GRANT;
 
-    for (size_t i = 0; policy != NULL && i < policy->policy.template_count; i++) {
-        const struct policy_template *t = &policy->policy.templates[i];
-        size_t need = 0;
-        for (size_t k = 0; k < t->stage_count; k++)
-            need += t->stages[k].need;
-        if (count >= need)
-            return false;
-    }
-    return policy != NULL;
+    return policy != NULL && count < walk_end_fewest_grants(&policy->policy, 0);
 }
 
 struct generations {
@@ -288,11 +274,6 @@ static bool knows_stages(const struct walk_history *c, const struct walk_record 
     return p->envelope != NULL && may_be_newest(c, p);
 }
 
-static bool shows_enough(const struct walk_history *c, const struct walk_record *p)
-{
-    return knows_stages(c, p) ? has_enough_for_any(c, p) : !walk_history_lacks_grants(c, p, false);
-}
-
 /* Members are asked for approvals together, so one may log that the request has expired long after another has granted.
  * Without the envelope's stages, an approval is the only sign of that. */
 static bool has_last_stage_granted(const struct walk_history *c, const struct walk_record *p)
@@ -310,18 +291,18 @@ static bool has_last_stage_granted(const struct walk_history *c, const struct wa
     return false;
 }
 
-static enum outcome outcome_of(const struct walk_history *c, const struct walk_record *p)
+static struct walk_end end_of(const struct walk_history *c, const struct walk_record *p)
 {
-    if (knows_stages(c, p) && has_enough_for_any(c, p))
-        return OUTCOME_GRANTED;
+    const bool has_stages = knows_stages(c, p);
+    struct walk_facts facts = {.has_passed_stages = has_stages && has_enough_for_any(c, p), .is_denied = p->is_denied};
+    if (facts.has_passed_stages)
+        return walk_end_of(facts);
 
-    bool lacks_grants =
-        knows_stages(c, p) ? !has_enough(c, p, &p->envelope->envelope, true) : walk_history_lacks_grants(c, p, true);
-    if (lacks_grants)
-        return p->is_denied ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
-
-    bool ends_with_denial = p->events[p->event_count - 1]->type == ENTRY_DENY;
-    return ends_with_denial && !has_last_stage_granted(c, p) ? OUTCOME_REFUSED : OUTCOME_GRANTED;
+    facts.has_enough_grants = !has_stages && !walk_history_lacks_grants(c, p, false);
+    facts.may_lack_grants =
+        has_stages ? has_enough(c, p, &p->envelope->envelope, true) : !walk_history_lacks_grants(c, p, true);
+    facts.denial_may_stand = p->events[p->event_count - 1]->type == ENTRY_DENY && !has_last_stage_granted(c, p);
+    return walk_end_of(facts);
 }
 
 /* ---- the filter */
@@ -341,8 +322,11 @@ uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct 
         return walk_history_may_be_late_copy(c, p) ? DAY_MS : 0;
 
     const bool may_follow_grant = first->code == err_wire(ERR_APPROVALS) || first->code == err_wire(ERR_REFUSED);
-    if (!first->has_walk || (!first->has_policy && !may_follow_grant) ||
-        (shows_enough(c, p) && outcome_of(c, p) == OUTCOME_GRANTED))
+    if (!first->has_walk || (!first->has_policy && !may_follow_grant))
+        return 0;
+
+    const struct walk_end end = end_of(c, p);
+    if (end.outcome == OUTCOME_GRANTED && end.is_certain)
         return 0;
 
     const uint64_t longest_ms = walk_history_longest_ms(p);
@@ -429,10 +413,12 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
 
     if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
         p->operation = policy->policy.operations[0];
-    p->outcome = outcome_of(c, p);
+
+    const struct walk_end end = end_of(c, p);
+    p->outcome = end.outcome;
     if (p->outcome != OUTCOME_GRANTED)
         p->ended_ms = p->ending_ms != 0 ? max_u64(p->ended_ms, p->ending_ms) : p->last_ms;
-    p->lacks_entries = p->outcome == OUTCOME_GRANTED && !shows_enough(c, p);
+    p->lacks_entries = p->outcome == OUTCOME_GRANTED && !end.is_certain;
 
     /* These are counted regardless of the filter, because this may be the walk that the user is looking for. */
     c->stats.false_input_count += p->has_false_input;
@@ -452,7 +438,8 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
 
     bool needs_caller = f->device != NULL || f->subject != NULL;
     c->stats.unknown_caller_count += needs_caller && p->outcome == OUTCOME_GRANTED && !p->has_salt;
-    c->stats.unknown_attempt_count += needs_caller && is_nameless_denial(p);
+    const bool lacks_use = f->use != NULL && p->outcome != OUTCOME_GRANTED && walk_history_use_name(p) == NULL;
+    c->stats.unknown_attempt_count += lacks_use || (needs_caller && is_nameless_denial(p));
 
     bool needs_use = f->use != NULL || f->matches_input != NULL;
     if (needs_use && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)

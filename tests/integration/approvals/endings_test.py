@@ -390,8 +390,9 @@ class Revoked(Network):
         with self.subTest("a request that never had enough approvals at one time"):
             self.assert_reported(short, ("refused", "cancelled", short, {"alice": True, "bob": True}))
             self.assertEqual(self.proven(short, "staged"), [(0, 1)])
-        with self.subTest("one that had them may have been granted"):
-            self.assertEqual(self.proven(complete, "staged"), [(0, 0)])
+        with self.subTest("one that had them, and that no member has granted"):
+            self.assertEqual(self.proven(complete, "staged"), [(0, 1)])
+            self.assertNotIn("too few approvals", self.page(complete).partition('id="walks"')[2])
         with self.subTest("the row says whose key is revoked"):
             for text in (self.audit("--secret", short).out, self.page(short)):
                 self.assertEqual(re.findall(r"(\w+)(?:</b>)?, whose key is now revoked", text), ["bob"])

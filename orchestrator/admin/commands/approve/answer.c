@@ -76,7 +76,7 @@ static void print_json(const struct inbox_item *m, const struct approval *a, con
     if (!inbox_item_is_standing(m))
         json_flag(&j, "awaited", !is_gone(m, e));
     if (has_no_effect(m, a, e))
-        json_text(&j, "ending", ended_list_word(e->kind));
+        json_text(&j, "ending", walk_end_request_name(e->kind));
 
     json_open(&j, "nodes", '[');
     for (size_t i = 0; i < count; i++)

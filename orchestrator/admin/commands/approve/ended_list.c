@@ -1,25 +1,14 @@
 /* ended_list: computes the id and the secrets of each request in Board.ended. */
 #include "orchestrator/admin/commands/approve/ended_list.h"
-#include "common/base/macros.h"
 #include "orchestrator/admin/base/alloc.h"
 #include <stdlib.h>
 #include <string.h>
-
-static const char *const words[] = {
-    [REQUEST_PENDING] = "unknown", [REQUEST_GRANTED] = "granted",     [REQUEST_REFUSED] = "refused",
-    [REQUEST_EXPIRED] = "expired", [REQUEST_CANCELLED] = "cancelled", [REQUEST_OBSOLETE] = "obsolete",
-    [REQUEST_FAILED] = "failed"};
-
-const char *ended_list_word(enum request_ending ending)
-{
-    return words[ending];
-}
 
 static bool is_well_formed(const struct msg_request *request, const struct document *chain)
 {
     if (request->eid.len != HASH_LEN || request->device_key.len != HASH_LEN || request->client_nonce.len != NONCE_LEN)
         return false;
-    if (request->ending == REQUEST_PENDING || request->ending >= COUNT_OF(words))
+    if (walk_end_weight(request->ending, false) == 0)
         return false;
     return chain->type == DOCUMENT_CHAIN && request->stage >= 1 && request->stage <= chain->chain.stage_count;
 }

@@ -7,7 +7,7 @@
 
 #include "common/documents/approval_check.h"
 #include "orchestrator/admin/commands/approve/board_client.h"
-#include "proto/request_ending.h"
+#include "orchestrator/admin/ledger/walk_end.h"
 
 #define ENDED_LIST_MAX (64u * BOARD_ENDED_MAX)
 
@@ -31,6 +31,5 @@ void ended_list_add(struct ended_list *list, struct board_node *s); /* It skips 
 void ended_list_done(struct ended_list *list);
 /* Returns a report about a request whose id has this prefix, and prefers one of a grant. NULL if there is none. */
 const struct ended_report *ended_list_find(const struct ended_list *list, const char *id);
-const char *ended_list_word(enum request_ending ending); /* "granted"; "unknown" for REQUEST_PENDING */
 
 #endif

@@ -1,12 +1,7 @@
 /* ending: weighs what the members report about one request against its signed answers. */
 #include "orchestrator/admin/commands/approve/ending.h"
-#include "common/base/macros.h"
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/cli/cli.h"
-
-/* The members that a walk did not need see only that its workload has left, so that has the least weight. */
-static const enum request_ending by_weight[] = {REQUEST_GRANTED, REQUEST_REFUSED,   REQUEST_FAILED, REQUEST_OBSOLETE,
-                                                REQUEST_EXPIRED, REQUEST_CANCELLED, REQUEST_PENDING};
 
 static enum request_ending reported_by(const struct ended_list *list, const struct inbox_item *m, const char *node)
 {
@@ -27,14 +22,6 @@ static size_t count_reports(const struct inbox_item *m, const struct ending *e, 
     return count;
 }
 
-static enum request_ending weightiest(const struct inbox_item *m, const struct ending *e)
-{
-    for (size_t i = 0; i < COUNT_OF(by_weight); i++)
-        if (count_reports(m, e, by_weight[i]) > 0)
-            return by_weight[i];
-    return REQUEST_PENDING;
-}
-
 static bool has_ended_by_itself(enum request_ending ending)
 {
     return ending != REQUEST_PENDING && ending != REQUEST_GRANTED && ending != REQUEST_REFUSED;
@@ -48,10 +35,12 @@ struct ending ending_read(const struct inbox *d, const struct board_client *r, c
     for (size_t i = 0; i < m->member_count; i++) {
         const struct board_node *s = board_client_find(r, m->members[i].node);
         e.reported[i] = reported_by(&d->ended, m, m->members[i].node);
+        if (walk_end_weight(e.reported[i], false) > walk_end_weight(e.kind, false))
+            e.kind = e.reported[i];
+
         is_pending |= e.listed != NULL && e.listed->members[i].shows && e.reported[i] == REQUEST_PENDING;
         have_all_answered &= s != NULL && s->board != NULL;
     }
-    e.kind = weightiest(m, &e);
 
     /* A refusal that no member reports as the ending came too late, and is shown only with later requests. */
     if (!is_pending && has_ended_by_itself(e.kind))
@@ -74,7 +63,7 @@ static void print_reporters(const struct inbox_item *m, const struct ending *e, 
     if (ending == REQUEST_PENDING)
         (void)fputs("no report from", stdout);
     else
-        (void)printf("%s according to", ended_list_word(ending));
+        (void)printf("%s according to", walk_end_request_name(ending));
 
     for (size_t i = 0; i < m->member_count; i++)
         if (e->reported[i] == ending)
@@ -94,11 +83,12 @@ void ending_print(const struct inbox_item *m, const struct ending *e)
 
     const char *separator = "";
     (void)printf("Request %s has ended: ", m->id);
-    for (const enum request_ending *ending = by_weight; ending < by_weight + COUNT_OF(by_weight); ending++) {
-        if (count_reports(m, e, *ending) == 0 || (e->is_decided && *ending != REQUEST_GRANTED))
+    for (size_t i = 0; i < WALK_END_REQUEST_COUNT; i++) {
+        const enum request_ending ending = walk_end_requests[i];
+        if (count_reports(m, e, ending) == 0 || (e->is_decided && ending != REQUEST_GRANTED))
             continue;
         (void)fputs(separator, stdout);
-        print_reporters(m, e, *ending);
+        print_reporters(m, e, ending);
         separator = "; ";
     }
 
@@ -121,7 +111,7 @@ void ending_print_json(const struct inbox_item *m, const struct ending *e)
     json_open(&j, NULL, '{');
     json_text(&j, "id", m->id);
     json_text(&j, "kind", "ending");
-    json_text(&j, "ending", ended_list_word(e->kind));
+    json_text(&j, "ending", walk_end_request_name(e->kind));
     display_json_tally(&e->tally, &j);
     if (e->tally.no != NULL)
         display_json_words(&j, "comment", e->tally.no->comment);
@@ -130,7 +120,7 @@ void ending_print_json(const struct inbox_item *m, const struct ending *e)
     for (size_t i = 0; i < m->member_count; i++) {
         json_open(&j, NULL, '{');
         json_text(&j, "node", m->members[i].node);
-        json_text(&j, "ending", ended_list_word(e->reported[i]));
+        json_text(&j, "ending", walk_end_request_name(e->reported[i]));
         json_close(&j, '}');
     }
     json_close(&j, ']');

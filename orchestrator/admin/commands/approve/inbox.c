@@ -494,7 +494,7 @@ int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, s
 
     if (found == 0 && ended != NULL)
         return err_set(err, ERR_NOT_FOUND, "request %s has ended (%s according to %s), so an answer has no effect",
-                       ended->id, ended_list_word(ended->ending), ended->node);
+                       ended->id, walk_end_request_name(ended->ending), ended->node);
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "no request with the id %.32s is waiting for you: it may have expired, or its nodes may be "

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/approve/answer.h"
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/admin/commands/approve/ending.h"
@@ -10,6 +11,7 @@
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/terminal.h"
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -22,8 +24,10 @@ enum progress { NEW, ANNOUNCED, DISPLAYED };
 struct followed {
     struct inbox_item *item; /* a copy, from when it was first seen or last displayed */
     enum progress progress;
-    size_t id_len;        /* the characters of the id that an answer needs at least */
-    unsigned told_weight; /* of the ending that was printed, or 0 */
+    size_t id_len;              /* the characters of the id that an answer needs at least */
+    unsigned told_weight;       /* of the ending that was printed, or 0 */
+    struct approval *approvals; /* copies of all that it has had, because nodes stop listing one that has expired */
+    size_t approval_count;
 };
 
 struct watch {
@@ -57,6 +61,7 @@ static struct followed *find(struct watch *w, const struct inbox_item *m)
 static void forget(struct watch *w, size_t i)
 {
     inbox_item_free(w->followed[i].item);
+    free(w->followed[i].approvals);
     w->count--;
     memmove(&w->followed[i], &w->followed[i + 1], (w->count - i) * sizeof(w->followed[i]));
 }
@@ -79,11 +84,42 @@ static bool has_changed(const struct inbox_item *displayed, const struct inbox_i
     return inbox_item_has_other_report(displayed, m) || m->refusal_count > displayed->refusal_count;
 }
 
+static bool has_signer(const struct approval_tally *tally, const struct approval *a)
+{
+    for (size_t i = 0; i < tally->count; i++)
+        if (str_equal(tally->yes[i]->signer.name, a->signer.name))
+            return true;
+    return false;
+}
+
+/* Like the audit, the ending of a request that was not granted also names the approvals that no longer count. */
+static void add_lapsed_approvals(struct followed *f, struct ending *e)
+{
+    struct approval_tally all = e->tally;
+    for (size_t i = 0; i < f->approval_count && all.count < APPROVALS_COUNT_MAX; i++)
+        if (!has_signer(&all, &f->approvals[i]))
+            all.yes[all.count++] = &f->approvals[i];
+
+    struct approval *copies = all.count > 0 ? alloc_zeroed(all.count, sizeof(*copies)) : NULL;
+    for (size_t i = 0; i < all.count; i++) {
+        copies[i] = *all.yes[i];
+        all.yes[i] = &copies[i];
+    }
+    free(f->approvals);
+    f->approvals = copies;
+    f->approval_count = all.count;
+
+    if (e->kind != REQUEST_GRANTED)
+        e->tally = all;
+}
+
 static void follow(struct watch *w, const struct inbox_item *m)
 {
     struct followed *f = find(w, m);
     if (f == NULL) {
-        w->followed[w->count++] = (struct followed){.item = inbox_item_copy(m), .id_len = QUESTION_ID_LEN};
+        f = &w->followed[w->count++];
+        *f = (struct followed){.item = inbox_item_copy(m), .id_len = QUESTION_ID_LEN};
+        add_lapsed_approvals(f, &(struct ending){.tally = m->tally});
         return;
     }
 
@@ -178,7 +214,8 @@ static void tell_ending(struct watch *w, struct followed *f)
     if (inbox_item_is_standing(f->item))
         return;
 
-    const struct ending e = ending_read(&w->run->inbox, &w->run->client, f->item);
+    struct ending e = ending_read(&w->run->inbox, &w->run->client, f->item);
+    add_lapsed_approvals(f, &e);
     if (!e.is_over && f->told_weight == WEIGHT_UNLISTED && w->asks) {
         f->told_weight = 0;
         question_interrupt(&w->question);

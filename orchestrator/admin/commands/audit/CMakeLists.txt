@@ -2,6 +2,7 @@ target_sources(enfilade-admin PRIVATE
   attestation.c
   audit.c
   audit_evidence.c
+  audit_explain.c
   audit_export.c
   audit_follow.c
   audit_lookup.c
@@ -10,9 +11,9 @@ target_sources(enfilade-admin PRIVATE
   audit_report.c
   audit_report_notes.c
   audit_report_text.c
+  audit_show.c
   audit_status.c
   audit_trust.c
-  audit_verbs.c
   audit_verify.c
   follow_changes.c
   follow_cursor.c

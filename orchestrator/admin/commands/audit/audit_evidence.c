@@ -37,7 +37,7 @@ static void print_fork(const struct fork_seen *f, const char *id)
     char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(f->a.root), a);
     hex_encode(BYTES_OF(f->b.root), b);
-    printf("evidence %s: %.*s showed two logs\n", id, AUDIT_STR(f->author));
+    printf("evidence %s: %.*s showed two logs\n", id, PRINTF_BYTES(f->author));
     printf("  it signed %" PRIu64 " entries with root %s\n  and       %" PRIu64 " entries with root %s\n", f->a.size, a,
            f->b.size, b);
     if (f->same_size) {
@@ -85,15 +85,6 @@ static int keep(const struct telling *t, struct bytes fork, const char *id, stru
     return file_write(path, fork, 0644, err);
 }
 
-static int verify(const struct telling *t, struct bytes fork, struct fork_seen *ret, struct err *err)
-{
-    char author[NAME_MAX_LEN + 1];
-    const struct audit_log *log = NULL;
-    TRY(fork_author(fork, author, sizeof(author), err));
-    TRY(audit_trust_node(t->trust, author, &log, err));
-    return fork_verify(fork, &log->log, ret, err);
-}
-
 static void tell_nothing(struct telling *t, const char *source, const struct err *why)
 {
     t->exit_code = EXIT_INTEGRITY;
@@ -119,7 +110,7 @@ static int tell(struct telling *t, struct bytes fork, const char *source, struct
     hex_encode(BYTES_OF(hash), id);
     if (!is_new(&t->known, hash))
         return 0;
-    if (verify(t, fork, &f, &why) != 0) {
+    if (audit_trust_fork(t->trust, fork, &f, &why) != 0) {
         tell_nothing(t, source, &why);
         return 0;
     }

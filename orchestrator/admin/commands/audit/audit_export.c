@@ -210,7 +210,7 @@ static int export_all(struct export *x, const struct client_node *n, struct err 
 static int export_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    const struct client_node *n = audit_node(shelf->config, g->words.at[0]);
+    const struct client_node *n = node_access_find(shelf->config, g->words.at[0]);
     if (n == NULL)
         return err_set(err, ERR_NOT_FOUND, "no node '%s' is configured", g->words.at[0]);
 

@@ -13,6 +13,7 @@
 #include "orchestrator/admin/base/alloc_exit.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/key/hardware_key.h"
+#include "orchestrator/admin/ledger/log_check.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/client/remote/remote_policies.h"
@@ -172,11 +173,6 @@ static int update(struct feed *d, struct err *err)
 
 /* ---- one log */
 
-static bool is_altered(int code)
-{
-    return code == ERR_INTEGRITY || code == ERR_SIGNATURE || code == ERR_FORMAT;
-}
-
 /* Reads pages until the copy or its turn ends. */
 static int read_turn(struct follow *f, struct follow_log *log, const struct client_node *holder, bool may_skip,
                      struct err *err)
@@ -195,19 +191,18 @@ static bool is_unchanged(const struct feed *d, const struct follow_log *log)
 {
     const struct remote_node *n = remote_find(d->remote, log->covered->name);
     struct checkpoint head;
-    uint8_t root[HASH_LEN];
     const bool has_answer = n != NULL && n->answer != NULL && n->answer->type == MESSAGE_ENTRIES;
     if (!has_answer || checkpoint_peek(n->answer->entries.checkpoint, &head, NULL) != 0)
         return false;
 
-    merkle_range_root(&log->named, root);
-    return log->old_size != FOLLOW_NOT_STARTED && log->recorded_size <= head.size && hash_equal(root, head.root);
+    const bool is_same = log_check_range(&log->named, &head, NULL) == 0;
+    return is_same && log->old_size != FOLLOW_NOT_STARTED && log->recorded_size <= head.size;
 }
 
 static void read_author(struct feed *d, struct follow_log *log)
 {
     struct follow *f = &d->follow;
-    const struct client_node *author = audit_node(f->shelf.config, log->covered->name);
+    const struct client_node *author = node_access_find(f->shelf.config, log->covered->name);
     log->failure = (struct err){0};
     log->is_provisional = false;
     if (author == NULL) {
@@ -219,7 +214,7 @@ static void read_author(struct feed *d, struct follow_log *log)
     log->failure.code = rc;
     if (rc == 0)
         log->is_reported_absent = log->is_reported_altered = false;
-    if (!is_altered(rc) || log->is_reported_altered)
+    if (!log_check_is_altered(rc) || log->is_reported_altered)
         return;
 
     /* If the log was rewritten and signed again, the feed continues in the new one. */
@@ -240,9 +235,9 @@ static bool read_mirrors(struct follow *f, struct follow_log *log, bool may_skip
 
         const int rc = read_turn(f, log, n, may_skip, &why);
         has_copy = has_copy || rc == 0;
-        if (is_altered(rc) && !log->is_reported_altered)
+        if (log_check_is_altered(rc) && !log->is_reported_altered)
             follow_print_altered(f, log, log->is_provisional ? log->copied.size : log->named.size, n->node, why.text);
-        log->is_reported_altered |= is_altered(rc);
+        log->is_reported_altered |= log_check_is_altered(rc);
     }
     return has_copy;
 }
@@ -309,7 +304,7 @@ static int run_round(struct feed *d, struct err *err)
         if (log->covered == NULL)
             continue;
 
-        const struct client_node *author = audit_node(f->shelf.config, log->covered->name);
+        const struct client_node *author = node_access_find(f->shelf.config, log->covered->name);
         if (log->failure.code != 0)
             read_absent(d, log);
         if (author != NULL)

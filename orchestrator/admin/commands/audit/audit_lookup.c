@@ -6,7 +6,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/commands/audit/lookup_signature.h"
-#include "orchestrator/admin/ledger/key_input.h"
+#include "orchestrator/admin/ledger/row_parts.h"
 #include "orchestrator/seal/jwe.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -79,7 +79,7 @@ static int read_file(const char *path, struct input *ret, struct err *err)
 static bool matches_input(void *arg, const struct walk_record *p)
 {
     const struct input *wanted = arg;
-    const struct bytes input = key_input_bytes(&p->input);
+    const struct bytes input = row_parts_input_bytes(&p->input);
     for (size_t i = 0; i < HASH_COUNT; i++) /* a P-256 key signs the first 32 bytes of a longer digest */
         if (input.len <= wanted->digest_lens[i] && bytes_equal(input, BYTES(wanted->digests[i], input.len)))
             return true;
@@ -88,15 +88,15 @@ static bool matches_input(void *arg, const struct walk_record *p)
 
 static void print_walk(const struct walk_history *c, const struct walk_record *p)
 {
-    char time[CLOCK_TEXT_LEN + 1], ended[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
+    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
     clock_text(p->events[0]->time_ms, time);
-    clock_text(p->ended_ms, ended);
+
     hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
     const char *caller = walk_history_caller(p);
 
-    printf("%s  %s  %s  workload %s, operation %s, ended %s, walk %s, entries", time, walk_history_use_name(p),
-           walk_history_outcome_name(p->outcome), caller != NULL ? caller : "not known",
-           p->operation != NULL ? p->operation : "not known", ended, walk);
+    printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
+           walk_end_outcome_name(p->outcome), caller != NULL ? caller : "not known",
+           p->operation != NULL ? p->operation : "not known", walk);
     for (size_t i = 0; i < p->event_count; i++)
         printf(" %s:%" PRIu64, walk_history_node(c, p->events[i]), p->events[i]->index);
     printf("\n");

@@ -229,7 +229,7 @@ static int check_report(const struct audit_trust *t, const char *path, struct by
         if (json_get(v, "receipt") == NULL)
             continue; /* a denial */
         granted++;
-        (void)snprintf(node, sizeof(node), "%.*s", AUDIT_STR(name_ok(name) ? name : bytes_str("?")));
+        (void)snprintf(node, sizeof(node), "%.*s", PRINTF_BYTES(name_ok(name) ? name : bytes_str("?")));
         buf_init(&b.body, 8192);
         buf_init(&b.entry, ENTRY_MAX);
         if (check_visit(t, report, v, node, &b, &s, &why) != 0)

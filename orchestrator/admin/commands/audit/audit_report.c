@@ -9,8 +9,8 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/html.h"
-#include "orchestrator/admin/ledger/key_input.h"
-#include "orchestrator/admin/ledger/proof.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
+#include "orchestrator/admin/ledger/row_parts.h"
 #include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
@@ -55,7 +55,7 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
         return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
 
     for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
-        if (str_equal(g->outcome, walk_history_outcome_name(o)))
+        if (str_equal(g->outcome, walk_end_outcome_name(o)))
             ret->outcome = o;
     if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
         return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused or unfinished", g->outcome);
@@ -109,7 +109,7 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
     json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
     json_number(j, "time_ms", p->events[0]->time_ms);
     json_number(j, "ended_ms", p->ended_ms);
-    json_text(j, "outcome", walk_history_outcome_name(p->outcome));
+    json_text(j, "outcome", walk_end_outcome_name(p->outcome));
     if (p->lacks_entries)
         json_flag(j, "lacks_entries", true);
 
@@ -124,7 +124,7 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
 
     put_known(j, "use", walk_history_use_name(p));
     if (p->input.use != KEY_USE_NONE)
-        json_hex(j, "input", key_input_bytes(&p->input));
+        json_hex(j, "input", row_parts_input_bytes(&p->input));
     if (p->has_false_input)
         json_flag(j, "false_input", true);
 
@@ -149,6 +149,10 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
             json_flag(j, "in_advance", a->scope == SCOPE_STANDING);
         json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
         put_known(j, "comment", a->comment);
+        if (a->signed_ms != 0) {
+            json_text(j, "request", a->id);
+            json_number(j, "signed_ms", a->signed_ms);
+        }
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -188,7 +192,7 @@ static void put_change(struct json *j, const struct secret_change *change)
     json_text(j, "outcome", "changed");
     json_text(j, "action", change->action);
     json_text(j, "secret", change->secret);
-    json_number(j, walk_history_change_has_version(change) ? "version" : "record", change->version);
+    json_number(j, row_parts_has_version(bytes_str(change->action)) ? "version" : "record", change->version);
     json_text(j, "signer", change->signer);
     if (change->is_disputed)
         put_known(j, "held_by", change->held_by);
@@ -267,7 +271,7 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
     put_gaps(c, out);
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         entry_count += c->source[i].read_count;
-        if (walk_history_is_altered(&c->source[i]))
+        if (log_check_is_altered(c->source[i].err.code))
             buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
                        c->coverage.logs[i].name);
     }
@@ -369,7 +373,7 @@ static int judge_logs(const struct walk_history *c, int exit_code)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct log_source *s = &c->source[i];
-        bool is_altered = walk_history_is_altered(s);
+        bool is_altered = log_check_is_altered(s->err.code);
         bool has_failed = s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0;
         if (is_altered || has_failed)
             (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,

@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_REPORT_H
 
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include "orchestrator/admin/loader/loader.h"
 

@@ -129,10 +129,9 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 c->stats.unknown_secret_count);
     if (c->stats.unknown_attempt_count > 0)
         add_gap(&g, false,
-                "The secret or caller of %" PRIu64
-                " refused or unfinished walks is not known, so the filter omits them. "
+                "The %s of %" PRIu64 " refused or unfinished walks is not known, so the filter omits them. "
                 "Their nodes have lost, erased or withheld the names.",
-                c->stats.unknown_attempt_count);
+                c->filter.use != NULL ? "secret, caller or use" : "secret or caller", c->stats.unknown_attempt_count);
     if (c->stats.unknown_caller_count > 0)
         add_gap(&g, may_see_all_names(),
                 "The caller of %" PRIu64 " granted walks is not known, so the filter omits them. Their nodes have "

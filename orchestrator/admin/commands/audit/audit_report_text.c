@@ -27,7 +27,7 @@ static void print_secret(const struct walk_history *c, const char *secret)
 static void print_change(const struct walk_history *c, const struct secret_change *change)
 {
     char version[24] = "-";
-    if (walk_history_change_has_version(change))
+    if (row_parts_has_version(bytes_str(change->action)))
         (void)snprintf(version, sizeof(version), "%" PRIu64, change->version);
     print_start(change->time_ms, change->action, version);
     printf("  signed by %s", change->signer);
@@ -51,7 +51,7 @@ static void print_quote(const char *label, const char *text)
     CLEANUP(buf_done) struct buf shown;
     buf_init(&shown, 2 * sizeof(unicode_line_text));
     unicode_line_isolate(bytes_str(text), &shown);
-    printf(DETAIL "%s: %.*s\n", label, AUDIT_STR(buf_view(&shown)));
+    printf(DETAIL "%s: %.*s\n", label, PRINTF_BYTES(buf_view(&shown)));
 }
 
 static void print_digest(const struct walk_record *p)
@@ -88,6 +88,10 @@ void report_print_details(const struct walk_record *p)
         if (is_printed(p, s))
             printf(DETAIL "%s: %s\n", walk_history_statement_name(s->kind), s->text);
 
+    /* The code alone would suggest that the workload was revoked. */
+    if (p->outcome == OUTCOME_REFUSED && p->denial_code == err_wire(ERR_REVOKED))
+        print_quote("cause",
+                    p->message != NULL ? p->message : "not known; a workload, a node or a version may be revoked");
     if (walk_history_ending(p) != NULL)
         printf(DETAIL "request for approval: %s\n", walk_history_ending(p));
     print_quote("reason", p->reason);
@@ -100,6 +104,11 @@ void report_print_details(const struct walk_record *p)
             printf(" (reported by the node, not verified)");
         printf("\n");
         print_quote(DETAIL "comment", a->comment);
+
+        char time[CLOCK_TEXT_LEN + 1];
+        clock_text(a->signed_ms, time);
+        if (a->signed_ms != 0)
+            printf(DETAIL DETAIL "signed at %s for the id %s\n", time, a->id);
     }
 }
 
@@ -108,7 +117,7 @@ static void print_walk(const struct walk_history *c, const struct walk_record *p
     char version[24] = "?";
     if (p->version != 0)
         (void)snprintf(version, sizeof(version), "%" PRIu64, p->version);
-    print_start(p->events[0]->time_ms, walk_history_outcome_name(p->outcome), version);
+    print_start(p->events[0]->time_ms, walk_end_outcome_name(p->outcome), version);
 
     if (p->device != NULL)
         printf("  workload %s", p->device);

@@ -24,8 +24,8 @@ static void print_peer(const struct msg_audit_peer *p, uint64_t signed_size)
     uint64_t behind = signed_size > p->acked ? signed_size - p->acked : 0;
     printf("  %-14.*s %-10.*s held %8" PRIu64 "  lag %5" PRIu64 "  cosigned %8" PRIu64 "  has of ours %8" PRIu64
            "  behind %5" PRIu64 "  seen %s%s%.*s\n",
-           AUDIT_STR(p->node), AUDIT_STR(p->state), p->held, lag, p->cosigned, p->acked, behind, seen,
-           p->text.len > 0 ? "  " : "", AUDIT_STR(p->text));
+           PRINTF_BYTES(p->node), PRINTF_BYTES(p->state), p->held, lag, p->cosigned, p->acked, behind, seen,
+           p->text.len > 0 ? "  " : "", PRINTF_BYTES(p->text));
 }
 
 static uint64_t count_times(const struct msg_audit_time *at, size_t count)
@@ -69,7 +69,7 @@ static void print_state(const struct msg_audit *a, const char *state)
         if (count == 0)
             printf("; %s:", state);
         if (count++ < NAMED_MAX)
-            printf(" %.*s", AUDIT_STR(a->peers.at[i].node));
+            printf(" %.*s", PRINTF_BYTES(a->peers.at[i].node));
     }
     if (count > NAMED_MAX)
         printf(" and %zu more", count - NAMED_MAX);
@@ -79,7 +79,7 @@ static void print_node(const char *node, const struct msg_audit *a, bool pairs)
 {
     printf("%s: %.*s, %" PRIu64 " entries, signed %" PRIu64 ", confirmed %" PRIu64 "; a quorum is %" PRIu64
            " of %" PRIu64 " mirrors%s",
-           node, AUDIT_STR(a->state), a->size, a->signed_size, a->confirmed_size, a->quorum, a->mirrors,
+           node, PRINTF_BYTES(a->state), a->size, a->signed_size, a->confirmed_size, a->quorum, a->mirrors,
            a->minimum > 0 ? "; pruned" : "");
     static const char *const states[] = {"frozen", "damaged", "lost", "unseen", "gone"};
     for (size_t i = 0; !pairs && i < sizeof(states) / sizeof(states[0]); i++)
@@ -109,7 +109,7 @@ static void put_figures(struct json *j, const struct msg_audit *a)
     json_open(j, "figures", '{');
     for (size_t i = 0; i < a->figures.count; i++) {
         char name[65];
-        snprintf(name, sizeof(name), "%.*s", AUDIT_STR(a->figures.at[i].name));
+        snprintf(name, sizeof(name), "%.*s", PRINTF_BYTES(a->figures.at[i].name));
         json_number(j, name, a->figures.at[i].value);
     }
     put_times(j, "confirm_ms", a->confirm_ms.at, a->confirm_ms.count);

@@ -169,3 +169,12 @@ int audit_trust_node(const struct audit_trust *t, const char *node, const struct
         }
     return err_set(err, ERR_NOT_FOUND, "none of the given policies or rosters has a log of %s", node);
 }
+
+int audit_trust_fork(const struct audit_trust *t, struct bytes fork, struct fork_seen *ret, struct err *err)
+{
+    char author[NAME_MAX_LEN + 1];
+    const struct audit_log *log = NULL;
+    TRY(fork_author(fork, author, sizeof(author), err));
+    TRY(audit_trust_node(t, author, &log, err));
+    return fork_verify(fork, &log->log, ret, err);
+}

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_TRUST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_TRUST_H
 
+#include "common/ledger/fork.h"
 #include "common/ledger/policy_file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
@@ -51,5 +52,8 @@ MUST_CHECK int audit_trust_find(const struct audit_trust *t, const char *origin,
 /* Finds a log by the name of its node. ERR_NOT_FOUND. */
 MUST_CHECK int audit_trust_node(const struct audit_trust *t, const char *node, const struct audit_log **ret,
                                 struct err *err);
+
+/* Verifies a proof of a fork with the key of the log that it names. The caller frees ret->owner. */
+MUST_CHECK int audit_trust_fork(const struct audit_trust *t, struct bytes fork, struct fork_seen *ret, struct err *err);
 
 #endif

@@ -6,10 +6,10 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/ledger_export.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/ledger/progress.h"
-#include "orchestrator/admin/ledger/proof.h"
 #include "orchestrator/client/path.h"
 #include <libgen.h>
 #include <stdlib.h>
@@ -173,7 +173,7 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
 
     node = bytes_str(log != NULL ? log->log.name : "");
     (void)checkpoint_origin_split(node, &network, &node);
-    (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
+    (void)snprintf(name, sizeof(name), "%.*s", PRINTF_BYTES(node));
     tell_verdict(v, log != NULL ? name : folder, r, &err);
 
     if (rc == 0)

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/coverage.h"
+#include "orchestrator/admin/ledger/key_names.h"
 #include "orchestrator/admin/ledger/row_finder.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 
@@ -70,17 +71,12 @@ struct follow {
     bool is_beginning; /* in the first round, unless it begins earlier */
 };
 
-struct follow_signers {
-    const char *names[NOTE_SIGNATURES_MAX]; /* borrowed from the documents */
-    size_t count;
-};
-
 struct follow_change {
     const struct document *before, *next; /* `before` may be NULL */
     const struct document *lift;          /* a status of the root role between the two, or NULL */
     bool is_combined;
-    struct follow_signers requesters; /* of the changes that a status carries out */
-    struct buf removed_policies;      /* by those changes; one name on each line */
+    struct signers requesters;   /* of the changes that a status carries out */
+    struct buf removed_policies; /* by those changes; one name on each line */
 };
 
 struct follow_entry {       /* a verified entry, and what the nodes have stored with it */
@@ -152,11 +148,10 @@ const char *follow_policy_name(const struct follow *f, struct bytes hash);
 void follow_remember_policy(struct follow *f, const uint8_t hash[HASH_LEN], const char *name);
 void follow_fetch_policy(struct follow *f, const struct client_node *holder, struct bytes hash);
 const char *follow_owner_name(const struct follow *f, const uint8_t key[ED25519_PUBLIC_LEN]);
-void follow_add_signers(const struct follow *f, const struct document *d, struct follow_signers *to);
 /* These two ask the nodes, and add nobody if those no longer have the change or the record. */
 void follow_add_requesters(const struct follow *f, struct follow_change *c);
 void follow_add_record_signers(const struct follow *f, const struct msg_entry_details *d, struct bytes hash,
-                               struct follow_signers *to);
+                               struct signers *to);
 /* Asks the nodes for a secret's versions, and returns the one with this hash and the version before it. Both are
  * borrowed from ret_secret, and are NULL if the nodes no longer have them. */
 const struct document *follow_find_envelope(const struct follow *f, const struct msg_entry_details *d,

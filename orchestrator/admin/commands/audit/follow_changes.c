@@ -140,10 +140,10 @@ static bool has_more_signers(const struct follow *f, const struct document *than
     if (policy->type != DOCUMENT_POLICY || bytes_equal(than->note, policy->note))
         return false;
 
-    struct follow_signers signers = {.count = 0};
-    follow_add_signers(f, than, &signers);
+    struct signers signers = {.count = 0};
+    key_names_add_signers(f->shelf.shelf, than, than->note, &signers);
     const size_t count = signers.count;
-    follow_add_signers(f, policy, &signers);
+    key_names_add_signers(f->shelf.shelf, policy, policy->note, &signers);
     return signers.count > count;
 }
 

@@ -3,12 +3,10 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
-#include "common/documents/approval.h"
 #include "common/ledger/entry.h"
 #include "common/walk/context.h"
 #include "orchestrator/admin/commands/audit/follow.h"
-#include "orchestrator/admin/ledger/key_input.h"
-#include "orchestrator/admin/ledger/walk_history.h"
+#include "orchestrator/admin/ledger/walk_end.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -167,7 +165,7 @@ void follow_print_stopped(int code, const char *text)
     line_end(&(struct follow){.has_output_failed = ferror(stdout) != 0}, &l);
 }
 
-static void put_signers(struct json *j, const struct follow_signers *signers)
+static void put_signers(struct json *j, const struct signers *signers)
 {
     json_open(j, "signers", '[');
     for (size_t i = 0; i < signers->count; i++)
@@ -186,10 +184,10 @@ static void put_change(const struct follow *f, struct json *j, const struct foll
     json_hex(j, "document_hash", BYTES_OF(d->hash));
     json_flag(j, "combined", c->is_combined);
 
-    struct follow_signers signers = c->requesters;
-    follow_add_signers(f, d, &signers);
+    struct signers signers = c->requesters;
+    key_names_add_signers(f->shelf.shelf, d, d->note, &signers);
     if (c->lift != NULL)
-        follow_add_signers(f, c->lift, &signers);
+        key_names_add_signers(f->shelf.shelf, c->lift, c->lift->note, &signers);
     put_signers(j, &signers);
 }
 
@@ -260,9 +258,7 @@ void follow_print_issuer_key(struct follow *f, const struct follow_log *holder, 
 
 static void put_details(const struct follow *f, struct json *j, const struct msg_entry_details *d)
 {
-    const bool is_envelope =
-        bytes_is(d->action, "put") || bytes_is(d->action, "reseal") || bytes_is(d->action, "renew");
-    const bool is_record = d->action.len > 0 && !is_envelope;
+    const bool is_record = d->action.len > 0 && !row_parts_has_version(d->action);
     const bool is_by_owner = d->action.len > 0 && d->signer.len == 0 && d->owner.len == ED25519_PUBLIC_LEN;
     put_text(j, "action", d->action);
     put_text(j, "type", d->type);
@@ -289,7 +285,7 @@ static void put_details(const struct follow *f, struct json *j, const struct msg
 static void put_record_signers(const struct follow *f, struct json *j, const struct msg_entry_details *d,
                                struct bytes hash)
 {
-    struct follow_signers signers = {.count = 0};
+    struct signers signers = {.count = 0};
     const bool may_have_some =
         bytes_is(d->action, "destroy") || bytes_is(d->action, "restore") || bytes_is(d->action, "rollback");
     if (may_have_some && d->type.len == 0)
@@ -327,11 +323,11 @@ static void put_envelopes(const struct follow *f, struct json *j, const struct m
 static void put_input(struct json *j, struct bytes record)
 {
     struct chain_input input;
-    if (record.len == 0 || key_input_open(record, NULL, &input, &(struct err){0}) != 0 || input.use == KEY_USE_NONE)
+    if (record.len == 0 || row_parts_input(record, NULL, &input, &(struct err){0}) != 0 || input.use == KEY_USE_NONE)
         return;
 
     json_text(j, "use", context_use_name(input.use));
-    json_hex(j, "input", key_input_bytes(&input));
+    json_hex(j, "input", row_parts_input_bytes(&input));
 }
 
 static void put_denial(struct json *j, const struct follow_entry *e)
@@ -355,42 +351,31 @@ static void put_approvers(struct json *j, const char *key, const struct msg_entr
 {
     json_open(j, key, '[');
     for (size_t i = 0; i < entry->approvers.count; i++) {
-        struct approval a;
-        struct err why = {0};
-        unicode_line_text text;
-        const bool is_proven = notes.len > 0 && approval_proves(notes, entry, i, &a, &why) == 0;
+        const struct row_answer a = row_parts_answer(entry, notes, i);
+        const bool is_proven = a.scope != SCOPE_UNKNOWN;
 
         json_open(j, NULL, '{');
         put_text(j, "name", entry->approvers.at[i].name);
         json_hex(j, "key", entry->approvers.at[i].key);
         json_text(j, "signature", is_proven ? "ok" : notes.len > 0 ? "wrong" : "unchecked");
-        if (is_proven && a.kind != APPROVAL_NO)
-            json_flag(j, "in_advance", a.kind == APPROVAL_STANDING);
-        if (is_proven) {
-            put_text(j, "reason", bytes_str(unicode_line_decode(a.reason, text)));
-            put_text(j, "comment", bytes_str(unicode_line_decode(a.comment, text)));
-        }
+        if (is_proven && !a.is_refusal)
+            json_flag(j, "in_advance", a.scope == SCOPE_STANDING);
+        put_text(j, "request", bytes_str(a.id));
+        put_number(j, "signed_ms", a.signed_ms);
+        put_text(j, "reason", bytes_str(a.reason));
+        put_text(j, "comment", bytes_str(a.comment));
         json_close(j, '}');
     }
     json_close(j, ']');
 }
 
 /* In a denial's event, `approvers` has always been those who refused. */
-static void put_ending(struct json *j, const struct msg_entry *entry, struct bytes packed)
+static void put_ending(struct json *j, const struct msg_entry *entry, const struct msg_request_ending *e)
 {
-    CLEANUP_POINTER(message_free) struct message *m = NULL;
-    if (packed.len == 0 || message_unpack(MESSAGE_REQUEST_ENDING, packed, &m, NULL) != 0)
-        return;
-
-    const struct msg_request_ending *e = &m->request_ending;
-    const char *name = e->ending == REQUEST_GRANTED ? "granted" : walk_history_ending_name(e->ending);
-    if (name != NULL)
-        json_text(j, "ending", name);
-
-    approval_string reason;
-    unicode_line_text text;
-    WORDS_COPY_BYTES(reason, e->reason);
-    put_text(j, "reason", bytes_str(unicode_line_decode(reason, text)));
+    unicode_line_text reason;
+    if (walk_end_weight(e->ending, false) > 0)
+        json_text(j, "ending", walk_end_request_name(e->ending));
+    put_text(j, "reason", bytes_str(row_parts_reason(e, reason)));
 
     const struct msg_entry approvals = entry_row_approvals_of(entry, e);
     put_approvers(j, "approved_by", &approvals, e->notes);
@@ -427,7 +412,8 @@ static void print_version(struct follow *f, const struct follow_log *log, const 
                           const struct found_row *found, size_t version)
 {
     const struct msg_entry *entry = &e->parsed->entry;
-    const struct bytes packed = version > 0 ? found->versions[version].details : found->row.views.details;
+    const struct bytes packed = version > 0 ? found->versions[version].packed : found->row.views.details;
+    const struct msg_entry_details *details = version > 0 ? found->versions[version].details : found->details;
     const bool is_visit = entry_is_grant(entry) || entry->type == ENTRY_DENY;
     char id[ID_MAX_LEN];
     if (entry->type != ENTRY_DOCUMENT)
@@ -445,12 +431,11 @@ static void print_version(struct follow *f, const struct follow_log *log, const 
     put_hex(j, "document_hash", entry->document_hash);
     put_number(j, "count", entry->count);
 
-    CLEANUP_POINTER(message_free) struct message *details = NULL;
-    if (packed.len > 0 && message_unpack(MESSAGE_ENTRY_DETAILS, packed, &details, NULL) == 0) {
-        put_details(f, j, &details->entry_details);
-        put_record_signers(f, j, &details->entry_details, entry->document_hash);
+    if (details != NULL) {
+        put_details(f, j, details);
+        put_record_signers(f, j, details, entry->document_hash);
         if (entry->type == ENTRY_DOCUMENT)
-            put_envelopes(f, j, &details->entry_details, entry->document_hash);
+            put_envelopes(f, j, details, entry->document_hash);
     }
     if (found->version_count > 1)
         json_text(j, "held_by", found->versions[version].holders);
@@ -464,9 +449,9 @@ static void print_version(struct follow *f, const struct follow_log *log, const 
     if (entry->type == ENTRY_DENY)
         put_denial(j, e);
     if (is_visit)
-        put_approvers(j, "approvers", entry,
-                      (found->row.parts & ROW_APPROVALS) != 0 ? found->row.views.approvals : found->false_approvals);
-    put_ending(j, entry, found->row.views.ending);
+        put_approvers(j, "approvers", entry, found->notes);
+    if (found->ending != NULL)
+        put_ending(j, entry, found->ending);
     line_end(f, &l);
 }
 

@@ -1,10 +1,7 @@
 /* follow_names: finds the names behind the hashes, keys and signatures in the feed's events. */
 #include "common/documents/policy_owners.h"
-#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_pending.h"
 #include "orchestrator/admin/commands/audit/follow.h"
-#include "orchestrator/admin/describe/describe_published.h"
-#include "orchestrator/admin/ledger/node_access.h"
 #include <string.h>
 
 /* ---- policies */
@@ -30,81 +27,23 @@ void follow_remember_policy(struct follow *f, const uint8_t hash[HASH_LEN], cons
 /* The name is stored under the hash of the text that has it, so a node cannot rename a policy. */
 void follow_fetch_policy(struct follow *f, const struct client_node *holder, struct bytes hash)
 {
-    struct msg_document_want want = {.type = bytes_str("policy"), .hash = hash};
-    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
     CLEANUP_POINTER(message_free) struct message *m = NULL;
-    if (node_access_ask(holder, &question, MESSAGE_DOCUMENTS, &m, NULL) != 0 || m->documents.notes.count == 0)
-        return;
-
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    if (document_parse_note(m->documents.notes.at[0].text, holder->node, &d, NULL) == 0)
+    const struct bytes note = history_fetch_note(&f->history, holder, DOCUMENT_POLICY, hash.p, &m);
+    if (note.len > 0 && document_parse_note(note, holder->node, &d, NULL) == 0)
         follow_remember_policy(f, d->hash, d->name);
 }
 
 /* ---- signers */
 
+/* The feed's shelf has only the policies that have changed. */
 const char *follow_owner_name(const struct follow *f, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = shelf_roots_count(f->shelf.shelf); i-- > 0;) {
-        const char *name = describe_published_member(&shelf_roots_at(f->shelf.shelf, i)->root, key);
-        if (name != NULL)
-            return name;
-    }
-
-    for (struct document *const *d = f->seen; *d != NULL; d++)
+    const char *name = key_names_owner(f->shelf.shelf, key);
+    for (struct document *const *d = f->seen; name == NULL && *d != NULL; d++)
         if (policy_owners_find(*d, key) != NULL)
-            return policy_owners_find(*d, key)->name;
-    return "";
-}
-
-static bool can_add(const struct follow_signers *to, const struct note_key *key)
-{
-    for (size_t i = 0; i < to->count; i++)
-        if (str_equal(to->names[i], key->name))
-            return false;
-    return to->count < NOTE_SIGNATURES_MAX;
-}
-
-static void add_if_signed(const struct document *d, const struct note_key *key, struct follow_signers *to)
-{
-    bool has_signed = false;
-    struct bytes text;
-    if (can_add(to, key) && note_verify_forms(SIGNATURE_ANY_FORM, d->note, key, 1, &has_signed, &text, NULL) == 0 &&
-        has_signed)
-        to->names[to->count++] = key->name;
-}
-
-/* Anybody can append a line with any name to a note, so each signature is verified. */
-void follow_add_signers(const struct follow *f, const struct document *d, struct follow_signers *to)
-{
-    for (size_t i = 0; i < shelf_roots_count(f->shelf.shelf); i++) {
-        const struct role_keys *roles = shelf_roots_at(f->shelf.shelf, i)->root.role;
-        for (enum role role = 0; role < ROLE_COUNT; role++)
-            for (size_t k = 0; k < roles[role].count; k++)
-                add_if_signed(d, &roles[role].keys[k], to);
-    }
-    if (d->type != DOCUMENT_POLICY)
-        return;
-
-    for (size_t i = 0; i < d->policy.owner_count; i++)
-        add_if_signed(d, &d->policy.owners[i], to);
-
-    const struct root *root = &shelf_root(f->shelf.shelf)->root;
-    for (size_t i = 0; i < root->team_line_count; i++)
-        add_if_signed(d, &root->team_lines[i].key, to);
-}
-
-/* Anybody can write a change with its own root, so the names come from the network's roots. */
-static void add_change_signers(const struct shelf *s, const struct change_signatures *signatures,
-                               struct follow_signers *to)
-{
-    for (size_t i = 0; i < shelf_roots_count(s); i++) {
-        const struct role_keys *roles = shelf_roots_at(s, i)->root.role;
-        for (const struct role_keys *role = roles; role < roles + ROLE_COUNT; role++)
-            for (const struct note_key *key = role->keys; key < role->keys + role->count; key++)
-                if (can_add(to, key) && change_signatures_has(signatures, key->public))
-                    to->names[to->count++] = key->name;
-    }
+            name = policy_owners_find(*d, key)->name;
+    return name != NULL ? name : "";
 }
 
 /* A change halts a policy only to remove it. */
@@ -132,18 +71,18 @@ void follow_add_requesters(const struct follow *f, struct follow_change *c)
             !change_progress_has_new_edit(p->change, c->before, c->next))
             continue;
 
-        add_change_signers(f->shelf.shelf, &p->signatures, &c->requesters);
+        key_names_add_change(f->shelf.shelf, &p->signatures, &c->requesters);
         add_removed_policies(p->change, &c->removed_policies);
     }
 }
 
 void follow_add_record_signers(const struct follow *f, const struct msg_entry_details *d, struct bytes hash,
-                               struct follow_signers *to)
+                               struct signers *to)
 {
     CLEANUP(remote_secret_done) struct remote_secret s = {.count = 0};
     const int rc = remote_secret_get_latest(f->shelf.remote, d->owner.p, d->id.p, &s, NULL, &(struct err){0});
     if (rc == 0 && s.record != NULL && bytes_equal(hash, BYTES_OF(s.record->hash)))
-        follow_add_signers(f, s.record, to);
+        key_names_add_signers(f->shelf.shelf, s.record, s.record->note, to);
 }
 
 /* ---- envelopes */

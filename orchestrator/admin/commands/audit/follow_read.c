@@ -4,15 +4,12 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
-#include "common/base/mutant.h"
 #include "common/documents/restore_floor.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
-#include "common/ledger/subtrees.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/ledger/log_period.h"
-#include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,87 +48,45 @@ static void page_done(struct page *p)
 
 /* ---- verifying */
 
-static void append(struct merkle_range *range, struct bytes entry)
+/* Verifies a page of a long backlog with the hashes of the confirmed entries after it. */
+static int verify_by_skipping(const struct page *p, struct merkle_range range)
 {
-    uint8_t leaf[HASH_LEN];
-    merkle_leaf(entry, leaf);
-    merkle_range_append(range, leaf, NULL, NULL);
-}
-
-static int open_head(const struct follow_log *log, struct bytes note, struct checkpoint *ret, struct err *err)
-{
-    if (note.len == 0)
-        return err_set(err, ERR_UNAVAILABLE, "there is no signed checkpoint");
-    TRY(checkpoint_open(note, &log->covered->author->log, ret, err));
-    return ret->size < MERKLE_SIZE_MAX ? 0 : err_set(err, ERR_FORMAT, "its checkpoint is too large");
-}
-
-static int compare_root(const struct merkle_range *range, const struct checkpoint *head, struct err *err)
-{
-    uint8_t root[HASH_LEN];
-    if (range->size != head->size)
-        return err_set(err, ERR_UNAVAILABLE, "the copy ends before its checkpoint");
-
-    merkle_range_root(range, root);
-    if (!hash_equal(root, head->root) && !mutant("FOLLOW_POSITION"))
-        return err_set(err, ERR_INTEGRITY,
-                       "its signed checkpoint does not match its new entries and those that were verified earlier");
-    return 0;
-}
-
-/* Verifies a page of a long backlog with the hashes of the entries after it. Nodes supply those only if they are
- * confirmed. */
-static int verify_by_subtrees(const struct page *p, struct merkle_range range)
-{
-    struct message question = {.type = MESSAGE_SUBTREES_GET, .subtrees_get.author = bytes_str(p->log->covered->name)};
-    CLEANUP_POINTER(message_free) struct message *newest = NULL;
+    struct log_reader r = {p->holder, p->log->covered->author, .range = &range};
     CLEANUP_POINTER(message_free) struct message *m = NULL;
-    struct checkpoint confirmed;
-    TRY(node_access_ask(p->holder, &question, MESSAGE_SUBTREES, &newest, NULL));
-    TRY(open_head(p->log, newest->subtrees.confirmed, &confirmed, NULL));
-
-    question.subtrees_get.from = range.size;
-    question.subtrees_get.to = confirmed.size;
-    TRY(node_access_ask(p->holder, &question, MESSAGE_SUBTREES, &m, NULL));
-    return subtrees_append(&range, confirmed.size, m->subtrees.hashes) ? compare_root(&range, &confirmed, NULL)
-                                                                       : ERR_PROOF;
+    TRY(log_ask_confirmed(p->holder, r.author->name, &m));
+    TRY(log_check_open(m->subtrees.confirmed, &r.author->log, &r.head, NULL));
+    TRY(log_reader_skip_to(&r, r.head.size, NULL));
+    return log_check_range(&range, &r.head, NULL);
 }
 
-struct hashing {
-    struct merkle_range range;
-    uint64_t deadline_ms;
-};
-
-static int hash_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)
+static int check_deadline(void *deadline_ms, uint64_t index, struct bytes, struct err *err)
 {
-    struct hashing *h = arg;
-    append(&h->range, entry);
-    if (clock_system_monotonic_ms() > h->deadline_ms)
+    if (clock_system_monotonic_ms() > *(const uint64_t *)deadline_ms)
         return err_set(err, ERR_DEADLINE, "too many entries are unconfirmed, such as entry %" PRIu64, index);
     return 0;
 }
 
+/* The range begins with the entries that were verified earlier, so this also finds a log that was rewritten. */
 static int verify_page(const struct page *p, struct err *err)
 {
-    struct hashing h = {p->before, clock_system_monotonic_ms() + UNCONFIRMED_MS};
+    uint64_t deadline_ms = clock_system_monotonic_ms() + UNCONFIRMED_MS;
+    struct merkle_range range = p->before;
     for (size_t i = 0; i < p->count; i++)
-        merkle_range_append(&h.range, p->entries[i].leaf, NULL, NULL);
-    if (h.range.size < p->head.size && verify_by_subtrees(p, h.range) == 0)
+        merkle_range_append(&range, p->entries[i].leaf, NULL, NULL);
+    if (range.size < p->head.size && verify_by_skipping(p, range) == 0)
         return 0;
 
-    TRY(audit_read_entries(p->holder, p->log->covered->name, h.range.size, p->head.size, hash_entry, &h, err));
-    return compare_root(&h.range, &p->head, err);
+    struct log_reader r = {p->holder, p->log->covered->author, &range, check_deadline, &deadline_ms, .head = p->head};
+    return log_reader_finish(&r, err);
 }
 
 /* ---- fetching */
 
 static int ask_entries(struct page *p, uint64_t from, struct err *err)
 {
-    const struct message question = {.type = MESSAGE_LOG_GET,
-                                     .log_get = {bytes_str(p->log->covered->name), from, PAGE_COUNT}};
     message_free(p->answer);
     p->answer = NULL;
-    return node_access_ask(p->holder, &question, MESSAGE_ENTRIES, &p->answer, err);
+    return log_ask_page(p->holder, p->log->covered->name, from, PAGE_COUNT, &p->answer, err);
 }
 
 static int fetch_entries(struct page *p, bool may_skip, struct err *err)
@@ -142,7 +97,7 @@ static int fetch_entries(struct page *p, bool may_skip, struct err *err)
     TRY(rc);
 
     const struct msg_entries *e = &p->answer->entries;
-    TRY(open_head(p->log, e->checkpoint, &p->head, err));
+    TRY(log_check_open(e->checkpoint, &p->log->covered->author->log, &p->head, err));
     if (e->from != p->before.size) {
         const bool begins_later = may_skip && e->from > p->before.size && e->from < p->head.size;
         if (!begins_later || !pruned_range(e->range.at, e->range.count, e->from, &p->before))
@@ -165,13 +120,10 @@ static int fetch_entries(struct page *p, bool may_skip, struct err *err)
 }
 
 /* A node that lost its disk is behind until its mirrors have returned its log. It writes nothing meanwhile. */
-static int explain_short_log(struct page *p, struct err *err)
+static int explain_short_log(const struct page *p, struct err *err)
 {
-    CLEANUP_POINTER(message_free) struct message *last = NULL;
-    const bool has_last = p->head.size > 0 && ask_entries(p, p->head.size - 1, NULL) == 0 &&
-                          p->answer->entries.entries.count > 0 &&
-                          entry_parse(p->answer->entries.entries.at[0].entry, &last, NULL) == 0;
-    return err_set(err, has_last && last->entry.time_ms > p->log->last_ms ? ERR_INTEGRITY : ERR_UNAVAILABLE,
+    const uint64_t last_ms = p->head.size > 0 ? log_ask_time(p->holder, p->log->covered->name, p->head.size - 1) : 0;
+    return err_set(err, last_ms > p->log->last_ms ? ERR_INTEGRITY : ERR_UNAVAILABLE,
                    "it has %" PRIu64 " entries, but %" PRIu64 " were verified earlier", p->head.size, p->before.size);
 }
 
@@ -378,8 +330,7 @@ int follow_read(struct follow *f, struct follow_log *log, const struct client_no
     const bool is_copy = !str_equal(holder->node, log->covered->name);
     struct merkle_range *position = log->is_provisional ? &log->copied : &log->named;
     struct page p = {f, log, holder, is_copy, .before = *position, .denial_pages_left = &denial_pages_left};
-    row_finder_init(&p.rows, &f->history, log->covered->name,
-                    (struct msg_salts_get){.with_inputs = SALTS_WITH_ENDINGS, .with_details = SALTS_LEVEL_6_DETAILS});
+    row_finder_init(&p.rows, &f->history, log->covered->name);
 
     const int rc = read_page(&p, position, may_skip, err);
     *ret_has_more = (log->is_provisional ? log->copied.size : log->named.size) < p.head.size;
@@ -395,12 +346,11 @@ struct search {
     bool has_older, is_found;
 };
 
-static int find_first(void *arg, uint64_t index, struct bytes entry, struct err *err)
+static int find_first(void *arg, uint64_t, struct bytes entry, struct err *err)
 {
     struct search *s = arg;
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(entry_parse(entry, &m, err));
-    (void)index;
 
     /* Without an older entry, the position stays 0, and follow_read reports whatever was pruned. */
     if (!s->is_found && m->entry.time_ms >= s->since_ms) {
@@ -409,7 +359,6 @@ static int find_first(void *arg, uint64_t index, struct bytes entry, struct err 
             s->found = s->range;
     }
     s->has_older = true;
-    append(&s->range, entry);
     return 0;
 }
 
@@ -417,18 +366,11 @@ int follow_start(struct follow *f, struct follow_log *log, const struct client_n
                  struct err *err)
 {
     struct search s = {.since_ms = since_ms};
-    struct audit_copy copy = {.range = &s.range};
-    struct checkpoint head;
-    const struct log_period period = {&f->history, holder, log->covered->author, since_ms, find_first, &s, 0};
-    int rc = log_period_read(&period, &copy, err);
-    if (rc == 0)
-        rc = open_head(log, buf_view(&copy.note), &head, err);
-    buf_done(&copy.note);
-    TRY(rc);
-    TRY(compare_root(&s.range, &head, err));
+    CLEANUP(log_reader_close) struct log_reader r = {holder, log->covered->author, &s.range, find_first, .arg = &s};
+    TRY(log_period_read(&r, &f->history, since_ms, 0, err));
 
     log->since_ms = since_ms;
-    log->old_size = head.size;
+    log->old_size = r.head.size;
     log->named = s.is_found ? s.found : s.range;
     log->copied = log->named;
     f->has_moved = true;

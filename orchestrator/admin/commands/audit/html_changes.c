@@ -19,7 +19,7 @@ static void put_row(const struct secret_change *change, struct buf *out)
     html_text(out, change->secret);
     buf_str(out, "</td><td>");
     html_text(out, change->action);
-    if (walk_history_change_has_version(change))
+    if (row_parts_has_version(bytes_str(change->action)))
         buf_printf(out, " version %" PRIu64, change->version);
     buf_str(out, "</td><td>");
     html_text(out, change->signer);

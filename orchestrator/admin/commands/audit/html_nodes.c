@@ -45,8 +45,8 @@ static void put_logs(const struct walk_history *c, struct buf *o)
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct log_source *s = &c->source[i];
         buf_printf(o, "<tr><td>%s</td><td>", c->coverage.logs[i].name);
-        if (walk_history_is_altered(s) || s->holder == NULL)
-            put_error(o, walk_history_is_altered(s) ? "ALTERED" : "not read:", &s->err);
+        if (log_check_is_altered(s->err.code) || s->holder == NULL)
+            put_error(o, log_check_is_altered(s->err.code) ? "ALTERED" : "not read:", &s->err);
         if (s->holder != NULL)
             put_timeline(s, o);
         buf_printf(o, "%s</td></tr>\n", c->coverage.logs[i].left_ms != UINT64_MAX ? "; removed from the roster" : "");
@@ -121,15 +121,10 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
 
 static void fork_row(struct buf *o, const struct audit_trust *trust, struct bytes fork, const char *holder)
 {
-    const struct audit_log *log = NULL;
-    char author[NAME_MAX_LEN + 1], a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
+    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
     struct fork_seen f;
     struct err err = {0};
-    int rc = fork_author(fork, author, sizeof(author), &err);
-    if (rc == 0)
-        rc = audit_trust_node(trust, author, &log, &err);
-    if (rc == 0)
-        rc = fork_verify(fork, &log->log, &f, &err);
+    const int rc = audit_trust_fork(trust, fork, &f, &err);
 
     buf_printf(o, "<tr><td>%s</td><td class=\"bad\">", holder);
     if (rc != 0) {

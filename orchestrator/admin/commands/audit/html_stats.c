@@ -19,7 +19,7 @@ static void bars(struct buf *out, const struct outcome_counts *t, const char *si
 {
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++)
         if (t->count[o] > 0)
-            buf_printf(out, "<i class=\"%s\" style=\"%s:%.2f%%\"></i>", walk_history_outcome_name(o), side,
+            buf_printf(out, "<i class=\"%s\" style=\"%s:%.2f%%\"></i>", walk_end_outcome_name(o), side,
                        100.0 * (double)t->count[o] / (double)most);
 }
 
@@ -30,9 +30,9 @@ static void totals(const struct walk_history *c, struct buf *out)
     html_number(out, t.all);
     buf_printf(out, "</b> walk%s</p>", t.all == 1 ? "" : "s");
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++) {
-        buf_printf(out, "<p><b class=\"%s\">", t.count[o] > 0 ? walk_history_outcome_name(o) : "dim");
+        buf_printf(out, "<p><b class=\"%s\">", t.count[o] > 0 ? walk_end_outcome_name(o) : "dim");
         html_number(out, t.count[o]);
-        buf_printf(out, "</b> %s</p>", walk_history_outcome_name(o));
+        buf_printf(out, "</b> %s</p>", walk_end_outcome_name(o));
     }
     buf_str(out, "</div>\n");
 }

@@ -7,7 +7,7 @@
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/html.h"
-#include "orchestrator/admin/ledger/key_input.h"
+#include "orchestrator/admin/ledger/row_parts.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,7 +40,7 @@ struct listing {
 
 static const char *name_of(const struct walk_record *p, enum kind kind)
 {
-    const char *const names[KIND_COUNT] = {walk_history_outcome_name(p->outcome), walk_history_caller(p), p->secret,
+    const char *const names[KIND_COUNT] = {walk_end_outcome_name(p->outcome), walk_history_caller(p), p->secret,
                                            p->operation, walk_history_use_name(p)};
     return names[kind] != NULL ? names[kind] : UNKNOWN;
 }
@@ -159,11 +159,18 @@ static const char *denial_lead(const struct walk_record *p)
     return "Other members were used instead of ";
 }
 
+/* A member logs this code also if the request had all its approvals when its workload left. */
+static const char *denial_words(const struct walk_record *p)
+{
+    const int code = err_from_wire((unsigned)p->denial->code);
+    return code == ERR_APPROVALS ? "it released no share for this request for approval" : err_advice_text(code);
+}
+
 static void put_denial(const struct walk_history *c, const struct walk_record *p, struct buf *out)
 {
     const struct log_event *e = p->denial;
     buf_printf(out, "<p>%s%s: <bdi>", denial_lead(p), walk_history_node(c, e));
-    html_text(out, p->message != NULL ? p->message : err_advice_text(err_from_wire((unsigned)e->code)));
+    html_text(out, p->message != NULL ? p->message : denial_words(p));
     buf_str(out, "</bdi>");
     if (e->count > 1)
         buf_printf(out, " (%" PRIu64 " requests, counted together)", e->count);
@@ -183,6 +190,11 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
         else if (!a->is_checked)
             buf_str(out, " <span class=\"dim\">(reported by the node, not verified)</span>");
         put_quote(out, " ", a->comment);
+        if (a->signed_ms != 0) {
+            buf_str(out, " <small>signed at ");
+            html_time(out, HTML_DATE_TIME, a->signed_ms);
+            buf_printf(out, " for the id %s</small>", a->id);
+        }
     }
     buf_str(out, "</p>");
 }
@@ -215,7 +227,7 @@ static void put_input(const struct walk_record *p, struct buf *out)
         buf_printf(out, "<p><b>%s</b> the digest <code>", is_granted ? "Signed" : "Asked to sign");
     else
         buf_printf(out, "<p><b>%s</b> with the sender's key <code>", is_granted ? "Decrypted" : "Asked to decrypt");
-    buf_hex(out, key_input_bytes(&p->input));
+    buf_hex(out, row_parts_input_bytes(&p->input));
     buf_str(out, "</code></p>");
 }
 
@@ -247,7 +259,7 @@ static void put_entries(const struct walk_history *c, const struct walk_record *
 static void put_row(const struct listing *l, const struct walk_record *p)
 {
     struct buf *out = l->out;
-    const char *outcome = walk_history_outcome_name(p->outcome);
+    const char *outcome = walk_end_outcome_name(p->outcome);
     buf_str(out, "<tr");
     put_classes(l, p);
     buf_str(out, "><td><time>");
@@ -309,9 +321,9 @@ static void html_tally(struct buf *out, const uint64_t count[OUTCOME_COUNT])
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++) {
         if (count[o] == 0)
             continue;
-        buf_printf(out, "%s<span class=\"%s\">", comma, walk_history_outcome_name(o));
+        buf_printf(out, "%s<span class=\"%s\">", comma, walk_end_outcome_name(o));
         html_number(out, count[o]);
-        buf_printf(out, " %s</span>", walk_history_outcome_name(o));
+        buf_printf(out, " %s</span>", walk_end_outcome_name(o));
         comma = ", ";
     }
 }

@@ -4,16 +4,13 @@
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf_roots.h"
-#include "common/ledger/subtrees.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/commands/audit/audit.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
 #include "orchestrator/admin/ledger/coverage.h"
-#include "orchestrator/admin/ledger/node_access.h"
+#include "orchestrator/admin/ledger/log_reader.h"
 #include "orchestrator/admin/ledger/progress.h"
-#include "orchestrator/admin/ledger/proof.h"
 #include "orchestrator/admin/ledger/row_finder.h"
 #include "proto/frame.h"
-#include "proto/salts_get.h"
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -28,6 +25,7 @@ struct request {
 
 struct source { /* of one log of the coverage */
     bool is_wanted;
+    const struct roster_node *author;
     const struct client_node *holder; /* NULL if no node has it */
     struct message *subtrees;         /* with the confirmed checkpoint */
     uint64_t from, size;              /* the entries that remain to be copied */
@@ -66,68 +64,30 @@ static int write_note(const struct making *m, struct bytes text, struct err *err
 
 /* ---- heads */
 
-static int ask_subtrees(const struct client_node *holder, const char *name, uint64_t from, uint64_t to,
-                        struct message **ret, struct err *err)
+/* Takes this node's copy if it is whole. */
+static bool take_holder(void *source, const struct client_node *holder)
 {
-    const struct message question = {MESSAGE_SUBTREES_GET, .subtrees_get = {bytes_str(name), from, to}};
-    return node_access_ask(holder, &question, MESSAGE_SUBTREES, ret, err);
-}
-
-static int take_time(void *ret_ms, uint64_t index, struct bytes entry, struct err *err)
-{
-    CLEANUP_POINTER(message_free) struct message *parsed = NULL;
-    TRY(entry_parse(entry, &parsed, err));
-    *(uint64_t *)ret_ms = parsed->entry.time_ms;
-    (void)index;
-    return 0;
-}
-
-/* Returns 0 if the node does not supply that entry. */
-static uint64_t time_of(const struct client_node *holder, const char *name, uint64_t index)
-{
-    uint64_t time_ms = 0;
-    return audit_read_entries(holder, name, index, index + 1, take_time, &time_ms, NULL) == 0 ? time_ms : 0;
-}
-
-/* Takes this node's copy if it is whole, and longer than the one that was found before. */
-static void offer_holder(struct source *s, const struct client_node *holder, const char *name)
-{
-    struct merkle_range range = {0};
-    struct audit_copy copy = {.range = &range};
+    struct source *s = source;
     struct message *subtrees = NULL;
-    if (holder == NULL || !node_access_exists(holder))
-        return;
+    CLEANUP(log_reader_close) struct log_reader r = {holder, s->author, .range = &(struct merkle_range){0}};
+    if (log_reader_open(&r, &(struct err){0}) != 0 || r.head.size == LOG_UNSIGNED || r.head.size == 0)
+        return false;
+    if (log_ask_time(holder, s->author->name, r.head.size - 1) == 0 ||
+        log_ask_confirmed(holder, s->author->name, &subtrees) != 0)
+        return false;
 
-    const int rc = audit_read_head(holder, name, &copy, NULL);
-    buf_done(&copy.note);
-    const bool is_longer = rc == 0 && copy.size != UINT64_MAX && copy.size > s->size;
-    if (is_longer && time_of(holder, name, copy.size - 1) > 0 &&
-        ask_subtrees(holder, name, 0, 0, &subtrees, NULL) == 0) {
-        message_free(s->subtrees);
-        *s = (struct source){true, holder, subtrees, .size = copy.size};
-    }
-}
-
-static void find_holder(struct making *m, size_t log)
-{
-    const struct client_config *config = m->history.shelf->config;
-    const char *name = m->coverage.logs[log].name;
-    struct source *s = &m->sources[log];
-    s->size = 0;
-    offer_holder(s, audit_node(config, name), name);
-
-    const bool is_from_author = s->size > 0;
-    for (size_t i = 0; !is_from_author && i < config->node_count; i++)
-        offer_holder(s, &config->nodes[i], name);
+    message_free(s->subtrees);
+    s->subtrees = subtrees;
+    s->holder = holder;
+    return true;
 }
 
 /* Returns an entry of [first, end) that is dated before the margin while the next one is not, or else `first`. */
-static uint64_t find_start(const struct making *m, const struct source *s, const char *name, uint64_t first,
-                           uint64_t end)
+static uint64_t find_start(const struct making *m, const struct source *s, uint64_t first, uint64_t end)
 {
     while (end - first > 1) {
         const uint64_t middle = first + (end - first) / 2;
-        if (time_of(s->holder, name, middle) + PROOF_MARGIN_MS < m->request->since_ms)
+        if (log_ask_time(s->holder, s->author->name, middle) + PROOF_MARGIN_MS < m->request->since_ms)
             first = middle;
         else
             end = middle;
@@ -135,60 +95,38 @@ static uint64_t find_start(const struct making *m, const struct source *s, const
     return first;
 }
 
-static int write_head(struct making *m, size_t log, struct err *err)
+static int write_head(struct making *m, struct source *s, struct err *err)
 {
-    const char *name = m->coverage.logs[log].name;
-    struct source *s = &m->sources[log];
     struct merkle_range range = {0};
-    struct audit_copy copy = {.range = &range};
-    const int rc = audit_read_head(s->holder, name, &copy, err);
-    CLEANUP(buf_done) struct buf note = copy.note;
-    TRY(rc);
-    if (copy.size == UINT64_MAX || copy.size <= copy.minimum)
-        return err_set(err, ERR_UNAVAILABLE, "%s no longer has the log of %s; try again", s->holder->node, name);
+    CLEANUP(log_reader_close) struct log_reader r = {s->holder, s->author, .range = &range};
+    TRY(log_reader_open(&r, err));
+    s->size = r.head.size;
+    if (s->size == LOG_UNSIGNED || s->size <= r.minimum)
+        return err_set(err, ERR_UNAVAILABLE, "%s no longer has the log of %s; try again", s->holder->node,
+                       s->author->name);
 
     struct checkpoint c;
     struct bytes confirmed = s->subtrees->subtrees.confirmed;
-    if (checkpoint_peek(confirmed, &c, NULL) != 0 || c.size <= copy.minimum || c.size > copy.size) {
+    if (checkpoint_peek(confirmed, &c, NULL) != 0 || c.size <= r.minimum || c.size > s->size) {
         confirmed = BYTES_NONE;
-        c.size = copy.size;
+        c.size = s->size;
     }
-    s->size = copy.size;
-    s->from = find_start(m, s, name, copy.minimum, c.size);
+    s->from = find_start(m, s, r.minimum, c.size);
     TRY(proof_count_entries(s->size - s->from, &m->entry_count, err));
+    TRY(log_reader_skip_to(&r, s->from, err));
 
-    CLEANUP_POINTER(message_free) struct message *skipped = NULL;
-    TRY(ask_subtrees(s->holder, name, range.size, s->from, &skipped, err));
-    if (!subtrees_append(&range, s->from, skipped->subtrees.hashes))
-        return err_set(err, ERR_INTEGRITY, "%s sent wrong hashes for the log of %s", s->holder->node, name);
-
-    const struct bytes hashes = BYTES(range.hash, (size_t)range.count * HASH_LEN);
-    TRY(write_frame(m, &(struct message){MESSAGE_ENTRIES, .entries = {s->from, .checkpoint = buf_view(&note)}}, err));
+    const struct bytes hashes = BYTES(range.hash, (size_t)range.count * HASH_LEN),
+                       note = r.first_page->entries.checkpoint;
+    TRY(write_frame(m, &(struct message){MESSAGE_ENTRIES, .entries = {s->from, .checkpoint = note}}, err));
     return write_frame(m, &(struct message){MESSAGE_SUBTREES, .subtrees = {hashes, .confirmed = confirmed}}, err);
 }
 
 /* ---- documents */
 
-/* Returns NULL unless the node answers with at least one document. */
-static struct message *ask_document(const struct client_node *node, const char *type, struct bytes name,
-                                    struct bytes hash)
-{
-    struct msg_document_want want = {bytes_str(type), name, hash};
-    const struct message question = {MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
-    struct message *answer = NULL;
-    if (node_access_ask(node, &question, MESSAGE_DOCUMENTS, &answer, NULL) == 0 && answer->documents.notes.count > 0)
-        return answer;
-
-    message_free(answer);
-    return NULL;
-}
-
 static int write_root(struct making *m, struct bytes note, struct err *err)
 {
-    struct bytes text;
-    TRY(note_text(note, &text, err));
     if (bytes_is_zero(BYTES_OF(m->first_root)))
-        sha256(text, m->first_root);
+        (void)history_hash_note(note, m->first_root);
     return write_note(m, note, err);
 }
 
@@ -200,7 +138,8 @@ static int write_older_roots(struct making *m, const struct client_node *node, u
         name_text name;
         asked = *io_next;
         (void)snprintf(name, sizeof(name), "from-%" PRIu64, asked);
-        CLEANUP_POINTER(message_free) struct message *page = ask_document(node, "root", bytes_str(name), BYTES_NONE);
+        struct msg_document_want want = {bytes_str("root"), .name = bytes_str(name)};
+        CLEANUP_POINTER(message_free) struct message *page = node_access_documents(node, &want, 1);
 
         for (size_t i = 0; page != NULL && i < page->documents.notes.count; i++) {
             struct document_claim claim;
@@ -261,26 +200,17 @@ static int write_rosters(const struct making *m, struct err *err)
     return write_note(m, current->note, err);
 }
 
-/* Writes the text of this policy if this node has it. */
-static int write_policy_from(struct making *m, const struct client_node *node, struct proof_policy *policy,
-                             bool *ret_is_found, struct err *err)
+/* Writes the text of this policy if a node has it. */
+static int write_text(struct making *m, struct proof_policy *policy, struct err *err)
 {
-    CLEANUP_POINTER(message_free)
-    struct message *answer = ask_document(node, "policy", BYTES_NONE, BYTES_OF(policy->hash));
-    if (answer == NULL)
-        return 0;
-
-    const struct bytes note = answer->documents.notes.at[0].text;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
+    const struct bytes note = history_fetch_note(&m->history, NULL, DOCUMENT_POLICY, policy->hash, &answer);
     struct document_claim claim;
     struct bytes text;
-    uint8_t hash[HASH_LEN];
-    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_POLICY || note_text(note, &text, NULL) != 0)
-        return 0;
-    sha256(text, hash);
-    if (!hash_equal(hash, policy->hash))
+    if (note.len == 0 || document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_POLICY ||
+        note_text(note, &text, NULL) != 0)
         return 0;
 
-    *ret_is_found = true;
     policy->is_other = !str_equal(claim.name, m->request->given.policy);
     return write_note(m, text, err);
 }
@@ -295,13 +225,10 @@ static int write_policy(struct making *m, const uint8_t hash[HASH_LEN], bool *re
         return 0;
 
     if (policy == m->policies + m->policy_count) {
-        const struct client_config *config = m->history.shelf->config;
-        bool is_found = false;
         m->policy_count++;
         policy->is_other = true;
         memcpy(policy->hash, hash, HASH_LEN);
-        for (size_t i = 0; !is_found && i < config->node_count; i++)
-            TRY(write_policy_from(m, &config->nodes[i], policy, &is_found, err));
+        TRY(write_text(m, policy, err));
     }
     *ret_is_wanted = !policy->is_other;
     return 0;
@@ -343,7 +270,7 @@ static int write_entry(void *arg, uint64_t index, struct bytes entry, struct err
     const size_t count = found.version_count > 1 ? found.version_count : 1;
     struct msg_salt shown[ROW_VERSIONS_MAX] = {{index, found.row.views.salt, .details = found.row.views.details}};
     for (size_t i = 0; count > 1 && i < count; i++)
-        shown[i] = (struct msg_salt){index, found.row.views.salt, .details = found.versions[i].details,
+        shown[i] = (struct msg_salt){index, found.row.views.salt, .details = found.versions[i].packed,
                                      .holders = bytes_str(found.versions[i].holders)};
     return write_frame(m, &(struct message){MESSAGE_SALTS, .salts.salts = {shown, count}}, err);
 }
@@ -353,9 +280,10 @@ static int write_entries(struct making *m, struct err *err)
     const struct source *s = &m->sources[m->log];
     const char *name = m->coverage.logs[m->log].name;
     row_finder_done(&m->rows);
-    row_finder_init(&m->rows, &m->history, name, (struct msg_salts_get){.with_details = SALTS_LEVEL_6_DETAILS});
+    row_finder_init(&m->rows, &m->history, name);
+    m->rows.question.with_inputs = 0;
 
-    TRY(audit_read_entries(s->holder, name, s->from, s->size, write_entry, m, err));
+    TRY(log_ask_entries(s->holder, name, s->from, s->size, write_entry, m, err));
     if (s->from < s->size)
         return err_set(err, ERR_UNAVAILABLE, "%s did not send the whole log of %s; try again", s->holder->node, name);
     return 0;
@@ -368,7 +296,7 @@ static int write_all(struct making *m, struct err *err)
     const size_t count = m->coverage.keyed_count;
     for (size_t log = 0; log < count; log++)
         if (m->sources[log].is_wanted)
-            find_holder(m, log);
+            log_reader_choose(m->history.shelf->config, m->sources[log].author, take_holder, &m->sources[log]);
 
     if (fseek(m->file, 0, SEEK_SET) != 0 || ftruncate(fileno(m->file), 0) != 0 ||
         fprintf(m->file, PROOF_HEADER, q->given.policy, q->since_ms, q->until_ms) < 0)
@@ -378,7 +306,7 @@ static int write_all(struct making *m, struct err *err)
     m->entry_count = 0;
     for (size_t log = 0; log < count; log++)
         if (m->sources[log].holder != NULL)
-            TRY(write_head(m, log, err));
+            TRY(write_head(m, &m->sources[log], err));
 
     m->policy_count = 0;
     for (m->log = 0; m->log < count; m->log++)
@@ -453,9 +381,9 @@ static int make(struct making *m, struct loader *shelf, struct err *err)
         return err_set(err, ERR_USAGE, "a proof needs the network's status, and none is known here");
 
     coverage_init(&m->coverage, &m->history, &g->without);
+    const uint64_t since_ms = m->request->since_ms - min_u64(m->request->since_ms, PROOF_MARGIN_MS);
     for (size_t i = 0; i < m->coverage.keyed_count; i++)
-        m->sources[i].is_wanted =
-            m->coverage.logs[i].left_ms >= m->request->since_ms - min_u64(m->request->since_ms, PROOF_MARGIN_MS);
+        m->sources[i] = (struct source){m->coverage.logs[i].left_ms >= since_ms, .author = m->coverage.logs[i].author};
 
     TRY(open_file(m, g->proof, err));
     do

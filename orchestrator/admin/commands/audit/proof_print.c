@@ -2,16 +2,22 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
-#include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/ledger/proof.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
+#include "orchestrator/admin/ledger/row_parts.h"
 #include <stdlib.h>
 
 #define ROW_MAX ((size_t)64 << 20)
 
-static const char *const outcome_names[] = {"granted", "all-but-last", "unknown",
-                                            "partial"}; /* by enum proof_outcome */
-
 /* ---- one walk */
+
+static const char *outcome_name(const struct proof_walk *w)
+{
+    if (w->is_all_but_last)
+        return "all-but-last";
+    if (!w->ended.is_certain)
+        return "unknown";
+    return w->ended.outcome == OUTCOME_GRANTED ? "granted" : "partial";
+}
 
 /* A list of names has a NUL after each, and no name twice. */
 static void add_name(struct buf *names, struct bytes name)
@@ -35,20 +41,13 @@ static void put_names(struct json *j, const char *key, const struct buf *names)
     json_close(j, ']');
 }
 
-static void write_field(const char *label, struct bytes text, struct buf *out)
-{
-    if (text.len > 0)
-        buf_str(out, label);
-    buf_printable(out, text);
-}
-
 static void add_versions(struct bytes lines, struct json *j, struct buf *text)
 {
     struct bytes line;
     json_open(j, "versions", '[');
     for (struct cursor rest = {lines}; cursor_line(&rest, &line) == 0;) {
         proof_put_text(j, NULL, line);
-        buf_printf(text, "        NODES DIFFER; unproven, according to %.*s\n", AUDIT_STR(line));
+        buf_printf(text, "        NODES DIFFER; unproven, according to %.*s\n", PRINTF_BYTES(line));
     }
     json_close(j, ']');
 }
@@ -72,7 +71,9 @@ static int add_grant(const struct proof_walk *w, const struct proof_event *e, st
         const struct bytes name = m->entry.approvers.at[i].name;
         add_name(approvers, name);
         proof_put_text(j, NULL, name);
-        write_field(i == 0 ? ", approved by " : " and ", name, text);
+        if (name.len > 0)
+            buf_str(text, i == 0 ? ", approved by " : " and ");
+        buf_printable(text, name);
     }
 
     json_close(j, ']');
@@ -89,7 +90,7 @@ static void put_walk(const struct proof_walk *w, const struct msg_entry_details 
     json_hex(j, "walk", BYTES_OF(w->first->walk_id));
     json_number(j, "time_ms", w->time_ms);
     json_number(j, "first_ms", w->first_ms);
-    json_text(j, "outcome", outcome_names[w->outcome]);
+    json_text(j, "outcome", outcome_name(w));
     json_flag(j, "denied", w->is_denied);
     json_flag(j, "lacks_salt", w->lacks_salt);
     json_hex(j, "policy_hash", BYTES_OF(w->first->policy_hash));
@@ -116,7 +117,7 @@ static void write_walk(const struct proof_walk *w, const struct msg_entry_detail
     char first[CLOCK_TEXT_LEN + 1], last[CLOCK_TEXT_LEN + 1];
     clock_text(w->first_ms, first);
     clock_text(w->time_ms, last);
-    buf_printf(out, "%s to %s  %-12s  ", first, last, outcome_names[w->outcome]);
+    buf_printf(out, "%s to %s  %-12s  ", first, last, outcome_name(w));
     if (d->id.len == 0) {
         buf_str(out, "its secret and workload are not known");
     } else {
@@ -133,10 +134,7 @@ static void write_walk(const struct proof_walk *w, const struct msg_entry_detail
         return;
 
     buf_printf(out, "    unproven: version %" PRIu64, d->version);
-    write_field("; subject ", d->subject, out);
-    write_field("; from ", d->address, out);
-    for (size_t i = 0; i < d->evidence.count; i++)
-        write_field("; ", d->evidence.at[i].text, out);
+    row_parts_describe_caller(d, out);
     buf_str(out, "\n");
 }
 

@@ -2,8 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
-#include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/ledger/proof.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
 #include <stdlib.h>
 
 enum column { GRANTED, REFUSED, DENIED, POSSIBLE, PARTIAL, OUTSIDE, COLUMN_COUNT };
@@ -40,23 +39,14 @@ static int by_total(const void *a, const void *b)
     return order != 0 ? order : x->lacks_salt - y->lacks_salt;
 }
 
-/* Returns true if the proof has all grants of a walk, and they are too few. Only a lie could then have opened it. */
-static bool has_too_few_grants(const struct proof *p, const struct proof_walk *w)
-{
-    const struct proof_policy *policy = w->opened->policy;
-    if (policy == NULL || policy->has_local_stage || p->gaps.len > 0)
-        return false;
-    return w->outcome != PROOF_UNKNOWN && w->outcome != PROOF_GRANTED &&
-           w->first_ms >= p->whole_since_ms + policy->lifetime_ms;
-}
-
+/* With a gap, the proof may lack grants of a walk that seems refused. */
 static enum column column_of(const struct proof *p, const struct proof_walk *w)
 {
     if (w->is_denied)
-        return has_too_few_grants(p, w) ? REFUSED : DENIED;
-    if (w->outcome == PROOF_GRANTED)
-        return GRANTED;
-    return w->outcome == PROOF_PARTIAL ? PARTIAL : POSSIBLE;
+        return w->ended.outcome == OUTCOME_REFUSED && w->ended.is_certain && p->gaps.len == 0 ? REFUSED : DENIED;
+    if (w->is_all_but_last || !w->ended.is_certain)
+        return POSSIBLE;
+    return w->ended.outcome == OUTCOME_GRANTED ? GRANTED : PARTIAL;
 }
 
 static void put_total(const struct total *t, const struct msg_entry_details *d, struct json *j)

@@ -2,7 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
-#include "orchestrator/admin/ledger/proof.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
 #include "orchestrator/client/path.h"
 #include "orchestrator/client/remote/invitation.h"
 #include <errno.h>

@@ -115,7 +115,7 @@ void verify_continuity_begin(struct verifying *v, struct history *h)
 static bool has_answered(const struct verifying *v, const char *node)
 {
     const struct history *h = v->coverage.history;
-    const struct client_node *n = audit_node(h->shelf->config, node);
+    const struct client_node *n = node_access_find(h->shelf->config, node);
     return n != NULL && h->nodes[n - h->shelf->config->nodes].status != NULL;
 }
 

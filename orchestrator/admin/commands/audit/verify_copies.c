@@ -7,6 +7,7 @@
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/commands/audit/leaves.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
+#include "orchestrator/admin/ledger/log_reader.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/admin/ledger/progress.h"
 #include <string.h>
@@ -30,7 +31,7 @@ struct copies {
 struct reading {
     struct copies *copies;
     char name[2 * NAME_MAX_LEN + 16];
-    struct audit_copy copy;
+    struct log_reader copy;
     struct tiles_place place;
     struct verify_resume resumed;
     bool has_begun, has_met; /* has_met: it has reached an entry that the first copy has too */
@@ -80,57 +81,56 @@ static int compare_leaf(struct reading *r, uint64_t index, const uint8_t leaf[HA
     return 0;
 }
 
+/* Call it when r->place covers one more entry. */
+static void save_progress(struct reading *r)
+{
+    if (r->copy.head.size != LOG_UNSIGNED && !r->differs && !r->differs_before)
+        verify_resume_step(&r->resumed, &r->place, r->copy.head.size);
+}
+
 static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *err)
 {
     struct reading *r = arg;
-    uint8_t leaf[HASH_LEN];
-    if (!r->has_begun) {
+    if (r->has_begun) {
+        save_progress(r);
+    } else {
         verify_resume_begin(&r->resumed, &r->place, r->copy.minimum);
         if (r->resumed.from == 0)
             r->place.said = 0;
         r->has_begun = true;
     }
 
-    merkle_leaf(entry, leaf);
+    progress_report("verifying", r->name, index, r->copy.head.size);
     coverage_add_entry(r->copies->coverage, entry);
     if (!r->copies->is_alone)
-        TRY(compare_leaf(r, index, leaf, err));
-    merkle_range_append(&r->place.range, leaf, NULL, NULL);
-    TRY(pruned_said(entry, &r->place.said, err));
-
-    if (r->copy.note.len > 0 && !r->differs && !r->differs_before)
-        verify_resume_step(&r->resumed, &r->place, r->copy.size);
-    progress_report("verifying", r->name, index, r->copy.size);
-    return 0;
+        TRY(compare_leaf(r, index, r->copy.leaf, err));
+    return pruned_said(entry, &r->place.said, err);
 }
 
 static int check_copy(struct reading *r, struct err *err)
 {
-    struct checkpoint c = {.size = 0};
-    uint8_t root[HASH_LEN];
-    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
     const struct copies *o = r->copies;
-    const struct bytes note = buf_view(&r->copy.note);
+    struct err why = {0};
+    TRY(log_reader_open(&r->copy, err));
+    const int rc = log_reader_finish(&r->copy, &why);
+
     if (r->differs) {
+        char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
         hex_encode(BYTES_OF(r->there), a);
         hex_encode(BYTES_OF(r->here), b);
         return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " differs from the copy at %s: leaf hash %s here, %s there",
                        r->index, o->first, b, a);
     }
 
-    if (note.len > 0)
-        TRY(checkpoint_open(note, &o->author->log, &c, err));
-    r->signed_size = c.size;
-    r->incomplete = note.len > 0 ? r->place.range.size < c.size : r->place.range.size > 0;
-    if (r->incomplete || note.len == 0)
+    const bool is_signed = r->copy.head.size != LOG_UNSIGNED;
+    r->signed_size = is_signed ? r->copy.head.size : 0;
+    r->incomplete = r->copy.is_incomplete && (is_signed || r->place.range.size > 0);
+    if (r->copy.is_incomplete)
         return 0;
 
-    merkle_range_root(&r->place.range, root);
-    hex_encode(BYTES_OF(c.root), a);
-    hex_encode(BYTES_OF(root), b);
-    if (!hash_equal(root, c.root))
-        return err_set(err, ERR_INTEGRITY, "root at size %" PRIu64 ": signed %s, recomputed %s%s", c.size, a, b,
-                       o->verified->skipped > 0 || r->resumed.from > 0 ? "; --all names the entry" : "");
+    const bool has_skipped = o->verified->skipped > 0 || r->resumed.from > 0;
+    if (rc != 0)
+        return err_set(err, rc, "%s%s", why.text, rc == ERR_INTEGRITY && has_skipped ? "; --all names the entry" : "");
 
     /* Without this check, a node could hide its older entries by claiming that they were pruned. */
     if (r->copy.minimum > r->place.said)
@@ -140,22 +140,23 @@ static int check_copy(struct reading *r, struct err *err)
     if (r->differs_before)
         return err_set(err, ERR_INTEGRITY, "its first %" PRIu64 " entries differ from the copy at %s", r->index,
                        o->first);
-    return verify_resume_finish(&r->resumed, note, r->copy.minimum, err);
+
+    if (r->has_begun)
+        save_progress(r);
+    return verify_resume_finish(&r->resumed, r->copy.first_page->entries.checkpoint, r->copy.minimum, err);
 }
 
 /* Reads and verifies one copy. Later copies are not compared with one that is altered or incomplete. */
 static int read_copy(struct copies *c, const struct client_node *holder, struct reading *r, struct err *err)
 {
     const uint64_t count = c->leaf_count;
-    *r = (struct reading){.copies = c, .copy.range = &r->place.range};
+    *r = (struct reading){.copies = c, .copy = {holder, c->author, &r->place.range, read_leaf, .arg = r}};
     (void)snprintf(r->name, sizeof(r->name), "%s%s%s", c->author->name, c->is_alone ? "" : " at ",
                    c->is_alone ? "" : holder->node);
     verify_resume_open(&r->resumed, c->verified, &c->author->log, r->name, &r->place);
 
-    int rc = audit_read(holder, c->author->name, read_leaf, r, &r->copy, err);
-    if (rc == 0)
-        rc = check_copy(r, err);
-    buf_done(&r->copy.note);
+    const int rc = check_copy(r, err);
+    log_reader_close(&r->copy);
 
     if (rc != 0 && err_exit(rc) == EXIT_INTEGRITY)
         verify_resume_forget(&r->resumed);
@@ -270,7 +271,7 @@ static void verify_copy(struct verifying *v, const struct client_config *config,
 void verify_copies(struct verifying *v, const struct client_config *config, const struct roster_node *author)
 {
     struct copies c = {.verified = &v->verified, .coverage = &v->coverage, .author = author};
-    const struct client_node *own = audit_node(config, author->name);
+    const struct client_node *own = node_access_find(config, author->name);
     if (own != NULL && node_access_exists(own))
         verify_copy(v, config, own, &c);
 

@@ -449,6 +449,9 @@ def walks(proof):
         else:
             denied.add(entry["walk_id"][:15])
 
+    without_policy = {entry["walk_id"][:15] for entry in proof.entries()
+                      if entry["kind"] == "DENY" and not entry["policy_hash"] and entry["time_ms"] < proof.counts_until_ms}
+
     for (walk_id, policy_hash), group in groups.items():
         grants = [entry for entry in group if entry["kind"] in GRANTS]
         if not any(map(proof.is_due, grants)):
@@ -459,6 +462,8 @@ def walks(proof):
         times = [grant["time_ms"] for grant in grants]
         is_denied, lacks_salt = walk_id[:15] in denied, any(proof.is_due(grant) and not grant["details"] for grant in grants)
         found = outcome(proof, text, len(granting[walk_id[:15]]), min(times), is_denied)
+        if text and outcome(proof, text, len(granting[walk_id[:15]]), min(times), False) != "granted":
+            is_denied |= walk_id[:15] in without_policy
         for variant in variants(grants):
             statements = [statement(grant, variant) for grant in grants]
             yield Walk(walk_id, policy_hash, min(times), max(times), found, nodes, approvers, statements, is_denied, lacks_salt, *variant)

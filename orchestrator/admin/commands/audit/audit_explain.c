@@ -1,9 +1,8 @@
-/* audit_verbs: `enfilade audit show`, `tail` and `explain`. */
+/* audit_explain: `enfilade audit explain`, which prints why a node has denied a request. */
 #include "common/admission/refused_values.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
-#include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
@@ -11,178 +10,9 @@
 #include "orchestrator/client/boot_log.h"
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
 #define RECENT_MS (UINT64_C(3600) * 1000)
 #define MESSAGE_TEXT_MAX 4096u
-#define FOLLOW_NS 200000000L
-
-/* ---- show, tail */
-
-struct showing {
-    struct json *json;
-    uint64_t next, left;
-    bool needs_heads;
-};
-
-static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *err)
-{
-    struct showing *s = arg;
-    struct message *e = NULL;
-    TRY(entry_parse(entry, &e, err));
-
-    if (s->needs_heads)
-        printf("%8s  %-20s  %-8s  %-12s  %s\n", "ENTRY", "TIME", "TYPE", "ERROR", "WALK");
-    s->needs_heads = false;
-
-    if (s->json != NULL)
-        audit_put_entry(s->json, &e->entry);
-    else
-        audit_print_entry(&e->entry);
-    message_free(e);
-
-    s->next = index + 1;
-    s->left--;
-    return 0;
-}
-
-/* Shows the entries of one answer, from s->next on. *ret_count is how many the node returned. */
-static int show_some(const struct client_node *n, const char *author, struct showing *s, size_t *ret_count,
-                     struct err *err)
-{
-    struct message question = {.type = MESSAGE_LOG_GET,
-                               .log_get = {.author = bytes_str(author), .from = s->next, .count = s->left}};
-    struct message *answer = NULL;
-    int rc = node_access_ask(n, &question, MESSAGE_ENTRIES, &answer, err);
-    if (rc == ERR_NOT_FOUND)
-        return err_set(err, rc,
-                       "%s does not hold these entries of the log of %s; `audit status --pairs` lists what it holds",
-                       n->node, author);
-    TRY(rc);
-
-    *ret_count = answer->entries.entries.count;
-    for (size_t i = 0; rc == 0 && i < *ret_count && s->left > 0; i++)
-        rc = show_one(s, answer->entries.from + i, answer->entries.entries.at[i].entry, err);
-    message_free(answer);
-    return rc;
-}
-
-static int find_node(const struct loader *shelf, const char *name, const struct client_node **ret, struct err *err)
-{
-    *ret = audit_node(shelf->config, name);
-    if (*ret != NULL && node_access_exists(*ret))
-        return 0;
-
-    if (node_access_is_connected())
-        return err_set(err, ERR_NOT_FOUND,
-                       "the network has no node '%s'; `audit show NODE --author %s` shows the copy that NODE holds",
-                       name, name);
-    return err_set(err, ERR_NOT_FOUND,
-                   "no control socket of '%s' is configured; `audit show NODE --author %s` shows the copy "
-                   "that a configured NODE holds",
-                   name, name);
-}
-
-static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
-{
-    const struct client_node *n = NULL;
-    struct showing s = {.json = j, .left = 20, .needs_heads = j == NULL};
-    size_t count = 1;
-    (void)ret_exit;
-
-    TRY(find_node(shelf, g->words.at[0], &n, err));
-    if (g->from != NULL)
-        TRY(cli_value(text_u64(g->from, "--from", 0, UINT64_MAX, &s.next, err), err));
-    if (g->count != NULL)
-        TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &s.left, err), err));
-
-    while (s.left > 0 && count > 0)
-        TRY(show_some(n, g->author != NULL ? g->author : n->node, &s, &count, err));
-    return 0;
-}
-
-static int run_show(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, show_work, err);
-}
-
-static const struct command_option show_options[] = {
-    OPTION_TEXT(struct audit_given, author, "author", "A", "Print NODE's copy of the log of the node A."),
-    OPTION_TEXT(struct audit_given, from, "from", "N", "Begin at this entry."),
-    OPTION_TEXT(struct audit_given, count, "count", "N", "Print this many entries. Default: 20."),
-    AUDIT_ROWS,
-};
-
-const struct command command_audit_show = {
-    .operands = "NODE",
-    .operands_min = 1,
-    .operands_max = 1,
-    COMMAND_OPTIONS(struct audit_given, show_options),
-    .description = "Prints entries of a running node's log.",
-    .notes = audit_notes,
-    .example = "enfilade audit show n1 --from 100 --count 5",
-    .run = run_show,
-};
-
-static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err)
-{
-    struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
-    TRY(node_access_ask(n, &question, MESSAGE_STATUS, &answer, err));
-    *ret = answer->status.tree_size;
-    message_free(answer);
-    return 0;
-}
-
-static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
-{
-    const struct client_node *n = NULL;
-    const struct timespec pause = {.tv_nsec = FOLLOW_NS};
-    struct showing s = {.left = UINT64_MAX};
-    uint64_t size = 0, last = 10;
-    size_t count = 0;
-    (void)ret_exit;
-    (void)j;
-
-    TRY(find_node(shelf, g->words.at[0], &n, err));
-    if (g->count != NULL)
-        TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &last, err), err));
-
-    TRY(tail_size(n, &size, err));
-    s.next = size > last ? size - last : 0;
-
-    for (;;) {
-        s.left = 1000;
-        TRY(show_some(n, n->node, &s, &count, err));
-        if (fflush(stdout) != 0)
-            return 0; /* nobody reads any more */
-        if (count == 0)
-            (void)nanosleep(&pause, NULL);
-    }
-}
-
-static int run_tail(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, tail_work, err);
-}
-
-static const struct command_option tail_options[] = {
-    OPTION_TEXT(struct audit_given, count, "count", "N", "Begin with the last N entries. Default: 10."),
-    AUDIT_NODE_ROWS,
-};
-
-const struct command command_audit_tail = {
-    .operands = "NODE",
-    .operands_min = 1,
-    .operands_max = 1,
-    COMMAND_OPTIONS(struct audit_given, tail_options),
-    .description = "Prints the last entries of NODE's log, and then each new entry until it is interrupted. For JSON, "
-                   "use `audit show`.",
-    .notes = audit_notes,
-    .example = "enfilade audit tail n1",
-    .run = run_tail,
-};
-
-/* ---- explain */
 
 /* A node's message may quote an approver in any language. */
 static void print_message(struct bytes message)
@@ -190,7 +20,7 @@ static void print_message(struct bytes message)
     struct buf text;
     buf_init(&text, MESSAGE_TEXT_MAX);
     unicode_line_message(message, true, &text);
-    printf("%.*s", AUDIT_STR(buf_ok(&text) && text.len > 0 ? buf_view(&text) : message));
+    printf("%.*s", PRINTF_BYTES(buf_ok(&text) && text.len > 0 ? buf_view(&text) : message));
     buf_done(&text);
 }
 
@@ -217,7 +47,7 @@ static int print_components(const struct audit_given *g, const struct msg_factor
     struct buf lines;
     int rc = find_components(g, f, "    ", &lines, err);
     if (lines.len > 0)
-        printf("%.*s", AUDIT_STR(buf_view(&lines)));
+        printf("%.*s", PRINTF_BYTES(buf_view(&lines)));
     buf_done(&lines);
     return rc;
 }
@@ -263,17 +93,18 @@ static int print_explain(const struct audit_given *g, const char *node, const st
            err_name(err_from_wire((unsigned)x->code)));
     print_message(x->text);
     printf("\n  workload %s%.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n",
-           x->device.len == 0 ? "not enrolled" : "", AUDIT_STR(x->device), AUDIT_STR(x->address), x->stage, x->slot);
+           x->device.len == 0 ? "not enrolled" : "", PRINTF_BYTES(x->device), PRINTF_BYTES(x->address), x->stage,
+           x->slot);
 
     for (size_t i = 0; i < x->factors.count; i++) {
         const struct msg_factor_result *f = &x->factors.at[i];
         if (bytes_is(f->name, REFUSED_VALUES_DIFFERENCE))
-            printf("  also expected %.*s, got %.*s\n", AUDIT_STR(f->expected), AUDIT_STR(f->actual));
+            printf("  also expected %.*s, got %.*s\n", PRINTF_BYTES(f->expected), PRINTF_BYTES(f->actual));
         if (!is_factor(f))
             continue;
 
-        printf("  factor %.*s: %s; expected %.*s, got ", AUDIT_STR(f->name), f->met != 0 ? "met" : "NOT MET",
-               AUDIT_STR(f->expected));
+        printf("  factor %.*s: %s; expected %.*s, got ", PRINTF_BYTES(f->name), f->met != 0 ? "met" : "NOT MET",
+               PRINTF_BYTES(f->expected));
         print_message(f->actual);
         printf("\n");
         TRY(print_components(g, f, err));
@@ -282,7 +113,7 @@ static int print_explain(const struct audit_given *g, const char *node, const st
     if (has_new_pcrs(x) && name_ok(x->device))
         printf("If you know that an update has changed these PCRs, an owner runs `enfilade plan --admit %.*s` within a "
                "day of a refusal.\n",
-               AUDIT_STR(x->device));
+               PRINTF_BYTES(x->device));
     return 0;
 }
 
