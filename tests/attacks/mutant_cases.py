@@ -118,6 +118,8 @@ GROUPS = {
     "subjects": ("attacks/attack_subjects.py", [
         Row("Subjects.step_2"),
         Row("Subjects.step_3", "READER_SECOND_OPINION", "subject, code=5", EXIT_0)]),
+    "rules": ("attacks/attack_rules.py", [
+        Row("Rules.step_1", "RULES_STATEMENTS", "len(hidden), 1", "0 != 1")]),
     "hsm": ("integration/key_attestation/offline_test.py", [
         Row("Offline.test_the_signers_cannot_lend", "ATTESTED_KEYS", "moved, code=5", EXIT_0)]),
     "claim": ("integration/names/claim_test.py", [

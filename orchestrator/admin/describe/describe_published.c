@@ -5,6 +5,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/publish/members.h"
 #include "orchestrator/admin/remote/remote_secret.h"
@@ -180,4 +181,28 @@ int describe_published(const struct change_document *d, struct bytes removed, st
     compare_teams(before, &next->root, "no longer", w);
     compare_teams(next, &before->root, "now", w);
     return 0;
+}
+
+int describe_published_in_full(const struct document *policy, const char *reason, struct change_words *w,
+                               struct err *err)
+{
+    return describe_all_conditions(policy, reason, w, err);
+}
+
+bool describe_published_gap(const struct document *before, uint64_t last, const struct document *next,
+                            struct change_words *w)
+{
+    if (before == NULL)
+        return next->version != last + 1;
+
+    const bool is_next_root =
+        next->type == DOCUMENT_ROOT && next->version == change_team_root_version(&before->root, last, &next->root);
+    if (hash_equal(before->hash, next->hash) || is_next_root || next->version == last + 1)
+        return false;
+
+    change_words_add(w, WORDS_CHANGES,
+                     "This is the combined difference since version %" PRIu64
+                     ". Versions in between may have had other rules and signers.",
+                     before->version);
+    return true;
 }

@@ -9,10 +9,16 @@ struct remote;
 
 /* Compares roots, rosters, inventories, policies or statuses, whose versions need not be consecutive. The result is in
  * WORDS_CHANGES and WORDS_WEAKER, which stay empty for a mere renewal. The versions that a status names are left out.
- * The remote supplies names. `removed` has a line with the name of each policy whose halt is known to be its removal.
- * ERR_DOCUMENTS if a part is missing, or `before` of anything but a policy. */
+ * The remote supplies names for a status. `removed` has a line with the name of each policy whose halt is known to be
+ * its removal. ERR_DOCUMENTS if a part is missing, or `before` of anything but a policy. */
 MUST_CHECK int describe_published(const struct change_document *d, struct bytes removed, struct remote *r,
                                   struct change_words *w, struct err *err);
+/* Lists all conditions of a policy. `reason` completes "in full, because". */
+MUST_CHECK int describe_published_in_full(const struct document *policy, const char *reason, struct change_words *w,
+                                          struct err *err);
+/* Returns true, and says so, if there were versions between `last` and `next`. `before` may be NULL. */
+bool describe_published_gap(const struct document *before, uint64_t last, const struct document *next,
+                            struct change_words *w);
 /* Returns the name of the owner or the team's member who has this key, or NULL. */
 const char *describe_published_member(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
 

@@ -13,6 +13,8 @@ target_sources(enf_admin PRIVATE
   proof_walks.c
   row_finder.c
   row_parts.c
+  rule_changes.c
+  rule_documents.c
   temp_file.c
   walk_end.c
   walk_history.c

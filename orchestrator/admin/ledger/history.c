@@ -68,13 +68,20 @@ static void take_root(struct history *h, struct bytes note, const char *source)
     (void)!shelf_restore(h->filling, note, source, &outcome, &held, NULL);
 }
 
+int history_verify(const struct history *h, struct bytes note, const char *source, struct document **ret,
+                   struct err *err)
+{
+    const struct loader first = {.shelf = h->first_roots};
+    if (first.shelf != NULL && loader_verify(&first, note, source, ret, NULL) == 0)
+        return 0;
+    return loader_verify(h->shelf, note, source, ret, err);
+}
+
 static int add_roster(struct history *h, struct bytes note, const char *source, struct err *err)
 {
     struct rosters *r = &h->rosters;
     struct document *d = NULL;
-    const struct loader first = {.shelf = h->first_roots};
-    if (first.shelf == NULL || loader_verify(&first, note, source, &d, NULL) != 0)
-        TRY(loader_verify(h->shelf, note, source, &d, err));
+    TRY(history_verify(h, note, source, &d, err));
 
     if (has_hash(r->at, r->count, BYTES_OF(d->hash))) {
         document_unref(d);
@@ -506,6 +513,15 @@ void history_fetch_policy(struct history *h, const char *name, struct bytes hash
         h->is_asked[i] = true;
         fetch_policy(h, e->hash);
     }
+}
+
+void history_each_document(const struct history *h, void (*visit)(void *arg, struct document *d), void *arg)
+{
+    shelf_each(h->shelf->shelf, visit, arg);
+    if (h->first_roots != NULL)
+        shelf_each(h->first_roots, visit, arg);
+    for (size_t i = 0; i < h->rosters.count; i++)
+        visit(arg, h->rosters.at[i]);
 }
 
 void history_done(struct history *h)

@@ -50,11 +50,16 @@ void history_fetch_policy(struct history *h, const char *name, struct bytes hash
  * one node to ask, or NULL for all. The caller frees *ret_answer, which holds the note. */
 struct bytes history_fetch_note(const struct history *h, const struct client_node *only, enum document_type type,
                                 const uint8_t hash[HASH_LEN], struct message **ret_answer);
+/* Like loader_verify, and also with the roots before the pinned one. */
+MUST_CHECK int history_verify(const struct history *h, struct bytes note, const char *source, struct document **ret,
+                              struct err *err);
 bool history_hash_note(struct bytes note, uint8_t ret[HASH_LEN]); /* false if it is malformed */
 /* Returns true if the chain of signed roots leads from the root with this hash to the current one. */
 bool history_continues_root(struct history *h, const uint8_t hash[HASH_LEN]);
 /* Returns the newest roster in which this node has a log, or NULL. */
 const struct document *history_roster_of(const struct history *h, const char *node);
+/* Visits the shelf, the roots before the pinned one, and all rosters. Some documents occur twice. */
+void history_each_document(const struct history *h, void (*visit)(void *arg, struct document *d), void *arg);
 void history_done(struct history *h);
 
 #endif

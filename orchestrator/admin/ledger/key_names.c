@@ -53,13 +53,23 @@ static void add_if_signed(struct signed_thing thing, const struct note_key *key,
         to->names[to->count++] = key->name;
 }
 
+static bool has_key_at(const struct role_keys *role, size_t index, const struct note_key *key)
+{
+    return index < role->count && str_equal(role->keys[index].name, key->name) &&
+           memcmp(role->keys[index].public, key->public, sizeof(key->public)) == 0;
+}
+
+/* Most roots repeat the keys of the one before them, which need not be tried again. */
 static void add_roles(const struct shelf *s, struct signed_thing thing, struct signers *to)
 {
+    const struct role_keys *before = NULL;
     for (size_t i = 0; i < shelf_roots_count(s); i++) {
         const struct role_keys *roles = shelf_roots_at(s, i)->root.role;
-        for (const struct role_keys *role = roles; role < roles + ROLE_COUNT; role++)
-            for (size_t k = 0; k < role->count; k++)
-                add_if_signed(thing, &role->keys[k], to);
+        for (enum role role = 0; role < ROLE_COUNT; role++)
+            for (size_t k = 0; k < roles[role].count; k++)
+                if (before == NULL || !has_key_at(&before[role], k, &roles[role].keys[k]))
+                    add_if_signed(thing, &roles[role].keys[k], to);
+        before = roles;
     }
 }
 

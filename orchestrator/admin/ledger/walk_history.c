@@ -96,7 +96,7 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
         memcpy(v.link_hash, e->document_hash.p, HASH_LEN);
     }
 
-    if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
+    if (walk_history_is_in_period(&c->filter, v.time_ms))
         widen(&r->span, v.time_ms, v.time_ms);
 
     if (e->approvers.count > 0 || e->builds.count > 0) {
@@ -253,6 +253,7 @@ void walk_history_done(struct walk_history *c)
     free(c->walk_records);
     free(c->totals.at);
     walk_history_changes_done(&c->changes);
+    rule_changes_done(&c->rules);
     temp_file_done(&c->event_file);
     temp_file_done(&c->entries);
     candidates_free(c->candidates);

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/ledger/coverage.h"
 #include "orchestrator/admin/ledger/log_check.h"
 #include "orchestrator/admin/ledger/row_finder.h"
+#include "orchestrator/admin/ledger/rule_changes.h"
 #include "orchestrator/admin/ledger/temp_file.h"
 #include "orchestrator/admin/ledger/walk_end.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -113,7 +114,8 @@ struct walk_record {           /* a walk, a denial that belongs to no walk, or t
     struct walk_approver *approvers;
     struct walk_build *builds;
     struct walk_statement *statements;
-    struct chain_input input; /* the input to the envelope's token key, checked against an entry */
+    struct rule_statement *rule_statements; /* of a document */
+    struct chain_input input;               /* the input to the envelope's token key, checked against an entry */
     bool has_input, has_false_input;
     bool has_details, has_false_details; /* has_details: those of a grant, which match its commitments */
 
@@ -233,8 +235,9 @@ struct secret_changes {
 struct walk_history_filter {
     uint64_t since_ms, until_ms;           /* one of a walk's entries must lie here; until_ms is exclusive */
     const char *device, *operation, *node; /* shell patterns, or NULL */
-    const char *subject, *signer;          /* likewise; a signer selects only puts and removals */
-    const char *secret;                    /* a name, or NULL */
+    const char *subject, *signer;          /* likewise; a signer selects only changes */
+    const char *secret, *prefix;           /* a name, or the beginning of names, or neither */
+    bool has_only_changes;                 /* no walk matches */
     enum outcome outcome;                  /* OUTCOME_COUNT: any */
     const char *use;                       /* as walk_history_use_name gives it, or NULL */
     /* If it is set, it decides about each walk that has used a token key, and no other walk matches. */
@@ -260,6 +263,7 @@ struct walk_history {
     struct walk_record *walk_records; /* the newest walks that match the filter, newest first */
     size_t walk_record_count;
     struct secret_changes changes;
+    struct rule_changes rules;
     const char *false_holder; /* the first node that sent false details, or NULL */
     struct walk_stats stats;
     struct walk_totals totals;
@@ -304,6 +308,9 @@ bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_r
 uint64_t walk_history_longest_ms(const struct walk_record *p); /* how far apart its entries can be */
 bool walk_history_matches(const char *pattern,
                           const char *name); /* either may be NULL: no filter, or an unknown name */
+bool walk_history_matches_signer(const char *pattern, const char *name);
+bool walk_history_matches_secret(const struct walk_history_filter *f, const char *name); /* name may be NULL */
+bool walk_history_is_in_period(const struct walk_history_filter *f, uint64_t time_ms);
 /* Returns true for a document that too few logs have. A node that was down, or has joined since, logs it late. */
 bool walk_history_may_be_late_copy(const struct walk_history *c, const struct walk_record *p);
 /* Returns how long before the filter's since_ms this walk may have further entries that would change how it is shown.

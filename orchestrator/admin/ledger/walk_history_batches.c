@@ -177,6 +177,8 @@ static int finish_batch(struct walk_history *c, struct err *err)
             c->needed_lead_ms = max_u64(c->needed_lead_ms, walk_history_needed_lead_ms(c, p));
         if (p->wants_names && walk_history_is_document(p))
             walk_history_changes_add(c, p);
+        if (p->wants_names && walk_history_is_document(p) && c->rules.are_wanted)
+            rule_changes_add(c, p);
         if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))
             continue;
 

@@ -20,6 +20,7 @@ void walk_history_changes_begin(struct walk_history *c)
     const struct walk_history_filter *f = &c->filter;
     struct secret_changes *s = &c->changes;
     s->are_wanted = !walk_history_selects_walks(f);
+    c->rules.are_wanted &= s->are_wanted;
     if (f->secret == NULL)
         return;
 
@@ -69,13 +70,6 @@ static const char *keep_name(struct walk_history *c, const char *name, struct by
     return hex;
 }
 
-/* A key's name is often a path, such as example.net/owner/frank. */
-static bool matches_signer(const char *pattern, const char *name)
-{
-    const char *slash = name != NULL ? strrchr(name, '/') : NULL;
-    return walk_history_matches(pattern, name) || (slash != NULL && walk_history_matches(pattern, slash + 1));
-}
-
 static void append(struct walk_history *c, struct secret_change change)
 {
     struct secret_changes *s = &c->changes;
@@ -96,7 +90,7 @@ static void append(struct walk_history *c, struct secret_change change)
     if (change.held_by != NULL)
         change.held_by = alloc_text(&c->memory, change.held_by);
 
-    if (matches_signer(c->filter.signer, change.signer))
+    if (walk_history_matches_signer(c->filter.signer, change.signer))
         s->at[s->count++] = change;
 }
 
@@ -125,6 +119,9 @@ static bool is_root_or_roster(const struct walk_history *c, const uint8_t hash[H
 void walk_history_changes_add(struct walk_history *c, const struct walk_record *p)
 {
     const struct log_event *first = p->events[0];
+    if (!walk_history_is_in_period(&c->filter, first->time_ms))
+        return; /* the other entries are copies */
+
     const struct document *d = find_envelope(c, first->link_hash);
     const struct envelope *e = d != NULL ? &d->envelope : NULL;
     struct secret_change change = {.logged_ms = first->time_ms,
@@ -153,11 +150,8 @@ void walk_history_changes_add(struct walk_history *c, const struct walk_record *
     const bool lacks_details = change.action == NULL && !p->has_row && !p->is_hidden;
     c->stats.unknown_change_count += lacks_details && !is_root_or_roster(c, first->link_hash);
 
-    const char *wanted = c->filter.secret;
-    bool is_excluded = wanted != NULL && (change.secret == NULL || !str_equal(change.secret, wanted));
-    if (change.action == NULL || is_excluded)
-        return;
-    append(c, change);
+    if (change.action != NULL && walk_history_matches_secret(&c->filter, change.secret))
+        append(c, change);
 }
 
 static int compare_identities(const struct secret_change *a, const struct secret_change *b)

@@ -77,7 +77,8 @@ static void take(struct walk_history *c, const struct log_event *e, const struct
     memcpy(p->owner, d->owner.p, sizeof(p->owner));
     memcpy(p->id, d->id.p, sizeof(p->id));
 
-    if (c->filter.secret != NULL && !bytes_is(d->name, c->filter.secret))
+    const bool may_have_prefix = c->filter.prefix != NULL && p->secret == NULL;
+    if (!walk_history_matches_secret(&c->filter, p->secret) && !may_have_prefix)
         return;
     if (is_grant)
         p->envelope = candidates_envelope(c->candidates, walk_history_node(c, e), p->owner, p->id);
@@ -108,6 +109,8 @@ void walk_history_take_details(struct walk_history *c, const struct log_event *e
 {
     struct walk_record *p = e->walk_record;
     const struct msg_entry_details *d = found->details;
+    if (e->type == ENTRY_DOCUMENT && c->rules.are_wanted)
+        rule_changes_take_row(c, e, found);
     if (d->type.len > 0)
         return; /* a document that is about no secret */
 

@@ -339,6 +339,7 @@ static int read_rows(const struct naming *n, size_t node, struct err *err)
     CLEANUP(row_finder_done) struct row_finder rows;
     row_finder_init(&rows, &c->history, c->coverage.logs[node].name);
     rows.compares_all = c->filter.subject != NULL;
+    rows.compares_rules = c->rules.are_wanted;
 
     uint8_t own_id[ENVELOPE_ID_LEN];
     const struct document *root = shelf_root(c->shelf->shelf);

@@ -1,6 +1,7 @@
 /* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
+#include "common/base/prefix.h"
 #include "common/walk/link.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include <fnmatch.h>
@@ -53,13 +54,17 @@ static int by_walk(const void *a, const void *b)
     int order = x->has_walk != y->has_walk ? x->has_walk - y->has_walk : memcmp(x->walk_id, y->walk_id, WALK_ID_LEN);
     if (order == 0)
         order = (x->type == ENTRY_DOCUMENT) - (y->type == ENTRY_DOCUMENT);
+    if (order == 0 && x->type == ENTRY_DOCUMENT)
+        order = memcmp(x->link_hash, y->link_hash, HASH_LEN);
     return order != 0 ? order : by_time(x, y);
 }
 
+/* A node could log a hash that only begins like that of a document. */
 static bool is_same_walk(const struct log_event *x, const struct log_event *y)
 {
-    return x->has_walk && y->has_walk && (x->type == ENTRY_DOCUMENT) == (y->type == ENTRY_DOCUMENT) &&
-           memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
+    if (x->type == ENTRY_DOCUMENT || y->type == ENTRY_DOCUMENT)
+        return x->type == y->type && hash_equal(x->link_hash, y->link_hash);
+    return x->has_walk && y->has_walk && memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
 }
 
 int walk_history_newest_first(const void *a, const void *b)
@@ -101,7 +106,7 @@ static bool has_entry_in(const struct walk_record *p, size_t node)
 static void count_event(const struct walk_history_filter *f, struct walk_record *p, const struct log_event *e)
 {
     p->last_ms = max_u64(p->last_ms, e->time_ms);
-    p->is_in_period |= e->time_ms >= f->since_ms && e->time_ms < f->until_ms;
+    p->is_in_period |= walk_history_is_in_period(f, e->time_ms);
     if (e->type == ENTRY_DENY) {
         p->is_denied = true;
         p->denial_code = (p->denial != NULL ? p->denial : e)->code;
@@ -109,10 +114,11 @@ static void count_event(const struct walk_history_filter *f, struct walk_record 
         p->ended_ms = max_u64(p->ended_ms, e->time_ms);
 }
 
-/* A document has only the time of its first entry, because the others are copies. */
 static void find_times(const struct walk_history *c, struct walk_record *p)
 {
     count_event(&c->filter, p, p->events[0]);
+    for (size_t i = 1; walk_history_is_document(p) && c->rules.are_wanted && i < p->event_count; i++)
+        count_event(&c->filter, p, p->events[i]); /* one node must not decide when the rules have changed */
     if (walk_history_is_document(p))
         return;
 
@@ -312,7 +318,11 @@ bool walk_history_may_be_late_copy(const struct walk_history *c, const struct wa
     size_t log_count = 0;
     for (size_t i = 0; i < c->coverage.keyed_count; i++)
         log_count += c->coverage.logs[i].left_ms == UINT64_MAX;
-    return p->action != NULL && 2 * p->event_count <= log_count;
+
+    const bool are_few = 2 * p->event_count <= log_count;
+    if (rule_changes_may_be_rule(p))
+        return are_few || p->events[0]->follows_start; /* several nodes may have joined together */
+    return p->action != NULL && are_few;
 }
 
 uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct walk_record *p)
@@ -338,6 +348,25 @@ uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct 
 bool walk_history_matches(const char *pattern, const char *name)
 {
     return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
+}
+
+/* A key's name is often a path, such as example.net/owner/frank. */
+bool walk_history_matches_signer(const char *pattern, const char *name)
+{
+    const char *slash = name != NULL ? strrchr(name, '/') : NULL;
+    return walk_history_matches(pattern, name) || (slash != NULL && walk_history_matches(pattern, slash + 1));
+}
+
+bool walk_history_matches_secret(const struct walk_history_filter *f, const char *name)
+{
+    if (f->prefix != NULL)
+        return name != NULL && str_starts_with(name, f->prefix);
+    return f->secret == NULL || (name != NULL && str_equal(name, f->secret));
+}
+
+bool walk_history_is_in_period(const struct walk_history_filter *f, uint64_t time_ms)
+{
+    return time_ms >= f->since_ms && time_ms < f->until_ms;
 }
 
 /* A node separates the subjects of several tokens with a comma and a space. */
@@ -375,7 +404,7 @@ bool walk_history_selects_walks(const struct walk_history_filter *f)
 
 bool walk_history_needs_names(const struct walk_history_filter *f)
 {
-    return selects_by_names(f) || f->secret != NULL || f->signer != NULL;
+    return selects_by_names(f) || f->secret != NULL || f->prefix != NULL || f->has_only_changes;
 }
 
 static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
@@ -392,7 +421,7 @@ bool walk_history_may_pass(const struct walk_history *c, const struct walk_recor
     for (size_t i = 0; i < p->event_count; i++)
         has_node = has_node || walk_history_matches(f->node, walk_history_node(c, p->events[i]));
 
-    if (f->signer != NULL && !walk_history_is_document(p))
+    if (f->has_only_changes && !walk_history_is_document(p))
         return false;
 
     enum outcome impossible = p->is_denied ? OUTCOME_UNFINISHED : OUTCOME_REFUSED;
@@ -426,8 +455,11 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
     if (!p->events[0]->has_walk && p->events[0]->code == err_wire(ERR_APPROVALS))
         c->stats.left_out_count += min_u64(p->events[0]->count, UINT32_MAX);
 
-    if (f->secret != NULL && (p->secret == NULL || !str_equal(p->secret, f->secret))) {
-        const bool is_unknown = p->secret == NULL && !p->has_salt;
+    if (!walk_history_matches_secret(f, p->secret)) {
+        /* A salt shows whether it is the secret of one name, but not how another name begins. */
+        const bool has_no_name = p->envelope != NULL && p->envelope->envelope.secret_name[0] == '\0';
+        const bool is_decided = f->prefix != NULL ? p->is_hidden || has_no_name : p->has_salt;
+        const bool is_unknown = p->secret == NULL && !is_decided;
         if (p->outcome == OUTCOME_GRANTED)
             c->stats.unknown_secret_count += is_unknown;
         else

@@ -20,6 +20,7 @@ static void forget_results(struct walk_history *c)
     c->walk_records = NULL;
     c->walk_record_count = 0;
     c->changes.count = 0;
+    c->rules.count = 0;
     c->totals.count = 0;
     memset(&c->stats, 0, sizeof(c->stats));
 }

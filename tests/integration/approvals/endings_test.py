@@ -175,11 +175,26 @@ class Endings(Network):
         for member in self.listed()["lapsed"]["members"]:
             self.assertEqual(post(self.w, "carol", member["node"], text), "ok")
 
+        watcher = self.enterContext(subprocess.Popen([BIN / "enfilade", "approve", "--watch", "--json", "--endings"], env=self.w.env_of("bob"),
+                                                     stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0))
+        self.addCleanup(watcher.kill)
+        until(lambda: workload.id in read_line(watcher), 10, "the watch shows the request")
+
         self.w.jump(41)
         until(lambda: "shorter" not in self.listed(), 10, "the nodes have dropped what has expired")
         self.answer(workload, alice="yes")
         self.let_requests_end()
         self.assert_reported(name, ("refused", "expired", "lapsed", {"alice": True, "carol": True}))
+
+        def ending():
+            event = json.loads(read_line(watcher))
+            return (event["id"], event.get("ending")) == (workload.id, "expired") and event
+        self.assertCountEqual([who.rpartition("/")[2] for who in until(ending, 30, "the watch prints the ending")["approved_by"]], ["alice", "carol"])
+
+        with self.subTest("the report has the id, and when each approver signed"):
+            row, = self.rows(name)
+            signed_ms = {who["name"].rpartition("/")[2]: who["signed_ms"] for who in row["approvers"] if who["request"] == workload.id}
+            self.assertGreaterEqual(signed_ms["alice"] - signed_ms["carol"], 41000)
 
     def test_a_member_that_was_down_does_not_move_the_end(self):
         name, = self.secrets()
@@ -195,6 +210,21 @@ class Endings(Network):
 
         row, = until(lambda: [row for row in self.rows(name) if down in (entry["node"] for entry in row["entries"])], 20, "it has logged an ending")
         self.assertEqual((row["ending"], row["ended_ms"]), ("refused", row["entries"][0]["time_ms"]))
+
+    def test_a_member_that_was_down_does_not_make_a_cancelled_request_expired(self):
+        name, = self.secrets()
+        workload = self.ask([name], "left", "--wait-for-approval", "100s")
+        down = self.listed()["left"]["members"][0]["node"]
+        self.w.node(down, "stop")
+        try:
+            self.cancel(workload, "left")
+            self.let_requests_end()
+            self.w.jump(GRACE_S)
+        finally:
+            self.w.node(down, "start")
+
+        row, = until(lambda: [row for row in self.rows(name) if down in (entry["node"] for entry in row["entries"])], 20, "it has logged an ending")
+        self.assertEqual(row["ending"], "cancelled")
 
     def test_a_late_refusal_leaves_the_ending_and_its_time(self):
         name, = self.secrets()

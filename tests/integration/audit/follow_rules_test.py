@@ -118,6 +118,11 @@ class Rules(unittest.TestCase):
         w.settle()
         self.assertCountEqual(self.change("policy", r"db-\*")["signers"], names("alice", OWNER))
 
+        reported = json.loads(w.on(AUDITOR, "audit", "report", "--outcome", "changed", "--json").out)
+        for event in filter(lambda one: one["type"] in ("root", "roster", "policy"), self.events(event="change")):
+            row, = select(reported, document_hash=event["document_hash"])
+            self.assertEqual((row["changes"], sorted(row["signers"])), (event["changes"], sorted(event["signers"])))
+
         past = once(w, "--since", "1h")
         self.assertEqual({one["policy"] for one in select(past, event="grant")}, {OWNER})
         self.assertEqual([(one["type"], one["routine"]) for one in select(past, event="change")], [("status", False)])

@@ -67,7 +67,7 @@ class NamedKeys(unittest.TestCase):
                 sh(lookup, code=3)
                 digest = sh(f"""openssl asn1parse -in code.crt -strparse 4 -noout -out signed
                     enfilade sign {name} --in signed >/dev/null; sha256sum signed""").out[:64]
-                self.assertRegex(sh(lookup).out, rf"\A.* granted .*\n    secret .*\n    ended .*\n.*: {digest}\n(    .*\n)*\Z")
+                self.assertRegex(sh(lookup).out, rf"\A(?!.*ended).* granted .*\n    secret .*\n    ended .*\n.*: {digest}\n(    .*\n)*\Z")
 
         self.assertIn("was imported", sh("enfilade secret show p256").out)
         self.assertIn("no raw signature", sh("enfilade audit lookup --secret p256 --signature code.crt", code=2).err)

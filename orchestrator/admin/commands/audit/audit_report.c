@@ -27,19 +27,27 @@ int report_read_moment(const char *text, const char *option, bool is_end, uint64
     return text != NULL ? moment_parse(text, option, cli_now_s_ms(), is_end, ret_ms, err) : 0;
 }
 
+static bool asks_for_changes(const struct audit_given *g)
+{
+    return g->outcome != NULL && str_equal(g->outcome, "changed");
+}
+
 static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)
 {
+    const bool is_prefix = g->secret != NULL && g->secret[0] != '\0' && secret_name_is_prefix(g->secret);
     ret->until_ms = UINT64_MAX;
     ret->device = g->device;
     ret->operation = g->operation;
     ret->subject = g->subject;
     ret->signer = g->signer;
     ret->node = g->node;
-    ret->secret = g->secret;
+    ret->prefix = is_prefix ? g->secret : NULL;
+    ret->secret = is_prefix ? NULL : g->secret;
+    ret->has_only_changes = g->signer != NULL || asks_for_changes(g);
     ret->outcome = OUTCOME_COUNT;
     ret->use = g->use;
 
-    if (g->secret != NULL && !secret_name_is_valid(g->secret))
+    if (ret->secret != NULL && !secret_name_is_valid(g->secret))
         return err_set(err, ERR_USAGE, "--secret: '%s' is not a secret's name: %s", g->secret,
                        secret_name_fault(g->secret).text);
     if (g->operation != NULL && strchr(g->operation, '/') != NULL)
@@ -57,12 +65,14 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
         if (str_equal(g->outcome, walk_end_outcome_name(o)))
             ret->outcome = o;
-    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
-        return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused or unfinished", g->outcome);
+    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT && !asks_for_changes(g))
+        return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused, unfinished or changed", g->outcome);
 
-    if (g->signer != NULL && walk_history_selects_walks(ret))
-        return err_set(err, ERR_USAGE,
-                       "--signer selects puts and removals, so it cannot be combined with a filter for walks");
+    if (ret->has_only_changes && walk_history_selects_walks(ret))
+        return err_set(
+            err, ERR_USAGE,
+            "%s selects puts, removals and changes of the rules, so it cannot be combined with a filter for walks",
+            g->signer != NULL ? "--signer" : "--outcome changed");
     return 0;
 }
 
@@ -172,8 +182,17 @@ static void put_walk(struct json *j, const struct walk_history *c, const struct 
     json_close(j, '}');
 }
 
-/* Ends a row that is not a walk with the keys that every walk has. */
-static void close_other_row(struct json *j)
+void report_open_row(struct json *j, const char *outcome, uint64_t time_ms, uint64_t logged_ms)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "walk", "");
+    json_number(j, "time_ms", time_ms);
+    if (logged_ms != time_ms)
+        json_number(j, "logged_ms", logged_ms);
+    json_text(j, "outcome", outcome);
+}
+
+void report_close_row(struct json *j)
 {
     json_open(j, "approvers", '[');
     json_close(j, ']');
@@ -184,12 +203,7 @@ static void close_other_row(struct json *j)
 
 static void put_change(struct json *j, const struct secret_change *change)
 {
-    json_open(j, NULL, '{');
-    json_text(j, "walk", "");
-    json_number(j, "time_ms", change->time_ms);
-    if (change->logged_ms != change->time_ms)
-        json_number(j, "logged_ms", change->logged_ms);
-    json_text(j, "outcome", "changed");
+    report_open_row(j, "changed", change->time_ms, change->logged_ms);
     json_text(j, "action", change->action);
     json_text(j, "secret", change->secret);
     json_number(j, row_parts_has_version(bytes_str(change->action)) ? "version" : "record", change->version);
@@ -198,18 +212,15 @@ static void put_change(struct json *j, const struct secret_change *change)
         put_known(j, "held_by", change->held_by);
     json_hex(j, "signer_key", BYTES_OF(change->owner));
     json_hex(j, "document_hash", BYTES_OF(change->document_hash));
-    close_other_row(j);
+    report_close_row(j);
 }
 
 void report_put_gap(struct json *j, const struct gap *gap)
 {
-    json_open(j, NULL, '{');
-    json_text(j, "walk", "");
-    json_number(j, "time_ms", 0);
-    json_text(j, "outcome", "missing");
+    report_open_row(j, "missing", 0, 0);
     put_known(j, "node", gap->node);
     json_text(j, "text", gap->text);
-    close_other_row(j);
+    report_close_row(j);
 }
 
 /* ---- the page */
@@ -219,7 +230,7 @@ static void put_filter(const struct audit_given *g, const struct walk_history *c
     const char *const given[][2] = {{"workload", g->device}, {"secret", g->secret},   {"operation", g->operation},
                                     {"node", g->node},       {"outcome", g->outcome}, {"use", g->use},
                                     {"subject", g->subject}, {"signer", g->signer}};
-    const char *lead = g->signer != NULL ? ". Only puts and removals" : ". Only walks";
+    const char *lead = c->filter.has_only_changes ? ". Only changes" : ". Only walks";
     buf_printf(out, "<p class=\"filter\">The period is <b>%s</b>", report_period(c).text);
 
     for (size_t i = 0; i < COUNT_OF(given); i++)
@@ -328,6 +339,8 @@ static int write_page(const struct audit_given *g, const struct walk_history *c,
     html_stats(c, &out);
     html_walks(c, &out);
     html_changes(&c->changes, &out);
+    if (c->rules.are_wanted)
+        html_rules(c, &out);
     buf_put(&out, buf_view(&nodes));
     buf_str(&out, "</body></html>\n");
 
@@ -345,7 +358,7 @@ static bool prints_text(const struct audit_given *g, const struct walk_history *
 
 static bool has_changes_in_json(const struct audit_given *g, const struct walk_history *c)
 {
-    return c->filter.matches_input == NULL && (g->secret != NULL || g->signer != NULL);
+    return c->filter.matches_input == NULL && (g->secret != NULL || c->filter.has_only_changes);
 }
 
 /* A report as text begins with the period and the gaps, and a terminal need not show them twice. */
@@ -424,6 +437,7 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     walk_history_changes_begin(c);
     TRY(walk_history_read(c, err));
     walk_history_changes_finish(&c->changes);
+    rule_changes_finish(c);
 
     TRY(report_check_node(c, err));
     *ret_exit = judge_logs(c, print_gaps(g, c, j));
@@ -436,6 +450,12 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     if (has_changes_in_json(g, c))
         for (size_t i = 0; i < c->changes.count; i++)
             put_change(j, &c->changes.at[i]);
+    if (!asks_for_changes(g))
+        return 0; /* scripts take every other row with that outcome for a put or a removal */
+
+    (void)fprintf(stderr, "enfilade: changes of the rules: %s\n", report_rules_extent(c).text);
+    for (size_t i = 0; i < c->rules.listed_count; i++)
+        report_rules_put(j, &c->rules.at[i]);
     return 0;
 }
 
@@ -451,7 +471,10 @@ static bool lacks_what_was_asked(const struct audit_given *g, const struct walk_
 static int report_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    CLEANUP(walk_history_done) struct walk_history c = {.totals.are_wanted = g->out != NULL || j == NULL};
+    const bool is_for_people = g->out != NULL || j == NULL;
+    CLEANUP(walk_history_done)
+    struct walk_history c = {.totals.are_wanted = is_for_people,
+                             .rules.are_wanted = is_for_people || asks_for_changes(g)};
     TRY(report_gather(g, shelf, &c, j, ret_exit, err));
     if (*ret_exit == EXIT_DONE && lacks_what_was_asked(g, &c))
         *ret_exit = EXIT_UNAVAILABLE;
@@ -482,10 +505,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, out, "out", "FILE", "Write the page to this file."),
-    OPTION_TEXT(struct audit_given, secret, "secret", "NAME", "Only the walks, puts and removals of this secret."),
-    OPTION_TEXT(struct audit_given, signer, "signer", "PATTERN", "Only the puts and removals that these keys signed."),
+    OPTION_TEXT(struct audit_given, secret, "secret", "NAME",
+                "Only what concerns this secret, or those with this prefix, such as shop/."),
+    OPTION_TEXT(struct audit_given, signer, "signer", "PATTERN",
+                "Only the puts, removals and changes of the rules that these keys signed."),
     OPTION_TEXT(struct audit_given, outcome, "outcome", "OUTCOME",
-                "Only walks that are granted, refused or unfinished."),
+                "Only walks that are granted, refused or unfinished. `changed` lists puts, removals and changes of the "
+                "rules instead; the JSON has the last only then."),
     OPTION_TEXT(struct audit_given, use, "use", "USE", "Only walks with this use: open, sign or decrypt."),
     OPTION_FLAG(struct audit_given, follows, "follow",
                 "Print one JSON line for each grant, denial, new document and change of the rules, from now or --since "
@@ -503,10 +529,10 @@ static const struct command_option options[] = {
 const struct command command_audit_report = {
     .operands = "[--out FILE | --follow | --proof FILE]",
     COMMAND_OPTIONS(struct audit_given, options),
-    .description =
-        "Prints how often each workload has opened each secret in the period, and then the newest walks, puts and "
-        "removals. With --out, it writes them as one HTML page, with statistics and the state of mirrors and forks. "
-        "That also works after a secret was deleted, and an owner may ask about their own secrets.",
+    .description = "Prints how often each workload has opened each secret in the period, and then the newest walks, "
+                   "puts and removals, and who has changed the rules. With --out, it writes them as one HTML page, "
+                   "with statistics and the state of mirrors and forks. "
+                   "That also works after a secret was deleted, and an owner may ask about their own secrets.",
     .notes = audit_notes,
     .example = "enfilade audit report --since 7d --out week.html",
     .exit_codes =

@@ -23,9 +23,9 @@
         AUDIT_WITHOUT_ROW
 
 /* Reads the logs, and lists the walks that match the options and c->filter.matches_input. The caller
- * may also set c->totals.are_wanted, and the rest of *c must be zeroed. The period and a filter that matches nothing
- * are reported on stderr, and missing and altered logs also in *ret_exit. If j is not NULL, it receives the gaps and
- * then the walks. Call walk_history_done afterwards, also after an error. */
+ * may also set c->totals.are_wanted and c->rules.are_wanted, and the rest of *c must be zeroed. The period and a filter
+ * that matches nothing are reported on stderr, and missing and altered logs also in *ret_exit. If j is not NULL, it
+ * receives the gaps and then the walks. Call walk_history_done afterwards, also after an error. */
 MUST_CHECK int report_gather(const struct audit_given *g, struct loader *shelf, struct walk_history *c, struct json *j,
                              int *ret_exit, struct err *err);
 /* Reads a time, a date or an age. A date means the start of that day, or with is_end the start of the next. If text is
@@ -34,8 +34,16 @@ MUST_CHECK int report_read_moment(const char *text, const char *option, bool is_
 /* Writes a gap with all the keys that a walk has, so that scripts need no special case for it. */
 void report_put_gap(struct json *j, const struct gap *gap);
 
+/* These enclose the keys of any other row that is not a walk. */
+void report_open_row(struct json *j, const char *outcome, uint64_t time_ms, uint64_t logged_ms);
+void report_close_row(struct json *j);
+
+/* audit_report_rules.c */
+void report_rules_print(const struct walk_history *c);
+void report_rules_put(struct json *j, const struct rule_change *row);
+
 /* audit_report_notes.c */
-#define REPORT_GAPS_MAX 14
+#define REPORT_GAPS_MAX 16
 
 struct report_gaps {
     const struct coverage *coverage;
@@ -51,6 +59,12 @@ struct report_period {
     char text[96]; /* "from ... to ...", without what pruning or a restore has taken */
 };
 struct report_period report_period(const struct walk_history *c);
+
+struct report_extent {
+    char text[512];
+};
+/* Says from when on the changes of the rules are complete, and what only the feed has. */
+struct report_extent report_rules_extent(const struct walk_history *c);
 
 /* ERR_USAGE if the filter's pattern matches no node that the network has had. */
 MUST_CHECK int report_check_node(const struct walk_history *c, struct err *err);

@@ -43,6 +43,24 @@ static bool may_see_all_names(void)
     return !node_access_was_refused() && node_access_owner() == NULL;
 }
 
+struct report_extent report_rules_extent(const struct walk_history *c)
+{
+    bool is_whole = !c->rules.is_cut;
+    struct gap gap;
+    for (size_t position = 0; coverage_next_gap(&c->coverage, &position, &gap);)
+        is_whole &= !gap.is_missing;
+
+    struct report_extent e;
+    const bool lacks_details = c->stats.unknown_change_count > 0 || !may_see_all_names();
+    (void)snprintf(
+        e.text, sizeof(e.text),
+        "This list is %s %s%s. Only the feed has revocations, halts, when a policy took effect, what an inventory "
+        "changed, and what a restore has lost.",
+        is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
+        lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "");
+    return e;
+}
+
 #define WRITTEN_WITH_DETAILS 4u /* the logs of release 0.3 and earlier have no details */
 
 /* Returns why the report has fewer names than it could have, or NULL. */
@@ -52,7 +70,8 @@ static const char *names_note(const struct walk_history *c)
         return "Some names are not known, because " NODE_ACCESS_REFUSED ".";
     if (node_access_owner() != NULL && c->filter.secret == NULL)
         return "Some names are not known, because " NODE_ACCESS_OWN_ONLY ".";
-    bool needs_details = c->filter.secret != NULL || c->filter.subject != NULL || c->filter.signer != NULL;
+    bool needs_details =
+        c->filter.secret != NULL || c->filter.prefix != NULL || c->filter.subject != NULL || c->filter.signer != NULL;
     const struct document *status = c->history.status;
     if (needs_details && status != NULL && status->status.written_level < WRITTEN_WITH_DETAILS)
         return "Entries that an earlier release has logged in this network have no versions, subjects, refusals or "
@@ -104,6 +123,13 @@ static void note_cuts(const struct walk_history *c, struct report_gaps *g)
                 c->stats.left_out_count);
     if (c->changes.is_cut)
         add_gap(g, false, "Only the newest puts and removals are listed. For others, use --until.");
+    if (c->rules.is_cut)
+        add_gap(g, true, "There are too many changes of the rules, so some are not listed. Use a shorter period.");
+    if (c->rules.unsigned_count > 0)
+        add_gap(g, false,
+                "The signers of %zu changes of the rules are not known, so --signer omits them. The nodes no longer "
+                "have those documents.",
+                c->rules.unsigned_count);
     if (c->totals.is_cut)
         add_gap(g, false,
                 "The counts omit older walks, because there are too many secrets and callers. For those, use --until.");
@@ -183,16 +209,15 @@ int report_check_node(const struct walk_history *c, struct err *err)
     return 0;
 }
 
-static bool is_of_other_owner(const struct walk_history *c)
+static bool is_of_other_owner(const struct walk_history *c, const char *secret)
 {
     const struct document *root = shelf_root(c->shelf->shelf);
     const uint8_t *user = node_access_owner();
-    if (user == NULL || root == NULL || c->filter.secret == NULL)
+    if (user == NULL || root == NULL || secret == NULL)
         return false;
 
-    const struct root_owner *owner = secret_name_owner(root->root.owners, root->root.owner_count, c->filter.secret);
-    return owner != NULL &&
-           memcmp(owner->key.public, team_of_key(root, c->filter.secret, user), ED25519_PUBLIC_LEN) != 0;
+    const struct root_owner *owner = secret_name_owner(root->root.owners, root->root.owner_count, secret);
+    return owner != NULL && memcmp(owner->key.public, team_of_key(root, secret, user), ED25519_PUBLIC_LEN) != 0;
 }
 
 static void warn_of_filters(const struct audit_given *g)
@@ -229,9 +254,10 @@ int report_explain_empty_list(const struct audit_given *g, const struct walk_his
     const struct walk_history_filter *f = &c->filter;
     if (c->walk_record_count > 0)
         return 0;
-    if (is_of_other_owner(c))
-        return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", f->secret);
-    if ((f->signer != NULL && c->changes.count > 0) || (f->matches_input != NULL && f->secret != NULL))
+    if (is_of_other_owner(c, g->secret))
+        return err_set(err, ERR_REFUSED, "'%s' belongs to another owner; ask that owner or an auditor", g->secret);
+    if ((f->signer != NULL && c->changes.count + c->rules.listed_count > 0) ||
+        (f->matches_input != NULL && f->secret != NULL))
         return 0;
 
     if (c->changes.is_unknown && c->changes.count == 0) /* an empty list would say that nobody has opened it */
@@ -242,8 +268,8 @@ int report_explain_empty_list(const struct audit_given *g, const struct walk_his
     const bool has_other_filter = walk_history_selects_walks(f) || f->node != NULL || f->signer != NULL;
     if (has_other_filter)
         warn_of_filters(g);
-    else if (f->secret != NULL && c->changes.count == 0)
-        (void)fprintf(stderr, "enfilade: warning: no entry was found for a secret named '%s' in that period\n",
-                      f->secret);
+    else if (g->secret != NULL && c->changes.count == 0)
+        (void)fprintf(stderr, "enfilade: warning: no %s was found for a secret named '%s%s' in that period\n",
+                      f->has_only_changes ? "put or removal" : "entry", g->secret, f->prefix != NULL ? "*" : "");
     return 0;
 }

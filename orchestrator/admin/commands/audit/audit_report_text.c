@@ -180,4 +180,7 @@ void report_print(const struct walk_history *c)
     }
     while (printed < changes->count)
         print_change(c, &changes->at[printed++]);
+
+    if (c->rules.are_wanted)
+        report_rules_print(c);
 }

@@ -7,7 +7,6 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
-#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/describe/describe_published.h"
 #include "orchestrator/client/path.h"
@@ -175,16 +174,7 @@ static void print_change(struct follow *f, const struct shelf *s, const struct d
         change_words_add(&w, WORDS_CHANGES, "The feed cannot tell all that has changed: %s.", why.text);
     buf_done(&c.removed_policies);
 
-    const bool has_same_text = before != NULL && hash_equal(before->hash, next->hash);
-    const bool is_next_root = before != NULL && next->type == DOCUMENT_ROOT &&
-                              next->version == change_team_root_version(&before->root, last, &next->root);
-    c.is_combined = !has_same_text && !is_next_root && next->version != last + 1 && !mutant("FOLLOW_MISSED");
-    if (c.is_combined && before != NULL)
-        change_words_add(&w, WORDS_CHANGES,
-                         "This is the combined difference since version %" PRIu64
-                         ". Versions in between may have had other rules and signers.",
-                         before->version);
-
+    c.is_combined = !mutant("FOLLOW_MISSED") && describe_published_gap(before, last, next, &w);
     buf_put(&w.lines[WORDS_CHANGES], buf_view(&w.lines[WORDS_WEAKER]));
     f->has_output_failed |= !buf_ok(&w.lines[WORDS_CHANGES]) || !buf_ok(&w.lines[WORDS_WEAKER]);
     follow_print_change(f, &c, buf_view(&w.lines[WORDS_CHANGES]));

@@ -16,4 +16,7 @@ void html_walks(const struct walk_history *c, struct buf *out);
 size_t html_nodes(const struct walk_history *c, const struct audit_trust *trust, struct buf *out);
 void html_changes(const struct secret_changes *s, struct buf *out);
 
+/* audit_report_rules.c */
+void html_rules(const struct walk_history *c, struct buf *out);
+
 #endif
