@@ -13,7 +13,6 @@ target_sources(enf_admin PRIVATE
   proof_walks.c
   row_finder.c
   row_parts.c
-  rule_changes.c
   rule_documents.c
   temp_file.c
   walk_end.c
@@ -24,6 +23,7 @@ target_sources(enf_admin PRIVATE
   walk_history_names.c
   walk_history_outcomes.c
   walk_history_passes.c
+  walk_history_rules.c
   walk_history_stats.c
   walk_history_totals.c
 )
