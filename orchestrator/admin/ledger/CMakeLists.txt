@@ -20,6 +20,7 @@ target_sources(enf_admin PRIVATE
   walk_history_batches.c
   walk_history_changes.c
   walk_history_details.c
+  walk_history_filter.c
   walk_history_names.c
   walk_history_outcomes.c
   walk_history_passes.c

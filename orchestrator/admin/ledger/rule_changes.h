@@ -1,4 +1,4 @@
-/* rule_changes: lists the roots, rosters, inventories and policies that the logs record in a period.
+/* rule_changes: the roots, rosters, inventories and policies that the logs record in a period.
  *
  * An entry proves only a document's hash. Its type, name and version are the nodes' statements, until a node supplies
  * the signed document with that hash. Signers and sentences come only from such documents. */
@@ -50,7 +50,7 @@ struct rule_change {
 struct rule_changes {
     bool are_wanted;
     bool is_cut;            /* there were more than RULE_CHANGES_MAX */
-    struct rule_change *at; /* after rule_changes_finish: the listed ones first, and of those the newest first */
+    struct rule_change *at; /* after walk_history_rules_finish: the listed ones first, and of those the newest first */
     size_t count, listed_count;
     size_t unsigned_count; /* of those that a filter by signer could not decide */
 
@@ -58,14 +58,16 @@ struct rule_changes {
     size_t policy_count;
 };
 
+/* ---- walk_history_rules.c */
+
 /* Notes what the nodes say about a DOCUMENT entry. */
-void rule_changes_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found);
-bool rule_changes_may_be_rule(const struct walk_record *p); /* Does any node say so? */
+void walk_history_rules_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found);
+bool walk_history_rules_may_be_rule(const struct walk_record *p); /* Does any node say so? */
 /* Adds the document whose entries these are, if it may be one of the rules. */
-void rule_changes_add(struct walk_history *c, const struct walk_record *p);
+void walk_history_rules_add(struct walk_history *c, const struct walk_record *p);
 /* Fetches the documents, and applies the filter. */
-void rule_changes_finish(struct walk_history *c);
-void rule_changes_done(struct rule_changes *r);
+void walk_history_rules_finish(struct walk_history *c);
+void walk_history_rules_done(struct rule_changes *r);
 
 /* ---- rule_documents.c */
 

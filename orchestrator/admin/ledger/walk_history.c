@@ -253,7 +253,7 @@ void walk_history_done(struct walk_history *c)
     free(c->walk_records);
     free(c->totals.at);
     walk_history_changes_done(&c->changes);
-    rule_changes_done(&c->rules);
+    walk_history_rules_done(&c->rules);
     temp_file_done(&c->event_file);
     temp_file_done(&c->entries);
     candidates_free(c->candidates);

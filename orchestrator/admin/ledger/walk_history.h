@@ -293,24 +293,26 @@ const char *walk_history_caller(const struct walk_record *p);
 /* Returns the name of the walk's secret, or the operation of one that has no name, or NULL if it is not known. */
 const char *walk_history_secret(const struct walk_record *p);
 
+/* walk_history_filter.c. A pattern is NULL if there is no such filter, and a name if it is not known. */
+bool walk_history_selects_walks(const struct walk_history_filter *f); /* Does it exclude puts and removals? */
+bool walk_history_needs_names(const struct walk_history_filter *f); /* Does the filter need the names of every walk? */
+bool walk_history_matches(const char *pattern, const char *name);
+bool walk_history_matches_signer(const char *pattern, const char *name);
+bool walk_history_matches_subject(const char *pattern, const struct walk_record *p);
+bool walk_history_matches_secret(const struct walk_history_filter *f, const char *name);
+bool walk_history_is_in_period(const struct walk_history_filter *f, uint64_t time_ms);
+
 /* walk_history_outcomes.c */
 bool walk_history_is_document(const struct walk_record *p);
 const char *walk_history_node(const struct walk_history *c, const struct log_event *e);
 /* Returns "open", "sign" or "decrypt", or NULL if the use is unknown. The walk's names must have been resolved. */
 const char *walk_history_use_name(const struct walk_record *p);
-bool walk_history_selects_walks(const struct walk_history_filter *f); /* Does it exclude puts and removals? */
-bool walk_history_needs_names(const struct walk_history_filter *f); /* Does the filter need the names of every walk? */
-void walk_history_group(struct walk_history *c);                    /* groups the batch's events into `found` */
-int walk_history_newest_first(const void *a, const void *b);        /* compares walk records, for qsort */
+void walk_history_group(struct walk_history *c);             /* groups the batch's events into `found` */
+int walk_history_newest_first(const void *a, const void *b); /* compares walk records, for qsort */
 /* Returns true if the walk has fewer grants than its policy needs. With counts_missing, each log whose entries of that
  * time are missing counts as a grant. */
 bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_record *p, bool counts_missing);
 uint64_t walk_history_longest_ms(const struct walk_record *p); /* how far apart its entries can be */
-bool walk_history_matches(const char *pattern,
-                          const char *name); /* either may be NULL: no filter, or an unknown name */
-bool walk_history_matches_signer(const char *pattern, const char *name);
-bool walk_history_matches_secret(const struct walk_history_filter *f, const char *name); /* name may be NULL */
-bool walk_history_is_in_period(const struct walk_history_filter *f, uint64_t time_ms);
 /* Returns true for a document that too few logs have. A node that was down, or has joined since, logs it late. */
 bool walk_history_may_be_late_copy(const struct walk_history *c, const struct walk_record *p);
 /* Returns how long before the filter's since_ms this walk may have further entries that would change how it is shown.

@@ -107,14 +107,9 @@ static const char *copy_text(struct walk_history *c, const char *text)
     return text != NULL ? alloc_text(&c->memory, text) : NULL;
 }
 
-static void copy_statements(struct walk_history *c, struct walk_statement **at)
+static void *copy_item(struct walk_history *c, const void *item, size_t size)
 {
-    for (; *at != NULL; at = &(*at)->next) {
-        struct walk_statement *copy = alloc_in(&c->memory, 1, sizeof(*copy));
-        *copy = **at;
-        copy->text = copy_text(c, copy->text);
-        *at = copy;
-    }
+    return memcpy(alloc_in(&c->memory, 1, size), item, size);
 }
 
 static void copy_record(struct walk_history *c, const struct walk_record *p, struct walk_record *ret)
@@ -135,20 +130,19 @@ static void copy_record(struct walk_history *c, const struct walk_record *p, str
 
     for (size_t i = 0; i < COUNT_OF(texts); i++)
         *texts[i] = copy_text(c, *texts[i]);
-    for (struct walk_build **at = &ret->builds; *at != NULL; at = &(*at)->next) {
-        struct walk_build *copy = alloc_in(&c->memory, 1, sizeof(*copy));
-        *copy = **at;
-        *at = copy;
-    }
+    for (struct walk_build **at = &ret->builds; *at != NULL; at = &(*at)->next)
+        *at = copy_item(c, *at, sizeof(**at));
 
     for (struct walk_approver **at = &ret->approvers; *at != NULL; at = &(*at)->next) {
-        struct walk_approver *copy = alloc_in(&c->memory, 1, sizeof(*copy));
-        *copy = **at;
-        copy->name = copy_text(c, copy->name);
-        copy->comment = copy_text(c, copy->comment);
-        *at = copy;
+        *at = copy_item(c, *at, sizeof(**at));
+        (*at)->name = copy_text(c, (*at)->name);
+        (*at)->comment = copy_text(c, (*at)->comment);
     }
-    copy_statements(c, &ret->statements);
+
+    for (struct walk_statement **at = &ret->statements; *at != NULL; at = &(*at)->next) {
+        *at = copy_item(c, *at, sizeof(**at));
+        (*at)->text = copy_text(c, (*at)->text);
+    }
 }
 
 /* ---- one batch */
@@ -178,7 +172,7 @@ static int finish_batch(struct walk_history *c, struct err *err)
         if (p->wants_names && walk_history_is_document(p))
             walk_history_changes_add(c, p);
         if (p->wants_names && walk_history_is_document(p) && c->rules.are_wanted)
-            rule_changes_add(c, p);
+            walk_history_rules_add(c, p);
         if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))
             continue;
 

@@ -110,7 +110,7 @@ void walk_history_take_details(struct walk_history *c, const struct log_event *e
     struct walk_record *p = e->walk_record;
     const struct msg_entry_details *d = found->details;
     if (e->type == ENTRY_DOCUMENT && c->rules.are_wanted)
-        rule_changes_take_row(c, e, found);
+        walk_history_rules_take_row(c, e, found);
     if (d->type.len > 0)
         return; /* a document that is about no secret */
 

@@ -1,15 +1,10 @@
 /* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
-#include "common/base/prefix.h"
 #include "common/walk/link.h"
 #include "orchestrator/admin/ledger/walk_history.h"
-#include <fnmatch.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SUBJECTS_MAX_LEN 1024u /* of EntryDetails.subject */
 
 const char *walk_history_node(const struct walk_history *c, const struct log_event *e)
 {
@@ -320,7 +315,7 @@ bool walk_history_may_be_late_copy(const struct walk_history *c, const struct wa
         log_count += c->coverage.logs[i].left_ms == UINT64_MAX;
 
     const bool are_few = 2 * p->event_count <= log_count;
-    if (rule_changes_may_be_rule(p))
+    if (walk_history_rules_may_be_rule(p))
         return are_few || p->events[0]->follows_start; /* several nodes may have joined together */
     return p->action != NULL && are_few;
 }
@@ -343,68 +338,6 @@ uint64_t walk_history_needed_lead_ms(const struct walk_history *c, const struct 
     if (first->time_ms + longest_ms - WALK_TRAIL_MS > c->filter.until_ms)
         return longest_ms;
     return longest_ms - min_u64(p->last_ms - c->filter.since_ms, longest_ms);
-}
-
-bool walk_history_matches(const char *pattern, const char *name)
-{
-    return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
-}
-
-/* A key's name is often a path, such as example.net/owner/frank. */
-bool walk_history_matches_signer(const char *pattern, const char *name)
-{
-    const char *slash = name != NULL ? strrchr(name, '/') : NULL;
-    return walk_history_matches(pattern, name) || (slash != NULL && walk_history_matches(pattern, slash + 1));
-}
-
-bool walk_history_matches_secret(const struct walk_history_filter *f, const char *name)
-{
-    if (f->prefix != NULL)
-        return name != NULL && str_starts_with(name, f->prefix);
-    return f->secret == NULL || (name != NULL && str_equal(name, f->secret));
-}
-
-bool walk_history_is_in_period(const struct walk_history_filter *f, uint64_t time_ms)
-{
-    return time_ms >= f->since_ms && time_ms < f->until_ms;
-}
-
-/* A node separates the subjects of several tokens with a comma and a space. */
-static bool matches_any_part(const char *pattern, const char *subjects)
-{
-    char part[SUBJECTS_MAX_LEN + 1];
-    for (const char *at = subjects; at != NULL;) {
-        const char *comma = strstr(at, ", ");
-        (void)snprintf(part, sizeof(part), "%.*s", (int)(comma != NULL ? (size_t)(comma - at) : strlen(at)), at);
-        if (walk_history_matches(pattern, part))
-            return true;
-        at = comma != NULL ? comma + 2 : NULL;
-    }
-    return walk_history_matches(pattern, subjects);
-}
-
-static bool matches_subject(const char *pattern, const struct walk_record *p)
-{
-    for (const struct walk_statement *s = p->statements; s != NULL; s = s->next)
-        if (s->kind == STATEMENT_SUBJECT && matches_any_part(pattern, s->text))
-            return true;
-    return matches_any_part(pattern, p->subject);
-}
-
-static bool selects_by_names(const struct walk_history_filter *f)
-{
-    return f->device != NULL || f->subject != NULL || f->operation != NULL || f->use != NULL ||
-           f->matches_input != NULL;
-}
-
-bool walk_history_selects_walks(const struct walk_history_filter *f)
-{
-    return selects_by_names(f) || f->outcome != OUTCOME_COUNT;
-}
-
-bool walk_history_needs_names(const struct walk_history_filter *f)
-{
-    return selects_by_names(f) || f->secret != NULL || f->prefix != NULL || f->has_only_changes;
 }
 
 static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
@@ -478,7 +411,7 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
         c->stats.unknown_use_count += (p->device == NULL || walk_history_matches(f->device, p->device)) &&
                                       (p->operation == NULL || walk_history_matches(f->operation, p->operation));
 
-    return walk_history_matches(f->device, p->device) && matches_subject(f->subject, p) &&
+    return walk_history_matches(f->device, p->device) && walk_history_matches_subject(f->subject, p) &&
            walk_history_matches(f->operation, p->operation) && matches_use(f, p) &&
            (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
 }

@@ -1,4 +1,4 @@
-/* rule_changes: weighs what the logs and the nodes say about each document, so that no single node decides. */
+/* walk_history_rules: weighs what the logs and the nodes say about each document, so that no single node decides. */
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
@@ -51,7 +51,7 @@ static void add_statement(struct walk_history *c, struct walk_record *p, const s
     add_holders(*at, holders);
 }
 
-void rule_changes_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found)
+void walk_history_rules_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found)
 {
     for (size_t i = 0; i < found->version_count; i++)
         add_statement(c, e->walk_record, found->versions[i].details, found->versions[i].holders);
@@ -72,7 +72,7 @@ static const struct rule_statement *find_rule(const struct rule_statement *all)
     return found;
 }
 
-bool rule_changes_may_be_rule(const struct walk_record *p)
+bool walk_history_rules_may_be_rule(const struct walk_record *p)
 {
     return find_rule(p->rule_statements) != NULL;
 }
@@ -91,7 +91,7 @@ static void copy_entries(struct walk_history *c, const struct walk_record *p, st
     }
 }
 
-void rule_changes_add(struct walk_history *c, const struct walk_record *p)
+void walk_history_rules_add(struct walk_history *c, const struct walk_record *p)
 {
     const struct rule_statement *rule = find_rule(p->rule_statements);
     struct status_entry is = rule != NULL ? rule->says : (struct status_entry){DOCUMENT_NONE, .version = 0};
@@ -333,7 +333,7 @@ static void select_row(struct walk_history *c, struct rule_change *row)
         describe(c, row);
 }
 
-void rule_changes_finish(struct walk_history *c)
+void walk_history_rules_finish(struct walk_history *c)
 {
     struct rule_changes *r = &c->rules;
     if (!r->are_wanted)
@@ -359,7 +359,7 @@ void rule_changes_finish(struct walk_history *c)
         qsort(r->at, r->count, sizeof(*r->at), listed_and_newest_first);
 }
 
-void rule_changes_done(struct rule_changes *r)
+void walk_history_rules_done(struct rule_changes *r)
 {
     for (size_t i = 0; i < r->count; i++)
         document_unref(r->at[i].document);

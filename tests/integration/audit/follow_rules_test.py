@@ -121,7 +121,8 @@ class Rules(unittest.TestCase):
         reported = json.loads(w.on(AUDITOR, "audit", "report", "--outcome", "changed", "--json").out)
         for event in filter(lambda one: one["type"] in ("root", "roster", "policy"), self.events(event="change")):
             row, = select(reported, document_hash=event["document_hash"])
-            self.assertEqual((row["changes"], sorted(row["signers"])), (event["changes"], sorted(event["signers"])))
+            sentences = [one for one in event["changes"] if not one.startswith("Other keys have signed")]
+            self.assertEqual((row["changes"], sorted(row["signers"])), (sentences, sorted(event["signers"])))
 
         past = once(w, "--since", "1h")
         self.assertEqual({one["policy"] for one in select(past, event="grant")}, {OWNER})

@@ -210,8 +210,8 @@ class Proof(unittest.TestCase):
         fooled = self.without("PROOF_NAMED,PROOF_DISPUTED", shorter)
         self.assertTrue(fooled is None or fooled.summary["covered_until_ms"] > hidden_ms)
 
-    def check_limit(self, *options):
-        """The maker reads a log's head twice, and n1 answers the second time that its log has grown beyond the limit."""
+    def check_false_size(self, *options):
+        """The maker reads a log's head twice, and n1 answers the second time with a size that it has not signed."""
         w, asked = self.w, []
 
         def change(question, answer):
@@ -227,9 +227,9 @@ class Proof(unittest.TestCase):
         config = usual.with_name("proxied.yaml")
         with control_proxy.serving(w, "n1", change) as path:
             config.write_text(f"{usual.read_text()}nodes:\n  - {{node: n1, control: {path}}}\n")
-            done = w.on("alice", "audit", "report", "--policy", "frank", *options, "--config", config, code=4)
+            done = w.on("alice", "audit", "report", "--policy", "frank", *options, "--config", config, code=5)
         self.assertEqual({question["count"] for question in asked}, {1}, "no log was downloaded")
-        self.assertIn("limit of 33554432", done.err)
+        self.assertIn("n1/log is wrong", done.err)
         self.assertEqual(list(w.home("alice").glob("wrong.proof*")), [])
 
     def step_4_wrong_use(self):
@@ -249,7 +249,7 @@ class Proof(unittest.TestCase):
             self.verify(self.kept["proof"], root=pasted)
         for options in (("--roster", ""), ("--roster", root + "0"), ("--since", "March"), ("--policy", "frank", "--policy", "asked")):
             self.assertEqual(proofs.run(w, self.kept["proof"], *options).code, 2, options)
-        self.check_limit(*usual)
+        self.check_false_size(*usual)
 
         later = strict.time_text(self.now_ms() + HOUR * 1000)
         self.verify(proofs.make(w, "frank", self.kept["since"], "--until", later), [("end", None)])

@@ -226,6 +226,9 @@ class Rolling:
         for programs in (self.old, NEW):
             self.net.run(programs, "dave", "audit", "verify")
 
+        changes = json.loads(self.net.run(NEW, "dave", "audit", "report", "--outcome", "changed", "--json").out)
+        self.assertTrue([row for row in changes if row.get("type") == "policy" and row["version"] == 1 and row["signers"]], changes)
+
     def test_changes_between_the_steps(self):
         """One release proposes a change before each node's upgrade, and the other signs it afterwards."""
         with self.workload_opening():

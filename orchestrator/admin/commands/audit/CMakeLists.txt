@@ -9,6 +9,7 @@ target_sources(enfilade-admin PRIVATE
   audit_policy.c
   audit_receipt.c
   audit_report.c
+  audit_report_json.c
   audit_report_notes.c
   audit_report_rules.c
   audit_report_text.c

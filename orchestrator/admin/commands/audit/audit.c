@@ -77,11 +77,3 @@ int audit_run(struct audit_given *g, struct operands operands, enum audit_needs 
     buf_done(&b);
     return rc != 0 ? rc : exit_code;
 }
-
-const struct document *audit_roster(const struct loader *shelf, struct err *err)
-{
-    const struct document *roster = shelf_roster(shelf->shelf);
-    if (roster == NULL)
-        err_set(err, ERR_DOCUMENTS, "no roster was found among the documents; it is needed for the log keys");
-    return roster;
-}

@@ -53,7 +53,4 @@ typedef int (*audit_work)(const struct audit_given *g, struct loader *shelf, str
 int audit_run(struct audit_given *g, struct operands operands, enum audit_needs needs, audit_work work,
               struct err *err);
 
-/* Returns the newest roster. If there is none, it sets *err to ERR_DOCUMENTS and returns NULL. */
-const struct document *audit_roster(const struct loader *shelf, struct err *err);
-
 #endif

@@ -1,16 +1,13 @@
 /* audit_report: `enfilade audit report`, which shows the walks that the nodes' logs record, as text, a page or JSON. */
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/moment.h"
 #include "common/documents/secret_name.h"
-#include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include "orchestrator/admin/commands/audit/proof_commands.h"
-#include "orchestrator/admin/ledger/row_parts.h"
 #include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
@@ -74,153 +71,6 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
             "%s selects puts, removals and changes of the rules, so it cannot be combined with a filter for walks",
             g->signer != NULL ? "--signer" : "--outcome changed");
     return 0;
-}
-
-/* ---- JSON */
-
-static void put_known(struct json *j, const char *key, const char *text)
-{
-    if (text != NULL)
-        json_text(j, key, text);
-}
-
-static void put_builds(struct json *j, const struct walk_record *p)
-{
-    json_open(j, "builds", '[');
-    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
-        json_open(j, NULL, '{');
-        json_text(j, "type", b->version > 0 ? "build" : "pcr11");
-        json_text(j, "name", b->name);
-        json_number(j, "version", b->version);
-        json_hex(j, "hash", BYTES_OF(b->hash));
-        json_close(j, '}');
-    }
-    json_close(j, ']');
-}
-
-static void put_statements(struct json *j, const char *key, const struct walk_record *p, enum statement_kind kind)
-{
-    size_t count = 0;
-    for (const struct walk_statement *s = p->statements; s != NULL; s = s->next) {
-        if (s->kind != kind)
-            continue;
-        if (count++ == 0)
-            json_open(j, key, '[');
-        json_text(j, NULL, s->text);
-    }
-
-    if (count > 0)
-        json_close(j, ']');
-}
-
-static void put_walk(struct json *j, const struct walk_history *c, const struct walk_record *p)
-{
-    json_open(j, NULL, '{');
-    json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
-    json_number(j, "time_ms", p->events[0]->time_ms);
-    json_number(j, "ended_ms", p->ended_ms);
-    json_text(j, "outcome", walk_end_outcome_name(p->outcome));
-    if (p->lacks_entries)
-        json_flag(j, "lacks_entries", true);
-
-    put_known(j, "device", p->device);
-    put_known(j, "operation", p->operation);
-    put_known(j, "secret", p->secret);
-    if (p->version != 0)
-        json_number(j, "version", p->version);
-    put_known(j, "subject", p->subject);
-    if (p->has_false_details)
-        json_flag(j, "false_details", true);
-
-    put_known(j, "use", walk_history_use_name(p));
-    if (p->input.use != KEY_USE_NONE)
-        json_hex(j, "input", row_parts_input_bytes(&p->input));
-    if (p->has_false_input)
-        json_flag(j, "false_input", true);
-
-    put_known(j, "text", p->message);
-    put_known(j, "address", p->address);
-    put_statements(j, "evidence", p, STATEMENT_EVIDENCE);
-    put_statements(j, "other_subjects", p, STATEMENT_SUBJECT);
-    put_statements(j, "other_addresses", p, STATEMENT_ADDRESS);
-    put_statements(j, "supplied_by", p, STATEMENT_HOLDER);
-    put_statements(j, "versions", p, STATEMENT_VERSION);
-    put_known(j, "reason", p->reason);
-    put_known(j, "ending", walk_history_ending(p));
-    if (p->builds != NULL)
-        put_builds(j, p);
-
-    json_open(j, "approvers", '[');
-    for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
-        json_open(j, NULL, '{');
-        json_text(j, "name", a->name);
-        json_flag(j, "approved", !a->has_refused);
-        if (!a->has_refused && a->scope != SCOPE_UNKNOWN)
-            json_flag(j, "in_advance", a->scope == SCOPE_STANDING);
-        json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
-        put_known(j, "comment", a->comment);
-        if (a->signed_ms != 0) {
-            json_text(j, "request", a->id);
-            json_number(j, "signed_ms", a->signed_ms);
-        }
-        json_close(j, '}');
-    }
-    json_close(j, ']');
-
-    json_open(j, "entries", '[');
-    for (size_t i = 0; i < p->event_count; i++) {
-        const struct log_event *e = p->events[i];
-        json_open(j, NULL, '{');
-        json_text(j, "node", walk_history_node(c, e));
-        json_number(j, "index", e->index);
-        json_number(j, "time_ms", e->time_ms);
-        json_text(j, "type", entry_type_name(e->type));
-        json_text(j, "code", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "ok");
-        json_close(j, '}');
-    }
-    json_close(j, ']');
-    json_close(j, '}');
-}
-
-void report_open_row(struct json *j, const char *outcome, uint64_t time_ms, uint64_t logged_ms)
-{
-    json_open(j, NULL, '{');
-    json_text(j, "walk", "");
-    json_number(j, "time_ms", time_ms);
-    if (logged_ms != time_ms)
-        json_number(j, "logged_ms", logged_ms);
-    json_text(j, "outcome", outcome);
-}
-
-void report_close_row(struct json *j)
-{
-    json_open(j, "approvers", '[');
-    json_close(j, ']');
-    json_open(j, "entries", '[');
-    json_close(j, ']');
-    json_close(j, '}');
-}
-
-static void put_change(struct json *j, const struct secret_change *change)
-{
-    report_open_row(j, "changed", change->time_ms, change->logged_ms);
-    json_text(j, "action", change->action);
-    json_text(j, "secret", change->secret);
-    json_number(j, row_parts_has_version(bytes_str(change->action)) ? "version" : "record", change->version);
-    json_text(j, "signer", change->signer);
-    if (change->is_disputed)
-        put_known(j, "held_by", change->held_by);
-    json_hex(j, "signer_key", BYTES_OF(change->owner));
-    json_hex(j, "document_hash", BYTES_OF(change->document_hash));
-    report_close_row(j);
-}
-
-void report_put_gap(struct json *j, const struct gap *gap)
-{
-    report_open_row(j, "missing", 0, 0);
-    put_known(j, "node", gap->node);
-    json_text(j, "text", gap->text);
-    report_close_row(j);
 }
 
 /* ---- the page */
@@ -323,8 +173,7 @@ static void put_head(const struct walk_history *c, struct buf *out)
 
 static int write_page(const struct audit_given *g, const struct walk_history *c, struct err *err)
 {
-    CLEANUP(audit_trust_done) struct audit_trust trust = {0};
-    TRY(audit_trust_history(&c->history, &trust, err));
+    CLEANUP(audit_trust_done) struct audit_trust trust = audit_trust_history(&c->history);
 
     /* The section on nodes comes last, but the verdict needs its count of forks. */
     CLEANUP(buf_done) struct buf nodes;
@@ -437,7 +286,7 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     walk_history_changes_begin(c);
     TRY(walk_history_read(c, err));
     walk_history_changes_finish(&c->changes);
-    rule_changes_finish(c);
+    walk_history_rules_finish(c);
 
     TRY(report_check_node(c, err));
     *ret_exit = judge_logs(c, print_gaps(g, c, j));
@@ -446,10 +295,10 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
         return 0;
 
     for (size_t i = 0; i < c->walk_record_count; i++)
-        put_walk(j, c, &c->walk_records[i]);
+        report_put_walk(j, c, &c->walk_records[i]);
     if (has_changes_in_json(g, c))
         for (size_t i = 0; i < c->changes.count; i++)
-            put_change(j, &c->changes.at[i]);
+            report_put_change(j, &c->changes.at[i]);
     if (!asks_for_changes(g))
         return 0; /* scripts take every other row with that outcome for a put or a removal */
 

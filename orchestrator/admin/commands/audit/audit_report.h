@@ -31,6 +31,10 @@ MUST_CHECK int report_gather(const struct audit_given *g, struct loader *shelf, 
 /* Reads a time, a date or an age. A date means the start of that day, or with is_end the start of the next. If text is
  * NULL, *ret_ms is unchanged. ERR_USAGE. */
 MUST_CHECK int report_read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err);
+
+/* audit_report_json.c */
+void report_put_walk(struct json *j, const struct walk_history *c, const struct walk_record *p);
+void report_put_change(struct json *j, const struct secret_change *change);
 /* Writes a gap with all the keys that a walk has, so that scripts need no special case for it. */
 void report_put_gap(struct json *j, const struct gap *gap);
 

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,13 +27,9 @@ int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file 
     return 0;
 }
 
-static int make_room(struct audit_trust *t, size_t more, struct err *err)
+static void make_room(struct audit_trust *t, size_t more)
 {
-    struct audit_log *grown = realloc(t->logs, (t->count + more + 1) * sizeof(*grown));
-    if (grown == NULL)
-        return err_nomem(err);
-    t->logs = grown;
-    return 0;
+    t->logs = alloc_resize(t->logs, t->count + more + 1, sizeof(*t->logs));
 }
 
 static int add_policy(struct audit_trust *t, const char *path, struct err *err)
@@ -41,7 +38,7 @@ static int add_policy(struct audit_trust *t, const char *path, struct err *err)
     CLEANUP(buf_done) struct buf text = {0};
     TRY(audit_trust_read(path, &text, &file, err));
 
-    TRY(make_room(t, file.log_count, err));
+    make_room(t, file.log_count);
     for (size_t i = 0; i < file.log_count; i++) {
         const struct audit_log *known = NULL;
         if (audit_trust_find(t, file.log[i].name, &known, NULL) == 0)
@@ -54,9 +51,9 @@ static int add_policy(struct audit_trust *t, const char *path, struct err *err)
 }
 
 /* Adds the logs that t does not have yet. */
-static int add_roster(struct audit_trust *t, const struct document *roster, struct err *err)
+static void add_roster(struct audit_trust *t, const struct document *roster)
 {
-    TRY(make_room(t, roster->roster.count, err));
+    make_room(t, roster->roster.count);
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
         struct mirrors mirrors;
         const struct audit_log *known = NULL;
@@ -67,7 +64,6 @@ static int add_roster(struct audit_trust *t, const struct document *roster, stru
         t->logs[t->count] = (struct audit_log){.log = n->log};
         quorum_of_mirrors(&mirrors, &t->logs[t->count++].quorum);
     }
-    return 0;
 }
 
 int audit_trust_write_policy(const struct document *roster, const char *node, enum audit_level level, struct buf *ret,
@@ -88,17 +84,10 @@ int audit_trust_write_policy(const struct document *roster, const char *node, en
     return 0;
 }
 
-static int load(const struct audit_given *g, const struct loader *shelf, struct audit_trust *ret, struct err *err)
+static int load_policies(const struct audit_given *g, struct audit_trust *ret, struct err *err)
 {
     *ret = (struct audit_trust){.count = 0};
     int rc = 0;
-    if (g->policies.count == 0) {
-        const struct document *roster = audit_roster(shelf, err);
-        if (roster == NULL)
-            return err->code;
-        rc = add_roster(ret, roster, err);
-    }
-
     for (size_t i = 0; rc == 0 && i < g->policies.count; i++)
         rc = add_policy(ret, g->policies.at[i], err);
     if (rc != 0)
@@ -108,24 +97,26 @@ static int load(const struct audit_given *g, const struct loader *shelf, struct 
 
 int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret, struct err *err)
 {
-    if (g->policies.count == 0) {
-        CLEANUP(history_done) struct history h = {0};
-        TRY(history_load(shelf, &h, err));
-        if (h.newer_roster.code != 0)
-            (void)fprintf(stderr, "enfilade: this is checked against an outdated roster: %s\n", h.newer_roster.text);
-    }
-    return load(g, shelf, ret, err);
+    if (g->policies.count > 0)
+        return load_policies(g, ret, err);
+
+    CLEANUP(history_done) struct history h = {0};
+    TRY(history_load(shelf, &h, err));
+    if (h.newer_roster.code != 0)
+        (void)fprintf(stderr, "enfilade: this is checked against an outdated roster: %s\n", h.newer_roster.text);
+
+    *ret = (struct audit_trust){.count = 0};
+    add_roster(ret, h.roster);
+    return 0;
 }
 
-int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err)
+struct audit_trust audit_trust_history(const struct history *h)
 {
-    *ret = (struct audit_trust){.count = 0};
-    int rc = add_roster(ret, h->roster, err);
-    for (size_t i = h->rosters.count; rc == 0 && i-- > 0;)
-        rc = add_roster(ret, h->rosters.at[i], err);
-    if (rc != 0)
-        audit_trust_done(ret);
-    return rc;
+    struct audit_trust t = {.count = 0};
+    add_roster(&t, h->roster);
+    for (size_t i = h->rosters.count; i-- > 0;)
+        add_roster(&t, h->rosters.at[i]);
+    return t;
 }
 
 int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct history *ret_history,
@@ -133,12 +124,12 @@ int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct
 {
     *ret_history = (struct history){.shelf = NULL};
     if (g->policies.count > 0)
-        return load(g, shelf, ret, err);
+        return load_policies(g, ret, err);
 
-    int rc = history_load(shelf, ret_history, err);
+    const int rc = history_load(shelf, ret_history, err);
     if (rc == 0)
-        rc = audit_trust_history(ret_history, ret, err);
-    if (rc != 0)
+        *ret = audit_trust_history(ret_history);
+    else
         history_done(ret_history);
     return rc;
 }

@@ -25,8 +25,8 @@ struct audit_trust {
 MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret,
                                     struct err *err);
 
-/* Takes the logs of all rosters, each from the newest roster that has it (history_roster_of). ERR_NOMEM. */
-MUST_CHECK int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err);
+/* Takes the logs of all rosters, each from the newest roster that has it (history_roster_of). */
+struct audit_trust audit_trust_history(const struct history *h);
 
 /* Takes the logs from the policy files if there are any, and leaves *ret_history empty. Otherwise it loads the history,
  * and calls audit_trust_history. Call history_done and audit_trust_done only after success. */
