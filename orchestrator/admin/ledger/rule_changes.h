@@ -62,7 +62,6 @@ struct rule_changes {
 
 /* Notes what the nodes say about a DOCUMENT entry. */
 void walk_history_rules_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found);
-bool walk_history_rules_may_be_rule(const struct walk_record *p); /* Does any node say so? */
 /* Adds the document whose entries these are, if it may be one of the rules. */
 void walk_history_rules_add(struct walk_history *c, const struct walk_record *p);
 /* Fetches the documents, and applies the filter. */

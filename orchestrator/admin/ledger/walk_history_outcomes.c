@@ -315,8 +315,9 @@ bool walk_history_may_be_late_copy(const struct walk_history *c, const struct wa
         log_count += c->coverage.logs[i].left_ms == UINT64_MAX;
 
     const bool are_few = 2 * p->event_count <= log_count;
-    if (walk_history_rules_may_be_rule(p))
-        return are_few || p->events[0]->follows_start; /* several nodes may have joined together */
+    for (const struct rule_statement *s = p->rule_statements; s != NULL; s = s->next)
+        if (row_finder_is_rule(s->says.type))
+            return are_few || p->events[0]->follows_start; /* several nodes may have joined together */
     return p->action != NULL && are_few;
 }
 

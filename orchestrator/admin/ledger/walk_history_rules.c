@@ -72,11 +72,6 @@ static const struct rule_statement *find_rule(const struct rule_statement *all)
     return found;
 }
 
-bool walk_history_rules_may_be_rule(const struct walk_record *p)
-{
-    return find_rule(p->rule_statements) != NULL;
-}
-
 static void copy_entries(struct walk_history *c, const struct walk_record *p, struct rule_change *row)
 {
     row->entries = alloc_in(&c->memory, c->coverage.keyed_count, sizeof(*row->entries));

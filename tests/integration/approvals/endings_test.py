@@ -422,6 +422,7 @@ class Revoked(Network):
             self.assertEqual(self.proven(short, "staged"), [(0, 1)])
         with self.subTest("one that had them, and that no member has granted"):
             self.assertEqual(self.proven(complete, "staged"), [(0, 1)])
+        with self.subTest("the page does not say that it lacked any"):
             self.assertNotIn("too few approvals", self.page(complete).partition('id="walks"')[2])
         with self.subTest("the row says whose key is revoked"):
             for text in (self.audit("--secret", short).out, self.page(short)):
