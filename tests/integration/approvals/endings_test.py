@@ -423,7 +423,7 @@ class Revoked(Network):
         with self.subTest("one that had them, and that no member has granted"):
             self.assertEqual(self.proven(complete, "staged"), [(0, 1)])
         with self.subTest("the page does not say that it lacked any"):
-            self.assertNotIn("too few approvals", self.page(complete).partition('id="walks"')[2])
+            self.assertNotIn("too few approvals", self.page(complete))
         with self.subTest("the row says whose key is revoked"):
             for text in (self.audit("--secret", short).out, self.page(short)):
                 self.assertEqual(re.findall(r"(\w+)(?:</b>)?, whose key is now revoked", text), ["bob"])

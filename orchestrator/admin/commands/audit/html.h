@@ -10,6 +10,7 @@
 
 /* html_stats.c: the totals, the timeline, and the tables of weeks and denials. */
 void html_stats(const struct walk_history *c, struct buf *out);
+const char *html_denial_words(uint64_t wire_code);
 /* html_walks.c: the list of walks and its filters. */
 void html_walks(const struct walk_history *c, struct buf *out);
 /* html_nodes.c: logs, mirrors and forks. It queries the nodes, and returns how many proofs of forks they have. */

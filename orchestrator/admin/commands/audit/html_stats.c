@@ -136,6 +136,13 @@ static void weeks(const struct walk_history *c, struct buf *out)
     buf_printf(out, "</table>%s</section>\n", count > WEEKS_OPEN ? "</details>" : "");
 }
 
+/* A member logs the code `approvals` also if the request had all its approvals when its workload left. */
+const char *html_denial_words(uint64_t wire_code)
+{
+    const int code = err_from_wire((unsigned)wire_code);
+    return code == ERR_APPROVALS ? "a request lacked approvals, expired or was cancelled" : err_advice_text(code);
+}
+
 /* ---- reasons */
 
 static void reasons(const struct walk_history *c, struct buf *out)
@@ -160,7 +167,7 @@ static void reasons(const struct walk_history *c, struct buf *out)
         buf_str(out, "<tr>");
         cell(out, all[top].count);
         buf_printf(out, "<td class=\"bad\">%s</td><td class=\"words\">", err_name(err_from_wire(top)));
-        html_text(out, err_advice_text(err_from_wire(top)));
+        html_text(out, html_denial_words(top));
         buf_str(out, "</td><td>");
         html_time(out, HTML_DAY, all[top].last_ms);
         buf_str(out, "</td></tr>\n");

@@ -159,18 +159,11 @@ static const char *denial_lead(const struct walk_record *p)
     return "Other members were used instead of ";
 }
 
-/* A member logs this code also if the request had all its approvals when its workload left. */
-static const char *denial_words(const struct walk_record *p)
-{
-    const int code = err_from_wire((unsigned)p->denial->code);
-    return code == ERR_APPROVALS ? "it released no share for this request for approval" : err_advice_text(code);
-}
-
 static void put_denial(const struct walk_history *c, const struct walk_record *p, struct buf *out)
 {
     const struct log_event *e = p->denial;
     buf_printf(out, "<p>%s%s: <bdi>", denial_lead(p), walk_history_node(c, e));
-    html_text(out, p->message != NULL ? p->message : denial_words(p));
+    html_text(out, p->message != NULL ? p->message : html_denial_words(e->code));
     buf_str(out, "</bdi>");
     if (e->count > 1)
         buf_printf(out, " (%" PRIu64 " requests, counted together)", e->count);
