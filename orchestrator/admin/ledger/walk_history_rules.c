@@ -267,7 +267,7 @@ static void describe(struct walk_history *c, struct rule_change *row)
     else if (d->type == DOCUMENT_POLICY)
         rc = describe_published_in_full(d, reason, &w, &why);
     else if (d->version > 1)
-        rc = err_set(&why, ERR_DOCUMENTS, "%s", reason);
+        change_words_add(&w, WORDS_CHANGES, "No earlier version was found to compare it with.");
     if (rc != 0)
         change_words_add(&w, WORDS_CHANGES, "The report cannot tell all that has changed: %s.", why.text);
 

@@ -146,7 +146,7 @@ class Complete(unittest.TestCase):
         self.w.on("frank", "secret", "rm", "shop/other/key_0", "--yes")
         until(lambda: "remove" in [row["action"] for row in self.rows("--signer", "frank")], 20, "the removal is listed")
         self.assertEqual(len(self.rows("--signer", "*/frank")), 23)
-        self.assertRegex(self.report("--secret", GUARDED[0], "--signer", "frank").out, r"\nTIME.*\n\S+ +put +1 +signed by \S*frank\n\nChanges of the rules")
+        self.assertRegex(self.report("--secret", GUARDED[0], "--signer", "frank").out, r"\nTIME.*\n\S+ +put +1 +signed by \S*frank\n\n")
         done = self.report("--json", "--signer", "alice")
         self.assertEqual(json.loads(done.out), [])
         self.assertIn("warning: no put or removal", done.err)

@@ -96,7 +96,8 @@ class Rules(unittest.TestCase):
 
     def step_6_a_prefix_selects_secrets(self):
         rows = json.loads(self.report("--secret", "shop/", "--json").out)
-        self.assertCountEqual([(row["outcome"], row["secret"]) for row in rows], [("granted", "shop/db"), ("changed", "shop/db"), ("changed", "shop/release")])
+        self.assertCountEqual([(row["outcome"], row["secret"]) for row in rows],
+                              [("granted", "shop/db"), ("changed", "shop/db"), ("changed", "shop/release")])
         other = self.report("--secret", "shop/d/", "--json")
         self.assertEqual(json.loads(other.out), [])
         self.assertIn("no entry was found for a secret named 'shop/d/*'", other.err)
@@ -123,7 +124,8 @@ class Rules(unittest.TestCase):
         w.on("c1", "revoke", "--approver", "bob")
         w.on("c1", "revoke", "web-1")
         w.settle()
-        self.assertRegex(" ".join(select(self.rules(), name="release", version=2)[0]["changes"]), r"The key of \S*bob in the group \S+ is now revoked")
+        self.assertRegex(" ".join(select(self.rules(), name="release", version=2)[0]["changes"]),
+                         r"The key of \S*bob in the group \S+ is now revoked")
 
         self.assertNotEqual(w.on("web-1", "secret", "get", "shop/db", code=None).code, 0)
         until(lambda: "(revoked)" in self.report().out, 10, "the denial is logged")

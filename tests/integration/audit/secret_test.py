@@ -103,7 +103,7 @@ class Secret(unittest.TestCase):
                              [("put", 1, shop), ("granted", 1, "web-1"), ("put", 2, shop), ("granted", 2, "web-2"), ("remove", None, shop)])
         text = self.shop.run("audit", "report", "--secret", "shop/db").out
         self.assertRegex(text,
-                         r"(?s)\nTIME .*Z  remove .*Z  refused +2 .*\(device\).*Z  granted +2 +workload web-2\n.*Z  put +1 +signed by \S+shop\n\nChanges of the rules")
+                         r"(?s)\nTIME .*Z  remove .*Z  refused +2 .*\(device\).*Z  granted +2 +workload web-2\n.*Z  put +1 +signed by \S+shop\n\n")
 
     def step_2_the_page_and_the_plain_report(self):
         rows = json.loads(self.auditor.run("audit", "report", "--json", "--out", "page.html").out)

@@ -4,9 +4,12 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/commands/audit/html.h"
+#include <ctype.h>
 #include <inttypes.h>
 
 #define LINES_MAX ((size_t)64 << 20)
+#define HASH_DIGITS_MIN 40u
+#define HASH_DIGITS_SHOWN 12
 
 /* ---- words for the text and the page */
 
@@ -64,6 +67,23 @@ static struct cursor write_lines(const struct rule_change *row, struct buf *ret)
     return (struct cursor){buf_view(ret)};
 }
 
+/* Nobody compares a hash in a report's text, so it is cut. The page and the JSON have all its digits. */
+static void print_line(const char *indent, struct bytes line)
+{
+    printf("%s", indent);
+    for (size_t at = 0; at < line.len;) {
+        size_t len = 0;
+        while (at + len < line.len && isxdigit(line.p[at + len]))
+            len++;
+
+        const bool is_hash = len >= HASH_DIGITS_MIN;
+        len = len > 0 ? len : 1;
+        printf("%.*s%s", is_hash ? HASH_DIGITS_SHOWN : (int)len, (const char *)line.p + at, is_hash ? "..." : "");
+        at += len;
+    }
+    printf("\n");
+}
+
 void report_rules_print(const struct walk_history *c)
 {
     printf("\nChanges of the rules. %s\n", report_rules_extent(c).text);
@@ -76,7 +96,7 @@ void report_rules_print(const struct walk_history *c)
         struct cursor rest = write_lines(&c->rules.at[i], &lines);
         struct bytes line;
         for (const char *indent = ""; cursor_line(&rest, &line) == 0; indent = "    ")
-            printf("%s%.*s\n", indent, PRINTF_BYTES(line));
+            print_line(indent, line);
     }
 }
 
