@@ -1,16 +1,13 @@
 /* audit_report: `enfilade audit report`, which shows the walks that the nodes' logs record, as text, a page or JSON. */
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/moment.h"
 #include "common/documents/secret_name.h"
-#include "common/ledger/entry.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/commands/audit/html.h"
-#include "orchestrator/admin/commands/audit/key_input.h"
-#include "orchestrator/admin/commands/audit/proof.h"
+#include "orchestrator/admin/commands/audit/proof_commands.h"
 #include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
@@ -27,19 +24,27 @@ int report_read_moment(const char *text, const char *option, bool is_end, uint64
     return text != NULL ? moment_parse(text, option, cli_now_s_ms(), is_end, ret_ms, err) : 0;
 }
 
+static bool asks_for_changes(const struct audit_given *g)
+{
+    return g->outcome != NULL && str_equal(g->outcome, "changed");
+}
+
 static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)
 {
+    const bool is_prefix = g->secret != NULL && g->secret[0] != '\0' && secret_name_is_prefix(g->secret);
     ret->until_ms = UINT64_MAX;
     ret->device = g->device;
     ret->operation = g->operation;
     ret->subject = g->subject;
     ret->signer = g->signer;
     ret->node = g->node;
-    ret->secret = g->secret;
+    ret->prefix = is_prefix ? g->secret : NULL;
+    ret->secret = is_prefix ? NULL : g->secret;
+    ret->has_only_changes = g->signer != NULL || asks_for_changes(g);
     ret->outcome = OUTCOME_COUNT;
     ret->use = g->use;
 
-    if (g->secret != NULL && !secret_name_is_valid(g->secret))
+    if (ret->secret != NULL && !secret_name_is_valid(g->secret))
         return err_set(err, ERR_USAGE, "--secret: '%s' is not a secret's name: %s", g->secret,
                        secret_name_fault(g->secret).text);
     if (g->operation != NULL && strchr(g->operation, '/') != NULL)
@@ -55,157 +60,17 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
         return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
 
     for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
-        if (str_equal(g->outcome, walk_history_outcome_name(o)))
+        if (str_equal(g->outcome, walk_end_outcome_name(o)))
             ret->outcome = o;
-    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
-        return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused or unfinished", g->outcome);
+    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT && !asks_for_changes(g))
+        return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused, unfinished or changed", g->outcome);
 
-    if (g->signer != NULL && walk_history_selects_walks(ret))
-        return err_set(err, ERR_USAGE,
-                       "--signer selects puts and removals, so it cannot be combined with a filter for walks");
+    if (ret->has_only_changes && walk_history_selects_walks(ret))
+        return err_set(
+            err, ERR_USAGE,
+            "%s selects puts, removals and changes of the rules, so it cannot be combined with a filter for walks",
+            g->signer != NULL ? "--signer" : "--outcome changed");
     return 0;
-}
-
-/* ---- JSON */
-
-static void put_known(struct json *j, const char *key, const char *text)
-{
-    if (text != NULL)
-        json_text(j, key, text);
-}
-
-static void put_builds(struct json *j, const struct walk_record *p)
-{
-    json_open(j, "builds", '[');
-    for (const struct walk_build *b = p->builds; b != NULL; b = b->next) {
-        json_open(j, NULL, '{');
-        json_text(j, "type", b->version > 0 ? "build" : "pcr11");
-        json_text(j, "name", b->name);
-        json_number(j, "version", b->version);
-        json_hex(j, "hash", BYTES_OF(b->hash));
-        json_close(j, '}');
-    }
-    json_close(j, ']');
-}
-
-static void put_statements(struct json *j, const char *key, const struct walk_record *p, enum statement_kind kind)
-{
-    size_t count = 0;
-    for (const struct walk_statement *s = p->statements; s != NULL; s = s->next) {
-        if (s->kind != kind)
-            continue;
-        if (count++ == 0)
-            json_open(j, key, '[');
-        json_text(j, NULL, s->text);
-    }
-
-    if (count > 0)
-        json_close(j, ']');
-}
-
-static void put_walk(struct json *j, const struct walk_history *c, const struct walk_record *p)
-{
-    json_open(j, NULL, '{');
-    json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
-    json_number(j, "time_ms", p->events[0]->time_ms);
-    json_number(j, "ended_ms", p->ended_ms);
-    json_text(j, "outcome", walk_history_outcome_name(p->outcome));
-    if (p->lacks_entries)
-        json_flag(j, "lacks_entries", true);
-
-    put_known(j, "device", p->device);
-    put_known(j, "operation", p->operation);
-    put_known(j, "secret", p->secret);
-    if (p->version != 0)
-        json_number(j, "version", p->version);
-    put_known(j, "subject", p->subject);
-    if (p->has_false_details)
-        json_flag(j, "false_details", true);
-
-    put_known(j, "use", walk_history_use_name(p));
-    if (p->input.use != KEY_USE_NONE)
-        json_hex(j, "input", key_input_bytes(&p->input));
-    if (p->has_false_input)
-        json_flag(j, "false_input", true);
-
-    put_known(j, "text", p->message);
-    put_known(j, "address", p->address);
-    put_statements(j, "evidence", p, STATEMENT_EVIDENCE);
-    put_statements(j, "other_subjects", p, STATEMENT_SUBJECT);
-    put_statements(j, "other_addresses", p, STATEMENT_ADDRESS);
-    put_statements(j, "supplied_by", p, STATEMENT_HOLDER);
-    put_statements(j, "versions", p, STATEMENT_VERSION);
-    put_known(j, "reason", p->reason);
-    put_known(j, "ending", walk_history_ending(p));
-    if (p->builds != NULL)
-        put_builds(j, p);
-
-    json_open(j, "approvers", '[');
-    for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
-        json_open(j, NULL, '{');
-        json_text(j, "name", a->name);
-        json_flag(j, "approved", !a->has_refused);
-        if (!a->has_refused && a->scope != SCOPE_UNKNOWN)
-            json_flag(j, "in_advance", a->scope == SCOPE_STANDING);
-        json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
-        put_known(j, "comment", a->comment);
-        json_close(j, '}');
-    }
-    json_close(j, ']');
-
-    json_open(j, "entries", '[');
-    for (size_t i = 0; i < p->event_count; i++) {
-        const struct log_event *e = p->events[i];
-        json_open(j, NULL, '{');
-        json_text(j, "node", walk_history_node(c, e));
-        json_number(j, "index", e->index);
-        json_number(j, "time_ms", e->time_ms);
-        json_text(j, "type", entry_type_name(e->type));
-        json_text(j, "code", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "ok");
-        json_close(j, '}');
-    }
-    json_close(j, ']');
-    json_close(j, '}');
-}
-
-/* Ends a row that is not a walk with the keys that every walk has. */
-static void close_other_row(struct json *j)
-{
-    json_open(j, "approvers", '[');
-    json_close(j, ']');
-    json_open(j, "entries", '[');
-    json_close(j, ']');
-    json_close(j, '}');
-}
-
-static void put_change(struct json *j, const struct secret_change *change)
-{
-    json_open(j, NULL, '{');
-    json_text(j, "walk", "");
-    json_number(j, "time_ms", change->time_ms);
-    if (change->logged_ms != change->time_ms)
-        json_number(j, "logged_ms", change->logged_ms);
-    json_text(j, "outcome", "changed");
-    json_text(j, "action", change->action);
-    json_text(j, "secret", change->secret);
-    json_number(j, walk_history_change_has_version(change) ? "version" : "record", change->version);
-    json_text(j, "signer", change->signer);
-    if (change->is_disputed)
-        put_known(j, "held_by", change->held_by);
-    json_hex(j, "signer_key", BYTES_OF(change->owner));
-    json_hex(j, "document_hash", BYTES_OF(change->document_hash));
-    close_other_row(j);
-}
-
-void report_put_gap(struct json *j, const struct gap *gap)
-{
-    json_open(j, NULL, '{');
-    json_text(j, "walk", "");
-    json_number(j, "time_ms", 0);
-    json_text(j, "outcome", "missing");
-    put_known(j, "node", gap->node);
-    json_text(j, "text", gap->text);
-    close_other_row(j);
 }
 
 /* ---- the page */
@@ -215,7 +80,7 @@ static void put_filter(const struct audit_given *g, const struct walk_history *c
     const char *const given[][2] = {{"workload", g->device}, {"secret", g->secret},   {"operation", g->operation},
                                     {"node", g->node},       {"outcome", g->outcome}, {"use", g->use},
                                     {"subject", g->subject}, {"signer", g->signer}};
-    const char *lead = g->signer != NULL ? ". Only puts and removals" : ". Only walks";
+    const char *lead = c->filter.has_only_changes ? ". Only changes" : ". Only walks";
     buf_printf(out, "<p class=\"filter\">The period is <b>%s</b>", report_period(c).text);
 
     for (size_t i = 0; i < COUNT_OF(given); i++)
@@ -267,7 +132,7 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
     put_gaps(c, out);
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         entry_count += c->source[i].read_count;
-        if (walk_history_is_altered(&c->source[i]))
+        if (log_check_is_altered(c->source[i].err.code))
             buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
                        c->coverage.logs[i].name);
     }
@@ -308,8 +173,7 @@ static void put_head(const struct walk_history *c, struct buf *out)
 
 static int write_page(const struct audit_given *g, const struct walk_history *c, struct err *err)
 {
-    CLEANUP(audit_trust_done) struct audit_trust trust = {0};
-    TRY(audit_trust_history(&c->history, &trust, err));
+    CLEANUP(audit_trust_done) struct audit_trust trust = audit_trust_history(&c->history);
 
     /* The section on nodes comes last, but the verdict needs its count of forks. */
     CLEANUP(buf_done) struct buf nodes;
@@ -324,6 +188,8 @@ static int write_page(const struct audit_given *g, const struct walk_history *c,
     html_stats(c, &out);
     html_walks(c, &out);
     html_changes(&c->changes, &out);
+    if (c->rules.are_wanted)
+        html_rules(c, &out);
     buf_put(&out, buf_view(&nodes));
     buf_str(&out, "</body></html>\n");
 
@@ -341,7 +207,7 @@ static bool prints_text(const struct audit_given *g, const struct walk_history *
 
 static bool has_changes_in_json(const struct audit_given *g, const struct walk_history *c)
 {
-    return c->filter.matches_input == NULL && (g->secret != NULL || g->signer != NULL);
+    return c->filter.matches_input == NULL && (g->secret != NULL || c->filter.has_only_changes);
 }
 
 /* A report as text begins with the period and the gaps, and a terminal need not show them twice. */
@@ -369,7 +235,7 @@ static int judge_logs(const struct walk_history *c, int exit_code)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct log_source *s = &c->source[i];
-        bool is_altered = walk_history_is_altered(s);
+        bool is_altered = log_check_is_altered(s->err.code);
         bool has_failed = s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0;
         if (is_altered || has_failed)
             (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,
@@ -420,6 +286,7 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
     walk_history_changes_begin(c);
     TRY(walk_history_read(c, err));
     walk_history_changes_finish(&c->changes);
+    walk_history_rules_finish(c);
 
     TRY(report_check_node(c, err));
     *ret_exit = judge_logs(c, print_gaps(g, c, j));
@@ -428,10 +295,16 @@ int report_gather(const struct audit_given *g, struct loader *shelf, struct walk
         return 0;
 
     for (size_t i = 0; i < c->walk_record_count; i++)
-        put_walk(j, c, &c->walk_records[i]);
+        report_put_walk(j, c, &c->walk_records[i]);
     if (has_changes_in_json(g, c))
         for (size_t i = 0; i < c->changes.count; i++)
-            put_change(j, &c->changes.at[i]);
+            report_put_change(j, &c->changes.at[i]);
+    if (!asks_for_changes(g))
+        return 0; /* scripts take every other row with that outcome for a put or a removal */
+
+    (void)fprintf(stderr, "enfilade: changes of the rules: %s\n", report_rules_extent(c).text);
+    for (size_t i = 0; i < c->rules.listed_count; i++)
+        report_rules_put(j, &c->rules.at[i]);
     return 0;
 }
 
@@ -447,7 +320,10 @@ static bool lacks_what_was_asked(const struct audit_given *g, const struct walk_
 static int report_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    CLEANUP(walk_history_done) struct walk_history c = {.totals.are_wanted = g->out != NULL || j == NULL};
+    const bool is_for_people = g->out != NULL || j == NULL;
+    CLEANUP(walk_history_done)
+    struct walk_history c = {.totals.are_wanted = is_for_people,
+                             .rules.are_wanted = is_for_people || asks_for_changes(g)};
     TRY(report_gather(g, shelf, &c, j, ret_exit, err));
     if (*ret_exit == EXIT_DONE && lacks_what_was_asked(g, &c))
         *ret_exit = EXIT_UNAVAILABLE;
@@ -478,10 +354,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, out, "out", "FILE", "Write the page to this file."),
-    OPTION_TEXT(struct audit_given, secret, "secret", "NAME", "Only the walks, puts and removals of this secret."),
-    OPTION_TEXT(struct audit_given, signer, "signer", "PATTERN", "Only the puts and removals that these keys signed."),
+    OPTION_TEXT(struct audit_given, secret, "secret", "NAME",
+                "Only what concerns this secret, or those with this prefix, such as shop/."),
+    OPTION_TEXT(struct audit_given, signer, "signer", "PATTERN",
+                "Only the puts, removals and changes of the rules that these keys signed."),
     OPTION_TEXT(struct audit_given, outcome, "outcome", "OUTCOME",
-                "Only walks that are granted, refused or unfinished."),
+                "Only walks that are granted, refused or unfinished. `changed` lists puts, removals and changes of the "
+                "rules instead; the JSON has the last only then."),
     OPTION_TEXT(struct audit_given, use, "use", "USE", "Only walks with this use: open, sign or decrypt."),
     OPTION_FLAG(struct audit_given, follows, "follow",
                 "Print one JSON line for each grant, denial, new document and change of the rules, from now or --since "
@@ -499,10 +378,10 @@ static const struct command_option options[] = {
 const struct command command_audit_report = {
     .operands = "[--out FILE | --follow | --proof FILE]",
     COMMAND_OPTIONS(struct audit_given, options),
-    .description =
-        "Prints how often each workload has opened each secret in the period, and then the newest walks, puts and "
-        "removals. With --out, it writes them as one HTML page, with statistics and the state of mirrors and forks. "
-        "That also works after a secret was deleted, and an owner may ask about their own secrets.",
+    .description = "Prints how often each workload has opened each secret in the period, and then the newest walks, "
+                   "puts and removals, and who has changed the rules. With --out, it writes them as one HTML page, "
+                   "with statistics and the state of mirrors and forks. "
+                   "That also works after a secret was deleted, and an owner may ask about their own secrets.",
     .notes = audit_notes,
     .example = "enfilade audit report --since 7d --out week.html",
     .exit_codes =

@@ -2,10 +2,11 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_TRUST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_AUDIT_AUDIT_TRUST_H
 
+#include "common/ledger/fork.h"
 #include "common/ledger/policy_file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
-#include "orchestrator/admin/commands/audit/history.h"
+#include "orchestrator/admin/ledger/history.h"
 #include "orchestrator/admin/loader/loader.h"
 
 struct audit_log {
@@ -24,8 +25,8 @@ struct audit_trust {
 MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret,
                                     struct err *err);
 
-/* Takes the logs of all rosters, each from the newest roster that has it (history_roster_of). ERR_NOMEM. */
-MUST_CHECK int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err);
+/* Takes the logs of all rosters, each from the newest roster that has it (history_roster_of). */
+struct audit_trust audit_trust_history(const struct history *h);
 
 /* Takes the logs from the policy files if there are any, and leaves *ret_history empty. Otherwise it loads the history,
  * and calls audit_trust_history. Call history_done and audit_trust_done only after success. */
@@ -51,5 +52,8 @@ MUST_CHECK int audit_trust_find(const struct audit_trust *t, const char *origin,
 /* Finds a log by the name of its node. ERR_NOT_FOUND. */
 MUST_CHECK int audit_trust_node(const struct audit_trust *t, const char *node, const struct audit_log **ret,
                                 struct err *err);
+
+/* Verifies a proof of a fork with the key of the log that it names. The caller frees ret->owner. */
+MUST_CHECK int audit_trust_fork(const struct audit_trust *t, struct bytes fork, struct fork_seen *ret, struct err *err);
 
 #endif

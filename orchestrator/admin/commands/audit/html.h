@@ -6,14 +6,18 @@
 
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
-#include "orchestrator/admin/commands/audit/walk_history.h"
+#include "orchestrator/admin/ledger/walk_history.h"
 
 /* html_stats.c: the totals, the timeline, and the tables of weeks and denials. */
 void html_stats(const struct walk_history *c, struct buf *out);
+const char *html_denial_words(uint64_t wire_code);
 /* html_walks.c: the list of walks and its filters. */
 void html_walks(const struct walk_history *c, struct buf *out);
 /* html_nodes.c: logs, mirrors and forks. It queries the nodes, and returns how many proofs of forks they have. */
 size_t html_nodes(const struct walk_history *c, const struct audit_trust *trust, struct buf *out);
 void html_changes(const struct secret_changes *s, struct buf *out);
+
+/* audit_report_rules.c */
+void html_rules(const struct walk_history *c, struct buf *out);
 
 #endif

@@ -19,7 +19,7 @@ static void bars(struct buf *out, const struct outcome_counts *t, const char *si
 {
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++)
         if (t->count[o] > 0)
-            buf_printf(out, "<i class=\"%s\" style=\"%s:%.2f%%\"></i>", walk_history_outcome_name(o), side,
+            buf_printf(out, "<i class=\"%s\" style=\"%s:%.2f%%\"></i>", walk_end_outcome_name(o), side,
                        100.0 * (double)t->count[o] / (double)most);
 }
 
@@ -30,9 +30,9 @@ static void totals(const struct walk_history *c, struct buf *out)
     html_number(out, t.all);
     buf_printf(out, "</b> walk%s</p>", t.all == 1 ? "" : "s");
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++) {
-        buf_printf(out, "<p><b class=\"%s\">", t.count[o] > 0 ? walk_history_outcome_name(o) : "dim");
+        buf_printf(out, "<p><b class=\"%s\">", t.count[o] > 0 ? walk_end_outcome_name(o) : "dim");
         html_number(out, t.count[o]);
-        buf_printf(out, "</b> %s</p>", walk_history_outcome_name(o));
+        buf_printf(out, "</b> %s</p>", walk_end_outcome_name(o));
     }
     buf_str(out, "</div>\n");
 }
@@ -136,6 +136,13 @@ static void weeks(const struct walk_history *c, struct buf *out)
     buf_printf(out, "</table>%s</section>\n", count > WEEKS_OPEN ? "</details>" : "");
 }
 
+/* A member logs the code `approvals` also if the request had all its approvals when its workload left. */
+const char *html_denial_words(uint64_t wire_code)
+{
+    const int code = err_from_wire((unsigned)wire_code);
+    return code == ERR_APPROVALS ? "a request lacked approvals, expired or was cancelled" : err_advice_text(code);
+}
+
 /* ---- reasons */
 
 static void reasons(const struct walk_history *c, struct buf *out)
@@ -160,7 +167,7 @@ static void reasons(const struct walk_history *c, struct buf *out)
         buf_str(out, "<tr>");
         cell(out, all[top].count);
         buf_printf(out, "<td class=\"bad\">%s</td><td class=\"words\">", err_name(err_from_wire(top)));
-        html_text(out, err_advice_text(err_from_wire(top)));
+        html_text(out, html_denial_words(top));
         buf_str(out, "</td><td>");
         html_time(out, HTML_DAY, all[top].last_ms);
         buf_str(out, "</td></tr>\n");

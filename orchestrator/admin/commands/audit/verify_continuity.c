@@ -7,8 +7,8 @@
 #include "common/base/mutant.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/commands/audit/node_access.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
+#include "orchestrator/admin/ledger/node_access.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -115,7 +115,7 @@ void verify_continuity_begin(struct verifying *v, struct history *h)
 static bool has_answered(const struct verifying *v, const char *node)
 {
     const struct history *h = v->coverage.history;
-    const struct client_node *n = audit_node(h->shelf->config, node);
+    const struct client_node *n = node_access_find(h->shelf->config, node);
     return n != NULL && h->nodes[n - h->shelf->config->nodes].status != NULL;
 }
 
