@@ -1,10 +1,10 @@
 # audit: holds the report, the feed and the proofs against the test's own record of openings and changes.
 import collections
 import json
-import re
 import time
 
 import proofs
+import words
 from enfilade_ref import strict
 from follower import becomes_true
 from record import Opening
@@ -24,17 +24,21 @@ class Audit:
         self.since = strict.time_text(self.now_ms() // 1000 * 1000)
         self.feed = people.net["alice"].start(f"enfilade audit report --follow --cursor feed.cursor --since {self.since}")
         until(lambda: people.net["alice"].run("ls feed.cursor.seen/*", code=None).code == 0, 20, "the feed has seen the first documents")
-        self.versions = self.current_versions()
+        self.known = self.current_documents()
 
     def now_ms(self):
         return int((time.time() + self.people.net.ahead_s) * 1000)
 
-    def current_versions(self):
+    def current_documents(self):
+        """Returns the latest version of the root, the roster and the inventory."""
         rows = [document for node in self.people.report()["nodes"] for document in node.get("documents", ())]
         return {kind: max(row["version"] for row in rows if row["type"] == kind) for kind in ("root", "roster", "inventory")}
 
     def note_documents(self):
-        pass
+        """Enters the versions that the last step has made into the record."""
+        current = self.current_documents()
+        self.record.documents |= {(kind, version) for kind in current for version in range(self.known[kind] + 1, current[kind] + 1)}
+        self.known = {kind: max(self.known[kind], current[kind]) for kind in current}
 
     def events(self, kind):
         assert not self.feed.has_ended(), self.feed.output()
@@ -58,6 +62,36 @@ class Audit:
 
         becomes_true(lambda: listed() == self.record.openings, 20 * PATIENCE)
         assert_same("the feed", listed(), self.record.openings)
+
+    def check_changes(self, source, rows):
+        """Each document that people have made is listed once, with the signers of one of their changes, and with who gained or lost access."""
+        record = self.record
+        listed = collections.Counter((row["type"], row["version"]) for row in rows if row["type"] != "policy")
+        assert_same(source, listed, collections.Counter(record.documents))
+        for row in rows:
+            signers = {name.rpartition("/")[2] for name in row["signers"]}
+            assert signers and any(signers <= set(change.signed) for change in record.changes.values()), f"nobody has signed this in {source}: {row}"
+
+        for workload, is_gain, policy in record.access_changes:
+            said = " ".join(line for row in rows if (row["type"], row.get("name")) == ("policy", policy) for line in row["changes"])
+            assert workload in words.names_in(said), f"{source} does not say that {workload} {'gains' if is_gain else 'loses'} {policy}: {said}"
+
+    def check_rules(self):
+        done = self.people.do("alice", f"audit report --json --outcome changed --since {self.since}", code=None)
+        assert done.code == 0, done.err
+        rows = [row for row in json.loads(done.out) if "type" in row]
+        assert all(row["verified"] and row["confirmed"] for row in rows), rows
+        self.check_changes("the report", rows)
+
+        def in_feed():
+            return [event for event in self.events("change") if event["type"] != "status"]
+
+        def named(changes):
+            return collections.Counter((change["type"], change.get("name", ""), change["version"], change["document_hash"]) for change in changes)
+
+        becomes_true(lambda: named(in_feed()) == named(rows), 20 * PATIENCE)
+        assert_same("the feed, compared with the report,", named(in_feed()), named(rows))
+        self.check_changes("the feed", in_feed())
 
     def make_proof(self, policy):
         done = self.people.do("alice", f"audit report --policy {policy} --since {self.since} --proof audit.proof --json", code=None)
@@ -83,5 +117,6 @@ class Audit:
             return
         granted = self.check_report()
         self.check_feed(granted)
+        self.check_rules()
         for policy in sorted({opening.policy for opening in self.record.openings}):
             self.check_proof(policy, granted)

@@ -5,7 +5,6 @@ import json
 import os
 import sys
 
-import known_faults
 import machines
 from world import TOP
 
@@ -55,10 +54,9 @@ LISTS = {
 
 
 def check_given_up(people):
-    """The checks after each step accept `lost` for this replacement, but its ending should be `cancelled`."""
     [name] = (name for name, change in people.record.changes.items() if change.step == "replace_node n3 n5")
     shown = json.loads(people.do("alice", f"change show {name} --json").out)
-    known_faults.expect("can be listed with the ending `lost`", (shown["state"], shown["ending"]), faulty=("outdated", "lost"))
+    assert (shown["state"], shown["ending"]) == ("outdated", "cancelled"), shown
 
 
 if __name__ == "__main__":

@@ -87,6 +87,7 @@ class People(Follower):
         self.random, self.numbers = random.Random(), itertools.count(1)
         self.off = set()  # for the present step
         self.configured = set()  # the nodes that have NODE_SETTINGS
+        self.closing_nodes = set()  # the last set whose failure has closed a secret
         self.enrolling = {}  # the running `enroll` of each workload
         self.record.changes = {name: Change("setup", {"applied"}) for name in self.listed("--all")}
 

@@ -68,7 +68,7 @@ class Record:
         # The audit must show these.
         self.values = {VALUE: self.current[NAME]}  # every version that was ever put
         self.openings = collections.Counter()
-        self.documents = {}  # for the type and version of each new root, roster and inventory, the people who may have signed it
+        self.documents = set()  # the type and version of each new root, roster and inventory
         self.access_changes = []  # each as a workload, whether it gains, and a policy
 
         # These must be of no use.

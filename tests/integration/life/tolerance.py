@@ -51,7 +51,10 @@ def try_the_limit(people, before):
     weakest = min(sorted(before), key=before.get)
     sets = list(itertools.combinations(sorted(people.record.nodes), max(before[weakest] + 1, 0)))
     people.random.shuffle(sets)
-    assert any(compare_without(people, nodes, before)[weakest] < 0 for nodes in sets), f"{weakest} tolerates more than status says: {before}"
+    sets.sort(key=lambda nodes: -len(people.closing_nodes.intersection(nodes)))  # Each try takes seconds, and the last answer often holds.
+    closing = next((nodes for nodes in sets if compare_without(people, nodes, before)[weakest] < 0), None)
+    assert closing is not None, f"{weakest} tolerates more than status says: {before}"
+    people.closing_nodes = set(closing)
 
 
 def compare(people, tries_the_limit):
