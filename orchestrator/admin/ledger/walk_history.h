@@ -213,10 +213,11 @@ struct secret_change {
     uint64_t version; /* of the secret, or the record's number */
     const char *action;  /* as in EntryDetails */
     const char *secret;  /* its name, or its id in hex */
-    const char *signer;  /* the name of the owner's key, or the key in hex */
+    const char *signer;  /* the name of the key that has signed, or that key in hex */
     const char *held_by; /* the nodes that say so, if others differ or they have a single operator; otherwise NULL */
     bool is_disputed;
-    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], document_hash[HASH_LEN];
+    bool has_signer_key; /* the nodes' details give only the name of a team's member */
+    uint8_t owner[ED25519_PUBLIC_LEN], signer_key[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN], document_hash[HASH_LEN];
 };
 
 struct secret_changes {

@@ -143,6 +143,9 @@ void walk_history_changes_add(struct walk_history *c, const struct walk_record *
     }
 
     memcpy(change.owner, e != NULL ? e->owner : p->owner, sizeof(change.owner));
+    change.has_signer_key = change.signer == NULL || e != NULL;
+    if (change.has_signer_key)
+        memcpy(change.signer_key, change.signer == NULL ? change.owner : d->signed_by.key.public, ED25519_PUBLIC_LEN);
     memcpy(change.id, e != NULL ? e->id : p->id, sizeof(change.id));
     memcpy(change.document_hash, first->link_hash, HASH_LEN);
 

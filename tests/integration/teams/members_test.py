@@ -118,6 +118,11 @@ class Members(unittest.TestCase):
         for action, who in (("put", "frank"), ("put", "heidi"), ("put", "ci"), ("rollback", "heidi"), ("remove", "heidi"), ("restore", "frank")):
             self.assertRegex(report, rf"(?m) {action} .* signed by \S*{who}$")
 
+        rows = json.loads(self.w.on("heidi", "audit", "report", "--secret", "shop/db", "--json", code=None).out)
+        keys = {(row["signer"], row["signer_key"]) for row in rows if "signer_key" in row}
+        self.assertGreater(len(keys), 1)
+        self.assertEqual(len({key for _, key in keys}), len(keys), "each person has signed with their own key")
+
     def step_07_workloads_leave_a_put_that_the_removal_omits(self):
         w = self.w
         w.put("frank", "shop/late", "kept")

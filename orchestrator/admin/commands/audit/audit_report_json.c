@@ -134,7 +134,8 @@ void report_put_change(struct json *j, const struct secret_change *change)
     json_text(j, "signer", change->signer);
     if (change->is_disputed)
         put_known(j, "held_by", change->held_by);
-    json_hex(j, "signer_key", BYTES_OF(change->owner));
+    if (change->has_signer_key)
+        json_hex(j, "signer_key", BYTES_OF(change->signer_key));
     json_hex(j, "document_hash", BYTES_OF(change->document_hash));
     report_close_row(j);
 }
