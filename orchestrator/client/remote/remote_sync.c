@@ -143,6 +143,16 @@ static bool has_unknown_identity(const struct remote *r)
     return false;
 }
 
+/* The reasons of many nodes can fill an error's text, and the advice that follows them must fit. */
+static struct err shortened(struct err why)
+{
+    constexpr size_t REASON_MAX = 486;
+    char *space = strlen(why.text) > REASON_MAX ? memrchr(why.text, ' ', REASON_MAX) : NULL;
+    if (space != NULL)
+        memcpy(space, " ..", sizeof(" .."));
+    return why;
+}
+
 static int explain(const struct remote *r, size_t confirming, struct err *err)
 {
     if (are_too_many_revoked(r))
@@ -159,7 +169,7 @@ static int explain(const struct remote *r, size_t confirming, struct err *err)
     if (err == NULL || r->config == NULL || blames_clock)
         return rc;
 
-    const struct err why = *err;
+    const struct err why = shortened(*err);
     if (confirming + r->count - r->voter_count >= r->majority)
         return err_set(err, rc,
                        "%.490s. Revoked nodes still vote on changes, such as `enfilade plan --lift-revocation`",
