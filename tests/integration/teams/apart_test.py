@@ -118,7 +118,12 @@ class Takeover(Case):
         for who in ("frank", "heidi", "ci"):
             w.drop(who)
         w.team.update(holders=["ivan"])
-        w.change("alice", "bob", "ivan")
+        w.plan("c1")
+        w.put("heidi", "shop/late", "set aside", "--allow-outage")
+        w.sign("alice", "bob", "ivan", is_forced=True)
+        w.settle()
+        until(lambda: all("set aside 1 " in w.log(node) for node in ("c1", "n1", "n2", "n3", "n4")), 20, "the nodes have set it aside")
+        self.assertNotIn("--adopt", w.on("alice", "repair", "--replace", "n1", "--dry-run", code=3).out, "nobody can adopt it")
 
         w.put("ivan", "shop/db", "new")
         self.assertEqual(w.get("shop/db"), "former")

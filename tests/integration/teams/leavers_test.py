@@ -84,6 +84,7 @@ class Leavers(unittest.TestCase):
         self.assertEqual(self.w.get("shop/short"), "first")
         self.assertNotIn("--adopt", self.w.on("heidi", "secret", "history", "shop/short").out)
         until(lambda: not findings_named(self.status(), "secret-versions-set-aside"), 20, "no holder needs to act")
+        self.assertNotIn("--adopt", self.w.on("alice", "repair", "--replace", "n1", "--dry-run", code=3).out)
 
     def test_status_lists_what_is_deleted_within_a_week(self):
         def deletions(status):

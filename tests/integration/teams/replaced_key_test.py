@@ -2,12 +2,15 @@
 # replaced_key_test: the removal of a member's key takes back no put, and a version that it sets aside is not overlooked.
 import hashlib
 import json
+import re
 import time
 import unittest
 
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
+import adding
 import logins
+import repairs
 from founded import Administered
 from teams import Teamed
 from world import until
@@ -139,7 +142,7 @@ class SetAside(Team):
         w.team["writers"].append("ci-2")
         w.change("alice", "bob", "heidi", planner="alice")
         w.plan_removal("ci")
-        for name in ("shop/key", "shop/replaced", "shop/hidden"):
+        for name in ("shop/key", "shop/replaced", "shop/early", "shop/late", "shop/lost", "shop/hidden"):
             w.put("ci", name, "data key", "--allow-outage")
         w.sign("alice", "bob", is_forced=True)
         w.settle()
@@ -171,6 +174,54 @@ class SetAside(Team):
         self.assertEqual(self.set_aside("shop/hidden"), [1])
         w.on("heidi", "secret", "restore", "shop/hidden", "--adopt", 1)
         self.assertEqual((w.get("shop/hidden"), w.on("web-1", "secret", "get", "shop/hidden", "--version", 1).out), ("later", "data key"))
+
+    # ---- This case replaces nodes, so its name makes it the last.
+
+    def begin_replacement(self, old, new):
+        w = self.w
+        w.join(new)
+        for who in ("alice", "bob"):
+            adding.run(w, who, f"add --replace {old}={new} --nodes {new}={w.operator(new)}", new)
+        w.finish(new)
+
+    def finish_replacement(self):
+        w = self.w
+
+        def repair():
+            done = w.on("alice", "repair", "--json", code=None)
+            for row in repairs.report(done)["consents"]:
+                w.node(row["node"], *repairs.consent_words(row["command"])[1:])
+            return done.code == 0
+
+        until(repair, 30, "the shares have moved")
+        w.settle()
+
+    def advice(self, name):
+        (line,) = re.findall(rf"(?m)^  {name} \(version 1, .*", self.w.on("alice", "repair", code=None).out)
+        return line
+
+    def adopt_as_advised(self, name):
+        self.w.on("heidi", *re.search("`enfilade (.*?)`", self.advice(name))[1].split())
+
+    def test_repair_says_how_to_keep_it_while_both_nodes_of_a_stage_are_replaced(self):
+        w = self.w
+        w.put("heidi", "shop/db", "the signer waits for this one")
+        w.put("ci-2", "shop/late", "later", "--if-version", 1)
+        first, second = json.loads(w.on("heidi", "secret", "show", "shop/db", "--json").out)["stages"][0]["members"]
+
+        self.begin_replacement(first, "n5")
+        self.adopt_as_advised("shop/early")  # Its share moves from the old node.
+        self.finish_replacement()
+
+        self.adopt_as_advised("shop/late")  # Its share on the old node is gone, so the other member gives one.
+        self.begin_replacement(second, "n6")
+        self.finish_replacement()
+
+        for node in (first, second):
+            w.kill(node)
+        self.assertEqual([w.on("web-1", "secret", "get", name, "--version", 1).out for name in ("shop/early", "shop/late")], ["data key"] * 2)
+        self.assertRegex(self.advice("shop/lost"), "would not open .* has 0$")
+        self.assertEqual(repairs.report(w.on("alice", "repair", "--json"))["shares"], [])
 
 
 if __name__ == "__main__":

@@ -3,16 +3,20 @@
  * An envelope has one slot in a round, so that the choice of its next successor sees the previous record. */
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
 #include "common/admission/holders.h"
+#include "common/admission/tolerance.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/versions/versions.h"
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PORTION_MAX 2048u /* envelopes in memory */
+#define PORTION_MAX 2048u                                        /* envelopes in memory */
+#define SUBJECTS_MAX ((size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX) /* as many as a list of versions can have */
 #define PROGRESS_MS 2000u
 
 struct pass {
@@ -22,6 +26,9 @@ struct pass {
     struct repair_task *tasks; /* [PORTION_MAX] */
     size_t task_count, finished_count, total_count;
     uint64_t progress_ms;
+
+    struct buf subjects; /* envelope.repairs.subject of each version that is not set aside; those come first */
+    bool are_subjects_sorted;
 };
 
 /* ---- tasks */
@@ -125,16 +132,60 @@ static int run_portion(struct pass *p, struct err *err)
 
 /* ---- the versions */
 
-/* The nodes repair nothing that a former member has signed. */
-static void report_set_aside(struct pass *p, const struct chain_world *w)
+static int compare_subjects(const void *a, const void *b)
+{
+    return memcmp(a, b, HASH_LEN);
+}
+
+/* A leaver may only have renewed another member's version, whose own copy is then repaired. */
+static bool has_valid_copy(struct pass *p, const struct envelope *e)
+{
+    const size_t count = p->subjects.len / HASH_LEN;
+    if (count == 0)
+        return false;
+
+    if (!p->are_subjects_sorted)
+        qsort(p->subjects.p, count, HASH_LEN, compare_subjects);
+    p->are_subjects_sorted = true;
+    return bsearch(e->repairs.subject, p->subjects.p, count, HASH_LEN, compare_subjects) != NULL;
+}
+
+static void advise_adoption(const struct chain_world *w, struct err *ret)
+{
+    const struct tolerance_question q = {{w->roster, w->status, NULL}, w->policy, .envelope = w->envelope};
+    const struct tolerance left = tolerance_of_envelope(&q, NULL);
+    if (left.margin < 0) {
+        (void)err_set(ret, ERR_REVOKED, "it would not open if it were adopted, because %s", left.why);
+        return;
+    }
+
+    (void)err_set(ret, ERR_REVOKED,
+                  "to keep it, an owner who trusts its value and its rules runs `enfilade secret restore %s --adopt "
+                  "%" PRIu64 "` before more of its nodes leave. Then repeat the repair",
+                  w->envelope->envelope.secret_name, w->envelope->version);
+}
+
+/* The nodes repair nothing that a former member has signed. The report gets the first slot that is due, unless the name
+ * is no longer the team's, so that nobody could follow the advice. */
+static void report_set_aside(struct pass *p, const struct stored_version *v, const struct chain_world *w)
 {
     const struct envelope *e = &w->envelope->envelope;
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
-        for (size_t i = 0; i < s->count; i++)
-            if (repair_routing_is_due(p->routing.wishes, w, &s->members[i])) {
-                repair_report_add_set_aside(p->routing.report, w->envelope);
-                return;
-            }
+    const struct root_owner *owner = root_owner_of(&shelf_root(p->remote->shelf)->root, e->secret_name);
+    if (e->secret_name[0] == '\0' || !root_owner_has_key(owner, e->owner) || has_valid_copy(p, e))
+        return;
+
+    for (size_t stage = 0; stage < e->stage_count; stage++)
+        for (size_t i = 0; i < e->stages[stage].count; i++) {
+            const struct envelope_member *m = &e->stages[stage].members[i];
+            if (!repair_routing_is_due(p->routing.wishes, w, m))
+                continue;
+
+            const struct repair_task task = {v->envelope, *w, stage, m->slot, .state = v->state};
+            struct err advice = {.code = 0};
+            advise_adoption(w, &advice);
+            repair_report_add(p->routing.report, &task, REPAIR_SET_ASIDE, &advice);
+            return;
+        }
 }
 
 static int add_version(void *pass, const struct stored_version *v, struct err *err)
@@ -147,9 +198,13 @@ static int add_version(void *pass, const struct stored_version *v, struct err *e
     if (w.policy == NULL)
         return 0;
     if (v->state == VERSION_SET_ASIDE) {
-        report_set_aside(p, &w);
+        report_set_aside(p, v, &w);
         return 0;
     }
+
+    buf_put(&p->subjects, BYTES_OF(v->envelope->envelope.repairs.subject));
+    if (!buf_ok(&p->subjects))
+        return err_nomem(err);
 
     p->tasks[p->task_count++] = (struct repair_task){document_ref(v->envelope), w, .state = v->state};
     p->total_count = v->total_count;
@@ -185,6 +240,7 @@ int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct
 
     p.tasks = alloc_zeroed(PORTION_MAX, sizeof(*p.tasks));
     p.routing.link.silence = alloc_zeroed(r->count, sizeof(struct err));
+    buf_init(&p.subjects, SUBJECTS_MAX * HASH_LEN);
     const int rc = run_all(&p, err);
 
     for (size_t i = 0; i < p.task_count; i++) {
@@ -194,5 +250,6 @@ int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct
     repair_routing_done(&p.routing);
     free(p.routing.link.silence);
     free(p.tasks);
+    buf_done(&p.subjects);
     return rc;
 }

@@ -21,6 +21,8 @@ static const struct {
     [REPAIR_NEEDS_CONSENT] = {"needs_consent", NULL},
     [REPAIR_IMPOSSIBLE] = {"impossible", "Cannot be repaired"},
     [REPAIR_CLOSED] = {"closed", "Removed or withdrawn, and cannot be repaired"},
+    [REPAIR_SET_ASIDE] = {"set_aside",
+                          "Set aside, so these versions are not repaired, and no replacement waits for them"},
 };
 
 struct repair_leftover {
@@ -91,14 +93,6 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
     r->listed_count++;
 }
 
-void repair_report_add_set_aside(struct repair_report *r, const struct document *envelope)
-{
-    r->set_aside_count++;
-    if (r->set_aside_count == 1)
-        description_add(&r->first_set_aside, "", "enfilade secret restore %s --adopt %" PRIu64,
-                        envelope->envelope.secret_name, envelope->version);
-}
-
 void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor)
 {
     for (size_t i = 0; i < r->unnamed_count; i++)
@@ -164,7 +158,6 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     json_flag(&j, "dry_run", is_dry_run);
     json_flag(&j, "needs_level", false);
     json_number(&j, "envelopes", r->envelope_count);
-    json_number(&j, "set_aside", r->set_aside_count);
     for (size_t i = 0; i < REPAIR_OUTCOMES; i++)
         json_number(&j, outcomes[i].key, r->counts[i]);
 
@@ -176,7 +169,7 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
 
     json_open(&j, "shares", '[');
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
-        if (l->outcome != REPAIR_CLOSED)
+        if (l->outcome < REPAIR_CLOSED)
             put_leftover(&j, l);
     json_close(&j, ']');
 
@@ -218,10 +211,11 @@ static void write_leftovers(const struct repair_report *r, enum repair_outcome o
     if (r->counts[outcome] == 0)
         return;
 
+    const bool is_for_owners = outcome == REPAIR_IMPOSSIBLE || outcome == REPAIR_SET_ASIDE;
     size_t shown = 0;
     buf_printf(out, "\n%s\n", outcomes[outcome].heading);
     for (const struct repair_leftover *l = r->first; l != NULL; l = l->next) {
-        if (l->outcome != outcome || (outcome != REPAIR_IMPOSSIBLE && shown == SHOWN_MAX))
+        if (l->outcome != outcome || (!is_for_owners && shown == SHOWN_MAX))
             continue;
 
         shown++;
@@ -315,12 +309,7 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
     write_leftovers(r, REPAIR_FAILED, out);
     write_leftovers(r, REPAIR_IMPOSSIBLE, out);
     write_leftovers(r, REPAIR_CLOSED, out);
-    if (r->set_aside_count > 0)
-        buf_printf(
-            out,
-            "\nVersions that need a repair, but are set aside: %zu. No replacement waits for them. If one must be "
-            "kept, an owner adopts it, as with `%s`, and the repair is repeated.\n",
-            r->set_aside_count, r->first_set_aside.text);
+    write_leftovers(r, REPAIR_SET_ASIDE, out);
 }
 
 int repair_report_print(const struct repair_report *r, bool is_dry_run, bool json)

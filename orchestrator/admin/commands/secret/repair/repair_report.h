@@ -4,7 +4,6 @@
 
 #include "orchestrator/admin/base/consent_list.h"
 #include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
-#include "orchestrator/cli/description.h"
 
 #define REPAIR_LISTED_MAX 200000u /* slots that are not repaired; further ones are only counted */
 #define REPAIR_UNNAMED_MAX 64u
@@ -17,6 +16,7 @@ enum repair_outcome { /* from the best to the worst */
                       REPAIR_IMPOSSIBLE, /* under the current documents */
                       REPAIR_CLOSED, /* likewise, but the version is removed or withdrawn, so the command has not failed
                                       */
+                      REPAIR_SET_ASIDE, /* only one slot of each such version; the command has not failed either */
                       REPAIR_OUTCOMES
 };
 
@@ -27,8 +27,6 @@ struct repair_report { /* a zeroed one is empty */
     struct consent_list consents;
     struct successor_pair unnamed[REPAIR_UNNAMED_MAX]; /* the first lines that the roster lacks */
     size_t unnamed_count;
-    size_t set_aside_count;             /* of such versions with a share that is due */
-    struct description first_set_aside; /* the command that adopts the first */
 
     struct repair_leftover *first, *last;
     size_t listed_count;
@@ -37,7 +35,6 @@ struct repair_report { /* a zeroed one is empty */
 
 void repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
                        const struct err *why);
-void repair_report_add_set_aside(struct repair_report *r, const struct document *envelope);
 void repair_report_add_unnamed(struct repair_report *r, const char *replaced, const char *successor);
 /* Frees and forgets everything except the number of repaired slots. */
 void repair_report_clear(struct repair_report *r);
