@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# attack_waiting: somebody misuses a change that waits for its signatures or its repair, or one that was given up.
+# attack_waiting: somebody misuses a change that waits for its signatures or its repair, or one that was given up or undone.
 import base64
 import json
 import unittest
@@ -100,6 +100,13 @@ class Waiting(unittest.TestCase):
             self.assertEqual(keys.offer(node, removal), "stale")
             self.assertIn("- name: n3", keys.held(node, "roster"))
         self.assertEqual(w.on("web-1", "secret", "get", "shop/db").out, "one")
+
+    def step_6_an_earlier_network_file_brings_a_removed_status_key_back(self):
+        w, earlier = self.w, self.w.home("alice") / "earlier/network.yaml"
+        earlier.parent.mkdir()
+        w.on("alice", "plan", "--export", earlier)
+        adding.agree(w, SIGNERS, "add --only-signers c1")
+        self.assertIn("was removed earlier, and may not return", w.on("alice", "plan", earlier, code=2).err)
 
 
 if __name__ == "__main__":

@@ -38,7 +38,8 @@ GROUPS = {
         Row("Waiting.step_2", "SHARED_SIGNER", "second, code=2", EXIT_0),
         Row("Waiting.step_3"),
         Row("Waiting.step_4", "WAITING_SIGNERS", '"change", "show"', "'applying' != 'outdated'"),
-        Row("Waiting.step_5", "ROSTER_FLOOR", "keys.offer(", ACCEPTED)]),
+        Row("Waiting.step_5", "ROSTER_FLOOR", "keys.offer(", ACCEPTED),
+        Row("Waiting.step_6", "REMOVED_STATUS_KEY", "earlier, code=2", EXIT_0)]),
     "ending": ("attacks/attack_ending.py", [
         Row("Endings.step_1"),
         Row("Endings.step_2", "ENDING_REFUTED", "self.state(self.removal)", r"\('applied', 'applied', set\(\)\) != "),
