@@ -40,6 +40,7 @@ def add_prefix(people, new_prefix, owners):
 
     def effect(description):
         people.do(names[0], command)  # A sole owner may come after the administrators.
+        list(record.changes.values())[-1].signed.append(names[0])
         name, = re.findall(rf"No workload can open {new_prefix} \(policy (\S+)\)", description)
         record.owners[new_prefix], record.policies[name] = names, record.first_policy(new_prefix, {})
         people.store(f"{new_prefix}secret", name)
