@@ -85,7 +85,7 @@ def demand_regions(people, further):
     require(not policy.min_regions and not record.replacement)
     people.net.export("alice")
     people.net["alice"].run(rf"sed -i 's/^    need: .*/&\n    min_regions: 2/' exported/policies/{further}.yaml")
-    require("--allow-outage" not in people.refusal("plan exported/network.yaml"))
+    require(" closes: " not in people.do("alice", "plan exported/network.yaml --dry-run", code=None).out)
 
     def effect(_):
         policy.min_regions, policy.tolerance = 2, 0  # The next put says if new values tolerate more.

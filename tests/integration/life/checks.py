@@ -11,8 +11,8 @@ from world import until
 LOST = r"change (\w+) was not applied, because"
 
 
-def opens(people, workload, secret):
-    done = people.net.opens(workload, secret)
+def opens(people, workload, secret, options=""):
+    done = people.net.opens(workload, secret, options)
     assert done.code != 0 or done.out == people.record.current[secret].value, f"{workload} gets the wrong value of {secret}: {done}"
     if done.code not in (0, 3):  # Only a refusal counts as no.
         allow("too many failures", people.record.failed or people.off, f"{workload}, {secret}: {done}")

@@ -21,6 +21,12 @@ def in_metrics(people):
     return min(map(int, re.findall(r"(?m)^enfilade_spare_nodes (-?\d+)", pages)), default=None)
 
 
+def short_deadline(people, workload):
+    """An opening takes a fraction of a second, and one that cannot succeed would try for 30."""
+    people.net[workload].run("cd /etc/enfilade; { cat client.yaml; echo 'deadline_s: 4'; } >short.yaml")
+    return "--config /etc/enfilade/short.yaml"
+
+
 def compare_now(people):
     """The nodes need a moment to notice a failure. Returns what status says."""
     record, said = people.record, {}
@@ -32,7 +38,8 @@ def compare_now(people):
     assert becomes_true(agree, 20 * PATIENCE), f"without {sorted(people.off | record.failed)}, status and the metric differ: {said}"
     for secret in record.current:
         for workload in sorted(record.openers(secret))[:1]:
-            assert opens(people, workload, secret) == (said["status"][secret] >= 0), \
+            should_open = said["status"][secret] >= 0
+            assert opens(people, workload, secret, "" if should_open else short_deadline(people, workload)) == should_open, \
                 f"without {sorted(people.off | record.failed)}, status says {said['status']}, but: {people.net.transcript[-1]}"
     return said["status"]
 
