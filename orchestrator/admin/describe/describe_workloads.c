@@ -17,7 +17,7 @@
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/describe/describe_pcrs.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -344,8 +344,9 @@ static bool leaves_unread_version(const struct compared *both, const struct docu
     if (has_reader && policy->policy.template_count == 1)
         return false;
 
-    if (both->remote == NULL ||
-        remote_envelopes_each_layout(both->remote, &name, 1, check_layout, &r, &(struct err){0}) != 0)
+    const struct versions_query q = {both->remote, .policies = &name, .policy_count = 1, .is_best_effort = true,
+                                     .arg = &r};
+    if (both->remote == NULL || versions_each_layout(&q, check_layout, &(struct err){0}) != 0)
         return !has_reader;
     return r.has_unread_version;
 }

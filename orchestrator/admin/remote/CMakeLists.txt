@@ -9,7 +9,6 @@ target_sources(enf_admin PRIVATE
   remote_consents.c
   remote_envelopes.c
   remote_files.c
-  remote_listed.c
   remote_login.c
   remote_old_workloads.c
   remote_payload.c
@@ -17,5 +16,4 @@ target_sources(enf_admin PRIVATE
   remote_reserve.c
   remote_rosters.c
   remote_secret.c
-  remote_withdrawn.c
 )

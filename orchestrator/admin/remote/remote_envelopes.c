@@ -10,7 +10,6 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_chunks.h"
-#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/client/path.h"
 #include "orchestrator/client/remote/remote_pages.h"
 #include <dirent.h>
@@ -22,7 +21,6 @@
 #include <unistd.h>
 
 #define FILE_SUFFIX ".note"
-#define SEPARATE_POLICIES_MAX 8u /* each costs two round trips */
 
 /* ---- reading */
 
@@ -421,32 +419,17 @@ static int check_agreement(const struct remote *r, const struct remote_envelopes
     return 0;
 }
 
-static int each_layout(struct remote *r, const char *policy, remote_envelope_visit visit, void *arg, struct err *err)
+int remote_envelopes_list_layouts(struct remote *r, const char *policy, struct remote_envelopes *ret, struct err *err)
 {
     bool *is_complete = alloc_zeroed(r->count + 1, sizeof(bool));
 
     const struct msg_secrets_get request = {.layouts = 1, .policy = bytes_str(policy)};
-    struct remote_envelopes list;
-    int rc = read_lists(r, &request, &list, is_complete, err);
+    int rc = read_lists(r, &request, ret, is_complete, err);
     if (rc == 0)
-        rc = check_agreement(r, &list, is_complete, err);
-    if (rc == 0)
-        rc = remote_listed_fetch(r, list.at, list.count, visit, arg, err);
+        rc = check_agreement(r, ret, is_complete, err);
 
-    remote_envelopes_done(&list);
     free(is_complete);
     return rc;
-}
-
-int remote_envelopes_each_layout(struct remote *r, const char *const *policies, size_t count,
-                                 remote_envelope_visit visit, void *arg, struct err *err)
-{
-    if (count == 0 || count > SEPARATE_POLICIES_MAX)
-        return each_layout(r, "", visit, arg, err);
-
-    for (size_t i = 0; i < count; i++)
-        TRY(each_layout(r, policies[i], visit, arg, err));
-    return 0;
 }
 
 /* ---- the cache. Each file is named by its hash, combined with the digest of its repair records. */

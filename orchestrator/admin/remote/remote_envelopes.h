@@ -48,11 +48,10 @@ MUST_CHECK int remote_envelopes_select(struct remote *r, struct remote_envelopes
 MUST_CHECK int remote_envelopes_list_set_aside(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                                struct remote_envelopes *ret, struct err *err);
 
-/* Visits one stored envelope of each layout (PROTOCOL.md) of these policies, or of all if there are none or many. It
- * fails unless a majority answers, all answers are equal, and every envelope arrives. The caller must then read the
- * versions themselves. */
-MUST_CHECK int remote_envelopes_each_layout(struct remote *r, const char *const *policies, size_t count,
-                                            remote_envelope_visit visit, void *arg, struct err *err);
+/* Lists one stored envelope of each layout (PROTOCOL.md) of this policy, or with "" of all. It fails unless a majority
+ * answers and all answers are equal. */
+MUST_CHECK int remote_envelopes_list_layouts(struct remote *r, const char *policy, struct remote_envelopes *ret,
+                                             struct err *err);
 
 /* Returns the list's record of this secret, or NULL. */
 struct document *remote_envelopes_record(const struct remote_envelopes *list, const uint8_t owner[ED25519_PUBLIC_LEN],

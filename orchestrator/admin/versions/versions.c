@@ -3,8 +3,8 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
-#include "orchestrator/admin/remote/remote_listed.h"
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "orchestrator/admin/versions/versions_cache.h"
 #include "orchestrator/admin/versions/versions_inside.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -134,8 +134,8 @@ static int read_portion(struct reading *k, size_t first, size_t count, struct er
 {
     const struct versions_query *q = k->query;
     k->portion_count = 0;
-    const int fetch_rc = (q->is_repeated ? remote_listed_fetch : remote_batches_fetch)(q->remote, k->list->at + first,
-                                                                                       count, keep, k, err);
+    const int fetch_rc = (q->is_repeated ? versions_cache_fetch : remote_batches_fetch)(q->remote, k->list->at + first,
+                                                                                        count, keep, k, err);
     qsort((void *)k->portion, k->portion_count, sizeof(struct document *), newest_first);
 
     int rc = q->is_best_effort ? 0 : fetch_rc;
@@ -194,7 +194,7 @@ static int list_versions(const struct versions_query *q, struct remote_envelopes
 
     TRY(remote_envelopes_list(q->remote, q->owner, NULL, ret, err));
     if (q->is_repeated)
-        remote_listed_prune(q->remote, q->owner, ret->at, ret->count);
+        versions_cache_prune(q->remote, q->owner, ret->at, ret->count);
     return 0;
 }
 

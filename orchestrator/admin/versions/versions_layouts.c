@@ -1,10 +1,33 @@
 /* versions_layouts: uses one version of each layout to find out which versions need to be read. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/versions/versions_cache.h"
 #include "orchestrator/admin/versions/versions_inside.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define FEW_OWNERS 16u /* for more, and most of the layouts, one list of all versions is cheaper */
+#define FEW_OWNERS 16u           /* for more, and most of the layouts, one list of all versions is cheaper */
+#define SEPARATE_POLICIES_MAX 8u /* each costs two round trips */
+
+static int each_sample_of(struct remote *r, const char *policy, versions_visit_sample visit, void *arg, struct err *err)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    TRY(remote_envelopes_list_layouts(r, policy, &list, err));
+    return versions_cache_fetch(r, list.at, list.count, visit, arg, err);
+}
+
+/* It fails unless the nodes agree and every sample arrives. */
+static int each_sample(const struct versions_query *q, versions_visit_sample visit, void *arg, struct err *err)
+{
+    if (q->policy_count == 0 || q->policy_count > SEPARATE_POLICIES_MAX)
+        return each_sample_of(q->remote, "", visit, arg, err);
+
+    for (size_t i = 0; i < q->policy_count; i++)
+        TRY(each_sample_of(q->remote, q->policies[i], visit, arg, err));
+    return 0;
+}
+
+/* ---- the versions of some layouts */
 
 struct place {
     uint8_t owner[ED25519_PUBLIC_LEN];
@@ -56,7 +79,7 @@ static bool narrow(struct narrowing *k)
     const struct versions_query *q = k->query;
     if (q->remote == NULL || q->wants_layout == NULL || q->scope == VERSIONS_ALL)
         return false;
-    if (remote_envelopes_each_layout(q->remote, q->policies, q->policy_count, add_if_wanted, k, &(struct err){0}) != 0)
+    if (each_sample(q, add_if_wanted, k, &(struct err){0}) != 0)
         return false;
     return k->place_count <= FEW_OWNERS || q->policy_count > 0 || k->wanted_count <= k->layout_count / 2;
 }
@@ -107,7 +130,7 @@ static int visit_as_sample(void *sampling, const struct stored_version *v, struc
 int versions_each_layout(const struct versions_query *q, versions_visit_sample visit, struct err *err)
 {
     struct sampling k = {visit, q->arg, 0};
-    const int rc = remote_envelopes_each_layout(q->remote, q->policies, q->policy_count, visit_sample, &k, err);
+    const int rc = each_sample(q, visit_sample, &k, err);
     if (rc == 0 || k.rc != 0 || q->is_best_effort)
         return rc;
 

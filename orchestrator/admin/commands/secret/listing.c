@@ -16,8 +16,8 @@
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/remote/remote_withdrawn.h"
 #include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/seal/payload_file.h"
@@ -203,7 +203,7 @@ static int count_blocked(struct listing *l, const uint8_t *owner, struct err *er
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
     size_t older_count = 0;
-    TRY(remote_withdrawn_list(l->remote, owner, l->prefix, &list, &older_count, err));
+    TRY(versions_lists_withdrawn(l->remote, owner, l->prefix, &list, &older_count, err));
     return list.count > 0 ? remote_batches_fetch(l->remote, list.at, list.count, count_if_listed, l, err) : 0;
 }
 

@@ -11,9 +11,9 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/publish/members.h"
-#include "orchestrator/admin/remote/remote_withdrawn.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/admin/versions/versions_incomplete.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include <inttypes.h>
 
 #define WITHDRAWN_SHOWN 32u /* each costs the download of its envelope */
@@ -219,7 +219,7 @@ static int find_withdrawn(struct survey *s, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
     size_t older_count = 0;
-    TRY(remote_withdrawn_list(s->remote, NULL, "", &list, &older_count, err));
+    TRY(versions_lists_withdrawn(s->remote, NULL, "", &list, &older_count, err));
 
     const size_t shown_count = min_size(list.count, WITHDRAWN_SHOWN);
     if (shown_count > 0)

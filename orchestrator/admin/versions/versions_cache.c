@@ -1,5 +1,5 @@
-/* remote_listed: names each file by owner and id, so that a new version replaces the previous one. */
-#include "orchestrator/admin/remote/remote_listed.h"
+/* versions_cache: names each file by owner and id, so that a new version replaces the previous one. */
+#include "orchestrator/admin/versions/versions_cache.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_files.h"
@@ -36,8 +36,8 @@ static int save_and_visit(void *visitor, struct document *d, struct err *err)
     return v->visit(v->arg, d, err);
 }
 
-int remote_listed_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
-                        remote_envelope_visit visit, void *arg, struct err *err)
+int versions_cache_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
+                         remote_envelope_visit visit, void *arg, struct err *err)
 {
     struct remote_envelope *missing = alloc_zeroed(count + 1, sizeof(*missing));
     size_t missing_count = 0;
@@ -67,8 +67,8 @@ static int compare_name(const void *name, const void *entry)
     return strcmp(name, name_of(e->owner, e->id).text);
 }
 
-void remote_listed_prune(const struct remote *r, const uint8_t *owner, const struct remote_envelope *listed,
-                         size_t count)
+void versions_cache_prune(const struct remote *r, const uint8_t *owner, const struct remote_envelope *listed,
+                          size_t count)
 {
     char start[OWNER_DIGITS + 1] = "";
     if (owner != NULL)

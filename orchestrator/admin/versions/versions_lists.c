@@ -1,5 +1,5 @@
-/* remote_withdrawn: compares all stored versions with the statuses, and then with their owners' records. */
-#include "orchestrator/admin/remote/remote_withdrawn.h"
+/* versions_lists: compares all stored versions with the statuses, and then with their owners' records. */
+#include "orchestrator/admin/versions/versions_lists.h"
 #include "common/documents/revoked.h"
 
 static bool may_have_withdrawals(const struct remote *r)
@@ -36,8 +36,8 @@ static const struct remote_envelope *find_latest(const struct remote *r, const s
     return NULL;
 }
 
-int remote_withdrawn_list(struct remote *r, const uint8_t *owner, const char *prefix, struct remote_envelopes *ret,
-                          size_t *ret_older_count, struct err *err)
+int versions_lists_withdrawn(struct remote *r, const uint8_t *owner, const char *prefix, struct remote_envelopes *ret,
+                             size_t *ret_older_count, struct err *err)
 {
     *ret = (struct remote_envelopes){.count = 0};
     *ret_older_count = 0;
