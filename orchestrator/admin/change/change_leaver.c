@@ -8,6 +8,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -138,10 +139,12 @@ static int find_team(struct search *s, struct leaver_teams *teams)
     struct leaver_team *t = s->team = alloc_zeroed(1, sizeof(*t));
     *t = (struct leaver_team){.shared_policies = json_object(), .next = teams->first};
     memcpy(t->key, s->removal->team, sizeof(t->key));
-    int rc = remote_envelopes_list_all(s->remote, t->key, NULL, &t->listed, NULL, s->err);
+
+    const struct versions_query q = {s->remote, .owner = t->key};
+    int rc = versions_lists_get(&q, &t->listed, NULL, s->err);
     t->versions = alloc_zeroed(t->listed.count + 1, sizeof(*t->versions));
-    if (rc == 0 && t->listed.count > 0)
-        rc = remote_batches_fetch(s->remote, t->listed.at, t->listed.count, read_envelope, s, s->err);
+    if (rc == 0)
+        rc = versions_lists_fetch(&q, t->listed.at, t->listed.count, read_envelope, s, s->err);
 
     if (rc != 0)
         free_team(t);
@@ -243,7 +246,7 @@ int change_leaver_find(struct remote *r, struct leaver_teams *teams, const struc
     for (const struct team_line *line = next->root.team_lines; line < removal; line++) {
         CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
         if (is_end_of_former_team(line, removal))
-            TRY(remote_envelopes_list_all(r, line->team, NULL, &list, NULL, err));
+            TRY(versions_lists_get(&(struct versions_query){r, .owner = line->team}, &list, NULL, err));
         add_records(&s, &list);
     }
     TRY(s.rc);

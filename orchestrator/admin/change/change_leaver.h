@@ -59,7 +59,7 @@ struct leaver_documents {       /* zeroed, it is empty */
 
 /* Lists what the key has signed, counts now, and will count under the root `next` only if the list of `removal`, which
  * is one of its lines, keeps it. That is the union of the nodes' answers, so that the leaver's own node cannot leave
- * anything out. Call change_leaver_done in any case. Errors: ERR_DOCUMENTS, and those of remote_envelopes_list_all. */
+ * anything out. Call change_leaver_done in any case. Errors: ERR_DOCUMENTS, and those of versions_lists.h. */
 MUST_CHECK int change_leaver_find(struct remote *r, struct leaver_teams *teams, const struct document *next,
                                   const struct team_line *removal, struct leaver_documents *ret, struct err *err);
 void change_leaver_done(struct leaver_documents *list);

@@ -7,7 +7,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_inside.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/cli/shell_word.h"
 #include <inttypes.h>
 #include <string.h>
@@ -18,7 +18,8 @@ struct comparison {
     const struct document *before, *next, *status;
     struct change_words *words;
     size_t moved_count, closed_count;
-    struct access_names former; /* secrets under a new prefix that an earlier owner of it has stored */
+    uint8_t last_closed[ENVELOPE_ID_LEN]; /* the versions of a secret follow each other */
+    struct access_names former;           /* secrets under a new prefix that an earlier owner of it has stored */
 };
 
 static struct access_names owners_of(const struct document *root, const struct root_owner *o)
@@ -124,42 +125,44 @@ void describe_stranded_key(const struct document *d, struct change_words *w)
             d->version, e->key.is_imported ? " unless you import it again" : "");
 }
 
-static int check_secret(void *arg, struct document *d, struct err *err)
+/* A layout may have secrets with and without a name. */
+static bool may_lose_name(void *comparison, struct document *d)
 {
-    struct comparison *k = arg;
+    const struct comparison *k = comparison;
     const struct envelope *e = &d->envelope;
-    const struct root_owner *was = root_owner_of(&k->before->root, e->secret_name);
-    (void)err;
+    return e->secret_name[0] == '\0' ||
+           (root_owner_has_key(root_owner_of(&k->before->root, e->secret_name), e->owner) &&
+            !root_owner_has_key(root_owner_of(&k->next->root, e->secret_name), e->owner));
+}
 
-    if (e->secret_name[0] == '\0' || !root_owner_has_key(was, e->owner) ||
-        root_owner_has_key(root_owner_of(&k->next->root, e->secret_name), e->owner))
+/* An older version counts too, because workloads get it by its number, and it may be another signing key. */
+static int check_version(void *comparison, const struct stored_version *v, struct err *err)
+{
+    struct comparison *k = comparison;
+    const struct envelope *e = &v->envelope->envelope;
+    (void)err;
+    if (e->secret_name[0] == '\0' || !versions_is_in_use(v) || !may_lose_name(k, v->envelope))
         return 0;
 
-    if (k->closed_count++ < SECRETS_SHOWN)
+    const bool is_first = k->closed_count == 0 || memcmp(k->last_closed, e->id, sizeof(e->id)) != 0;
+    memcpy(k->last_closed, e->id, sizeof(e->id));
+    k->closed_count += is_first;
+    if (is_first && k->closed_count <= SECRETS_SHOWN)
         change_words_add(k->words, WORDS_SECRETS,
                          "Secret %s of %s closes for workloads that do not pin that key, because its name is taken "
                          "from its owner.",
-                         e->secret_name, change_key_name(d->network, &was->key));
-    describe_stranded_key(d, k->words);
+                         e->secret_name,
+                         change_key_name(k->before->network, &root_owner_of(&k->before->root, e->secret_name)->key));
+    describe_stranded_key(v->envelope, k->words);
     return 0;
-}
-
-static int check_secrets(struct comparison *k, struct remote *r, struct err *err)
-{
-    struct remote_envelopes list = {0};
-    int rc = remote_envelopes_list(r, NULL, NULL, &list, err);
-    if (rc == 0 && list.count > 0)
-        rc = remote_batches_fetch(r, list.at, list.count, check_secret, k, err);
-    remote_envelopes_done(&list);
-    return rc;
 }
 
 /* ---- a prefix that returns with another key */
 
-static int collect_former(void *comparison, struct document *d, struct err *err)
+static int collect_former(void *comparison, const struct stored_version *v, struct err *err)
 {
     struct comparison *k = comparison;
-    const struct envelope *e = &d->envelope;
+    const struct envelope *e = &v->envelope->envelope;
     const struct root_owner *was = root_owner_of(&k->before->root, e->secret_name);
     const struct root_owner *is = root_owner_of(&k->next->root, e->secret_name);
     (void)err;
@@ -173,10 +176,9 @@ static int collect_former(void *comparison, struct document *d, struct err *err)
 /* Workloads pin the key of a removed team until `enroll` runs there, which every new prefix requires. */
 static void describe_return(struct comparison k, const struct root_owner *o, struct remote *r)
 {
-    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    const struct versions_query q = {r, .scope = VERSIONS_CURRENT, .prefix = o->prefix, .arg = &k};
     k.status = shelf_last_status(r->shelf);
-    if (remote_envelopes_list_prefix(r, NULL, o->prefix, false, &list, &(struct err){0}) == 0 && list.count > 0)
-        (void)!remote_batches_fetch(r, list.at, list.count, collect_former, &k, &(struct err){0});
+    (void)!versions_each(&q, collect_former, &(struct err){0});
     if (k.former.count == 0)
         return;
 
@@ -202,7 +204,8 @@ void describe_owners(const struct document *before, const struct document *next,
     if (k.moved_count == 0)
         return;
 
-    const bool is_checked = r != NULL && check_secrets(&k, r, &(struct err){0}) == 0;
+    const struct versions_query q = {r, .scope = VERSIONS_NOT_SET_ASIDE, .wants_layout = may_lose_name, .arg = &k};
+    const bool is_checked = r != NULL && versions_each(&q, check_version, &(struct err){0}) == 0;
     w->takes_names |= !is_checked || k.closed_count > 0;
     if (!is_checked)
         change_words_add(w, WORDS_SECRETS,

@@ -327,12 +327,6 @@ static int list_secrets(struct remote *r, struct msg_secrets_get request, struct
     return rc != 0 ? rc : fetch_rc;
 }
 
-int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
-                          struct err *err)
-{
-    return list_secrets(r, request_for(owner, id, false), ret, NULL, err);
-}
-
 int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id, struct remote_envelopes *ret,
                               bool *ret_complete, struct err *err)
 {
@@ -354,12 +348,20 @@ int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const c
 }
 
 int remote_envelopes_list_claims(struct remote *r, const uint8_t *owner, const char *prefix,
-                                 struct remote_envelopes *ret, bool *ret_complete, struct err *err)
+                                 struct remote_envelopes *ret, struct err *err)
 {
     struct msg_secrets_get request = request_for(owner, NULL, true);
     request.prefix = bytes_str(prefix);
     *ret = (struct remote_envelopes){.count = 0};
-    return can_begin_name(prefix) ? read_lists(r, &request, ret, ret_complete, err) : 0;
+    if (!can_begin_name(prefix))
+        return 0;
+
+    bool *is_complete = alloc_zeroed(r->count + 1, sizeof(bool));
+    const int rc = read_lists(r, &request, ret, is_complete, err);
+    for (size_t i = 0; i < r->count; i++)
+        ret->silent_count += r->nodes[i]->is_voter && !is_complete[i];
+    free(is_complete);
+    return rc;
 }
 
 int remote_envelopes_select(struct remote *r, struct remote_envelopes *list, remote_envelopes_filter is_selected,
@@ -514,7 +516,7 @@ int remote_envelopes_sync(struct remote *r, struct err *err)
     TRY(file_make_folder(directory.text, 0700, err));
 
     CLEANUP(remote_envelopes_done) struct remote_envelopes list;
-    TRY(remote_envelopes_list(r, NULL, NULL, &list, err));
+    TRY(remote_envelopes_list_prefix(r, NULL, "", false, &list, err));
     if (list.count > 0)
         qsort(list.at, list.count, sizeof(*list.at), compare_names);
     remove_unlisted(directory.text, &list);

@@ -12,24 +12,19 @@ struct remote_envelopes {
     struct document **records; /* verified; the newest of each secret, sorted by owner and id */
     size_t record_count;
     size_t record_holder_count; /* in a list of one secret: the nodes that listed its record */
+    size_t silent_count;        /* in a list of claims: the voters that sent no complete list */
 };
 
-/* Returns the union of the nodes' lists of readable versions. With owner and id, the list has every readable version of
- * that secret. If id is NULL, it has each node's current version of each secret of that owner, or of all owners if
- * owner is NULL too. In that case it has only those records about which the nodes disagree.
+/* Returns the union of the nodes' lists of all stored versions of one secret, with its record. If id is NULL, that is
+ * for each secret of the owner. ret_complete is as for remote_pages_read, and may be NULL.
  *
  * It fails unless a majority answers (remote_explain), but *ret then still has what the others sent. Call
  * remote_envelopes_done in any case. */
-MUST_CHECK int remote_envelopes_list(struct remote *r, const uint8_t *owner, const uint8_t *id,
-                                     struct remote_envelopes *ret, struct err *err);
-
-/* The same with every stored version, also older, removed and withdrawn ones, and with all records.
- * ret_complete is as for remote_pages_read, and may be NULL. */
 MUST_CHECK int remote_envelopes_list_all(struct remote *r, const uint8_t *owner, const uint8_t *id,
                                          struct remote_envelopes *ret, bool *ret_complete, struct err *err);
 
-/* Lists the secrets whose names begin with the prefix, like remote_envelopes_list_all if wants_all is set, and
- * otherwise like remote_envelopes_list. */
+/* The same for the names that begin with the prefix, which may be "". `owner` may be NULL. Without wants_all, the list
+ * has only each node's current versions, and the records about which the nodes disagree. */
 MUST_CHECK int remote_envelopes_list_prefix(struct remote *r, const uint8_t *owner, const char *prefix, bool wants_all,
                                             struct remote_envelopes *ret, struct err *err);
 
@@ -39,7 +34,7 @@ MUST_CHECK int remote_envelopes_list_prefix(struct remote *r, const uint8_t *own
  * The first returns what the nodes claim to have, with an entry for each record, and without `access`. `prefix` may be
  * "". The second keeps only the secrets that have a selected entry, and fetches and applies their records. */
 MUST_CHECK int remote_envelopes_list_claims(struct remote *r, const uint8_t *owner, const char *prefix,
-                                            struct remote_envelopes *ret, bool *ret_complete, struct err *err);
+                                            struct remote_envelopes *ret, struct err *err);
 typedef bool (*remote_envelopes_filter)(const void *arg, const struct remote_envelope *e);
 MUST_CHECK int remote_envelopes_select(struct remote *r, struct remote_envelopes *list,
                                        remote_envelopes_filter is_selected, const void *arg, struct err *err);

@@ -4,8 +4,8 @@
 #include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include "orchestrator/admin/remote/remote_secret.h"
-#include "orchestrator/admin/versions/versions_cache.h"
 #include "orchestrator/admin/versions/versions_inside.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,7 +48,7 @@ static int visit_file(void *reading, const struct indexed_envelope *e, struct er
 static int verify_file(void *reading, const struct indexed_envelope *e, struct err *err)
 {
     const struct reading *k = reading;
-    return k->query->verify(k->query->arg, e, err);
+    return k->query->verify != NULL ? k->query->verify(k->query->arg, e, err) : 0;
 }
 
 static int read_files(struct reading *k, struct err *err)
@@ -134,8 +134,7 @@ static int read_portion(struct reading *k, size_t first, size_t count, struct er
 {
     const struct versions_query *q = k->query;
     k->portion_count = 0;
-    const int fetch_rc = (q->is_repeated ? versions_cache_fetch : remote_batches_fetch)(q->remote, k->list->at + first,
-                                                                                        count, keep, k, err);
+    const int fetch_rc = versions_lists_fetch(q, k->list->at + first, count, keep, k, err);
     qsort((void *)k->portion, k->portion_count, sizeof(struct document *), newest_first);
 
     int rc = q->is_best_effort ? 0 : fetch_rc;
@@ -184,25 +183,11 @@ static int keep_those_of_owners(const struct remote *r, struct remote_envelopes 
     return 0;
 }
 
-static int list_versions(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)
-{
-    const bool wants_all = q->scope != VERSIONS_CURRENT;
-    if (q->prefix != NULL)
-        return remote_envelopes_list_prefix(q->remote, q->owner, q->prefix, wants_all, ret, err);
-    if (wants_all)
-        return remote_envelopes_list_all(q->remote, q->owner, NULL, ret, NULL, err);
-
-    TRY(remote_envelopes_list(q->remote, q->owner, NULL, ret, err));
-    if (q->is_repeated)
-        versions_cache_prune(q->remote, q->owner, ret->at, ret->count);
-    return 0;
-}
-
 static int read_nodes(struct reading *k, struct err *err)
 {
     const struct versions_query *q = k->query;
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0}, set_aside = {0};
-    const int list_rc = list_versions(q, &list, err);
+    const int list_rc = versions_lists_get(q, &list, NULL, err);
     if (list_rc != 0 && !q->is_best_effort)
         return list_rc;
 

@@ -34,7 +34,7 @@ typedef int (*versions_visit_sample)(void *arg, struct document *sample, struct 
 struct versions_query { /* all borrowed; unused members are zero */
     struct remote *remote;
     const struct loader *files;    /* without a remote, the envelopes on this machine are visited */
-    envelope_index_visit verify;   /* checks such a file's signature */
+    envelope_index_visit verify;   /* checks such a file's signature; NULL: it is not checked */
     const struct document *status; /* for its withdrawals; NULL: the nodes' statuses */
 
     enum versions_scope scope;
@@ -56,8 +56,8 @@ struct versions_query { /* all borrowed; unused members are zero */
 };
 
 /* Visits the versions secret by secret, the newest value first. Two values under one number are both visited. It fails
- * unless it has seen all that a majority of the nodes stores. Errors: those of `visit`, remote_envelopes_list,
- * remote_batches_fetch and envelope_index_add. */
+ * unless it has seen all that a majority of the nodes stores. Errors: those of `visit`, of versions_lists.h
+ * and of envelope_index_add. */
 MUST_CHECK int versions_each(const struct versions_query *q, versions_visit visit, struct err *err);
 
 /* Visits at least one version of each layout (PROTOCOL.md) of q->policies, in whatever state, but none that is set

@@ -1,6 +1,36 @@
-/* versions_lists: compares all stored versions with the statuses, and then with their owners' records. */
+/* versions_lists: chooses the request that fits a query. */
 #include "orchestrator/admin/versions/versions_lists.h"
 #include "common/documents/revoked.h"
+#include "orchestrator/admin/versions/versions_cache.h"
+
+static const char *prefix_of(const struct versions_query *q)
+{
+    return q->prefix != NULL ? q->prefix : "";
+}
+
+int versions_lists_get(const struct versions_query *q, struct remote_envelopes *ret,
+                       struct remote_envelopes *ret_set_aside, struct err *err)
+{
+    TRY(remote_envelopes_list_prefix(q->remote, q->owner, prefix_of(q), q->scope != VERSIONS_CURRENT, ret, err));
+    if (q->is_repeated && q->prefix == NULL)
+        versions_cache_prune(q->remote, q->owner, ret->at, ret->count);
+    return ret_set_aside != NULL ? remote_envelopes_list_set_aside(q->remote, q->owner, NULL, ret_set_aside, err) : 0;
+}
+
+int versions_lists_claims(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)
+{
+    return remote_envelopes_list_claims(q->remote, q->owner, prefix_of(q), ret, err);
+}
+
+int versions_lists_fetch(const struct versions_query *q, const struct remote_envelope *wanted, size_t count,
+                         remote_envelope_visit visit, void *arg, struct err *err)
+{
+    if (count == 0)
+        return 0;
+    return (q->is_repeated ? versions_cache_fetch : remote_batches_fetch)(q->remote, wanted, count, visit, arg, err);
+}
+
+/* ---- withdrawn by a status */
 
 static bool may_have_withdrawals(const struct remote *r)
 {
@@ -36,15 +66,16 @@ static const struct remote_envelope *find_latest(const struct remote *r, const s
     return NULL;
 }
 
-int versions_lists_withdrawn(struct remote *r, const uint8_t *owner, const char *prefix, struct remote_envelopes *ret,
-                             size_t *ret_older_count, struct err *err)
+int versions_lists_withdrawn(const struct versions_query *q, struct remote_envelopes *ret, size_t *ret_older_count,
+                             struct err *err)
 {
+    struct remote *r = q->remote;
     *ret = (struct remote_envelopes){.count = 0};
     *ret_older_count = 0;
     if (!may_have_withdrawals(r))
         return 0;
 
-    TRY(remote_envelopes_list_claims(r, owner, prefix, ret, NULL, err));
+    TRY(versions_lists_claims(q, ret, err));
     TRY(remote_envelopes_select(r, ret, is_withdrawn, r, err));
 
     size_t kept = 0;

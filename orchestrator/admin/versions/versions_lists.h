@@ -1,15 +1,27 @@
-/* versions_lists: finds the secrets that a status has withdrawn, which the nodes' ordinary lists leave out. */
+/* versions_lists: gives the nodes' lists of versions to callers that need the records, or few of the envelopes.
+ *
+ * The records in a list are verified, but an entry is only a claim until it is fetched. Each list fails unless a
+ * majority answers. Call remote_envelopes_done in any case. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_VERSIONS_VERSIONS_LISTS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_VERSIONS_VERSIONS_LISTS_H
 
-#include "orchestrator/admin/remote/remote_envelopes.h"
+#include "orchestrator/admin/versions/versions.h"
+
+/* Lists all versions of the query's owner and prefix, or with VERSIONS_CURRENT the current ones. Those that are set
+ * aside go into *ret_set_aside, unless that is NULL. */
+MUST_CHECK int versions_lists_get(const struct versions_query *q, struct remote_envelopes *ret,
+                                  struct remote_envelopes *ret_set_aside, struct err *err);
+/* Lists them without fetching a record. remote_envelopes_select then does that for the secrets that matter. */
+MUST_CHECK int versions_lists_claims(const struct versions_query *q, struct remote_envelopes *ret, struct err *err);
 
 /* *ret gets one entry for each secret whose current version is closed by a status, and not by its owner.
- * *ret_older_count counts the other secrets that have such a version. `owner` may be NULL, and `prefix` may be "".
- *
- * The nodes are asked only if a status may have withdrawals. Call remote_envelopes_done in any case. Errors: those of
- * remote_envelopes_list. */
-MUST_CHECK int versions_lists_withdrawn(struct remote *r, const uint8_t *owner, const char *prefix,
-                                        struct remote_envelopes *ret, size_t *ret_older_count, struct err *err);
+ * *ret_older_count counts the other secrets that have such a version. The nodes are asked only if a status may have
+ * withdrawals. */
+MUST_CHECK int versions_lists_withdrawn(const struct versions_query *q, struct remote_envelopes *ret,
+                                        size_t *ret_older_count, struct err *err);
+
+/* Fetches these entries and visits each, also several renewals of one version, as remote_batches_fetch does. */
+MUST_CHECK int versions_lists_fetch(const struct versions_query *q, const struct remote_envelope *wanted, size_t count,
+                                    remote_envelope_visit visit, void *arg, struct err *err);
 
 #endif

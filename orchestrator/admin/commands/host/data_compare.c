@@ -2,7 +2,7 @@
 #include "orchestrator/admin/commands/host/data_compare.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
-#include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -13,14 +13,7 @@ int data_compare_begin(struct data_compare *c, struct remote *r, struct err *err
     data_compare_done(c);
     buf_init(&c->saved, SAVED_MAX);
     TRY(remote_sync(r, err));
-
-    bool *has_answered = alloc_zeroed(r->count + 1, sizeof(bool));
-
-    const int rc = remote_envelopes_list_claims(r, NULL, "", &c->listed, has_answered, err);
-    for (size_t i = 0; i < r->count; i++)
-        c->silent_count += r->nodes[i]->is_voter && !has_answered[i];
-    free(has_answered);
-    return rc;
+    return versions_lists_claims(&(struct versions_query){.remote = r}, &c->listed, err);
 }
 
 void data_compare_add(struct data_compare *c, enum document_type type, uint64_t version, struct bytes note)
@@ -85,7 +78,7 @@ static int check_versions(const struct data_compare *c, size_t majority, struct 
         const struct remote_envelope *first = e;
         bool is_needed = false, is_there = false;
         for (; e < end && remote_batches_is_same_secret(e, first) && e->generation == first->generation; e++) {
-            is_needed |= e->access == SECRET_READABLE && e->holder_count + c->silent_count >= majority;
+            is_needed |= e->access == SECRET_READABLE && e->holder_count + c->listed.silent_count >= majority;
             is_there |= is_saved(c, e->hash);
         }
 
@@ -114,5 +107,5 @@ void data_compare_done(struct data_compare *c)
 {
     remote_envelopes_done(&c->listed);
     buf_done(&c->saved);
-    *c = (struct data_compare){.silent_count = 0};
+    *c = (struct data_compare){.listed.count = 0};
 }

@@ -6,7 +6,6 @@
 
 struct data_compare { /* zero it, and call data_compare_done also after a failure */
     struct remote_envelopes listed;
-    size_t silent_count;                  /* voters that sent no list */
     struct buf saved;                     /* the hashes of the saved notes' texts */
     uint64_t newest[DOCUMENT_TYPE_COUNT]; /* the highest saved version of each type */
 };

@@ -15,8 +15,6 @@
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
-#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
@@ -199,12 +197,12 @@ static int count_if_listed(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
-static int count_blocked(struct listing *l, const uint8_t *owner, struct err *err)
+static int count_blocked(struct listing *l, const struct versions_query *q, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
     size_t older_count = 0;
-    TRY(versions_lists_withdrawn(l->remote, owner, l->prefix, &list, &older_count, err));
-    return list.count > 0 ? remote_batches_fetch(l->remote, list.at, list.count, count_if_listed, l, err) : 0;
+    TRY(versions_lists_withdrawn(q, &list, &older_count, err));
+    return versions_lists_fetch(q, list.at, list.count, count_if_listed, l, err);
 }
 
 static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *err)
@@ -219,7 +217,7 @@ static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *
     q.scope = VERSIONS_CURRENT;
     q.is_repeated = true;
     TRY(versions_each(&q, add_row, err));
-    TRY(count_blocked(l, owner, err));
+    TRY(count_blocked(l, &q, err));
     return adopt_each_set_aside(l->remote, owner, NULL, add_set_aside, l, err);
 }
 

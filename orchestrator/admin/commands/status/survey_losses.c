@@ -219,11 +219,11 @@ static int find_withdrawn(struct survey *s, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
     size_t older_count = 0;
-    TRY(versions_lists_withdrawn(s->remote, NULL, "", &list, &older_count, err));
+    const struct versions_query q = {.remote = s->remote};
+    TRY(versions_lists_withdrawn(&q, &list, &older_count, err));
 
     const size_t shown_count = min_size(list.count, WITHDRAWN_SHOWN);
-    if (shown_count > 0)
-        TRY(remote_batches_fetch(s->remote, list.at, shown_count, add_withdrawn, s, err));
+    TRY(versions_lists_fetch(&q, list.at, shown_count, add_withdrawn, s, err));
     if (list.count > shown_count)
         count_further_withdrawn(s, list.at + shown_count, list.count - shown_count);
 

@@ -6,8 +6,8 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include <string.h>
 
 #define WEEK_MS (7 * DAY_MS)
@@ -190,7 +190,7 @@ static bool is_deleted_soon(const void *survey, const struct remote_envelope *e)
 static int find_all(struct survey *s, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
-    TRY(remote_envelopes_list_claims(s->remote, NULL, "", &all, NULL, err));
+    TRY(versions_lists_claims(&(struct versions_query){.remote = s->remote}, &all, err));
     find_former_owners(s, &all);
 
     TRY(remote_envelopes_select(s->remote, &all, is_deleted_soon, s, err));

@@ -1,12 +1,12 @@
 /* import_store: stores new names in groups, and all others one at a time. */
 #include "orchestrator/admin/commands/secret/import/import_store.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/remote/remote_envelopes.h"
 #include "orchestrator/admin/remote/remote_publish.h"
-#include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -91,25 +91,19 @@ static bool is_listed(const struct remote_envelopes *list, const struct import_i
 
 static int find_used_names(struct import *im, struct err *err)
 {
-    struct remote *r = im->settings.remote;
-    struct remote_envelopes list, set_aside = {.count = 0};
-    bool has_any = false;
-    int rc = remote_envelopes_list_prefix(r, im->owner, im->prefix, true, &list, err);
-    if (rc == 0)
-        rc = remote_envelopes_list_set_aside(r, im->owner, NULL, &set_aside, err);
-    if (rc == 0) {
-        for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
-            item->is_alone = remote_envelopes_record(&list, im->owner, item->id) != NULL || is_listed(&list, item) ||
-                             is_listed(&set_aside, item);
-            has_any = has_any || item->is_alone;
-        }
-    }
-    remote_envelopes_done(&list);
-    remote_envelopes_done(&set_aside);
-    TRY(rc);
+    struct versions_query q = {im->settings.remote, .owner = im->owner, .prefix = im->prefix, .is_repeated = true,
+                               .arg = im};
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0}, set_aside = {0};
+    TRY(versions_lists_get(&q, &list, &set_aside, err));
 
-    const struct versions_query q = {
-        r, .scope = VERSIONS_CURRENT, .owner = im->owner, .prefix = im->prefix, .is_repeated = true, .arg = im};
+    bool has_any = false;
+    for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {
+        item->is_alone = remote_envelopes_record(&list, im->owner, item->id) != NULL || is_listed(&list, item) ||
+                         is_listed(&set_aside, item);
+        has_any = has_any || item->is_alone;
+    }
+
+    q.scope = VERSIONS_CURRENT;
     return has_any && !im->replaces ? versions_each(&q, keep_current, err) : 0;
 }
 

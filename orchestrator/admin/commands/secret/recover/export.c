@@ -1,10 +1,11 @@
 /* export: `enfilade recover export` copies the current envelopes and their large values from the nodes. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
-#include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/client/path.h"
 #include "orchestrator/seal/payload_file.h"
@@ -154,12 +155,11 @@ static int on_version(void *exporting, const struct stored_version *v, struct er
 /* DIR keeps earlier versions, so without the records a removed or rolled back one would look current. */
 static int save_records(const struct exporting *x, struct err *err)
 {
-    struct remote_envelopes all;
-    int rc = remote_envelopes_list_all(x->remote, NULL, NULL, &all, NULL, err);
-    for (size_t i = 0; rc == 0 && i < all.record_count; i++)
-        rc = save_note(x, all.records[i], err);
-    remote_envelopes_done(&all);
-    return rc;
+    CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
+    TRY(versions_lists_get(&(struct versions_query){.remote = x->remote}, &all, NULL, err));
+    for (size_t i = 0; i < all.record_count; i++)
+        TRY(save_note(x, all.records[i], err));
+    return 0;
 }
 
 struct team_saving {
