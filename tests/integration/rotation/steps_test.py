@@ -122,12 +122,13 @@ class Steps(unittest.TestCase):
     def step_6_the_old_keys_are_destroyed_on_request(self):
         w = self.w
         self.refuses("n1", "rotate", "keys", why="destroy-keys` first")
-        self.refuses("n1", "destroy-keys", why="add --yes")
+        self.refuses("n1", "destroy-keys", "--yes", why=f"1 {wording.LISTED_ENVELOPES_LOST}")  # the withdrawn version
+        self.refuses("n1", "destroy-keys", "--lose-secrets", why="add --yes")
         self.assertEqual(rotation.result(w, "n1", "destroy-keys", "--dry-run", "--yes")["state"], "retired")
         self.assertEqual(len(self.steal("dry").keys()), 6)
         workers = w.token_pids("n1")[1:]
         for node in MEMBERS + ("n1",):
-            self.assertEqual(rotation.result(w, node, "destroy-keys", "--yes")["state"], "destroyed")
+            self.assertEqual(rotation.result(w, node, "destroy-keys", "--yes", "--lose-secrets")["state"], "destroyed")
             self.opens()
         world.until(lambda: not any(map(world.is_alive, workers)), 10, "the workers that had the old keys have ended")
         self.assertEqual([w.pid(node, program) for node in MEMBERS for program in ("node", "tokend")], self.first_pids)

@@ -73,7 +73,7 @@ static void add_version(void *arg, const struct guard_version *v)
     struct key_dependents *all = arg;
     const struct envelope *e = &v->envelope->envelope;
     const bool closes = v->effect != IMPACT_NONE;
-    all->closing_count += closes && !v->is_removed;
+    all->closing_count += closes;
     if (!closes && v->is_removed)
         return;
 

@@ -8,7 +8,7 @@
 struct key_dependents {       /* zero it, and free `at` in any case */
     struct key_dependent *at; /* at most 1024; if there are more, those that close are kept */
     size_t count, omitted_count;
-    size_t closing_count; /* readable versions that cannot be opened without the key */
+    size_t closing_count; /* versions that cannot be opened without the key, also those that could be restored */
     struct err unknown;   /* why the list may be incomplete; code 0 if it is complete */
 };
 

@@ -130,7 +130,8 @@ static int check_confirmed(const struct host *h, const struct key_dependents *de
         return err_set(
             err, ERR_USAGE,
             "nothing was destroyed, because %zu of the listed envelopes would never open again. Run `enfilade node "
-            "retire-keys --undo`, and have them repaired, or resealed and withdrawn. --lose-secrets accepts their loss",
+            "retire-keys --undo`, and have them repaired. Otherwise their owners reseal what they need, withdraw the "
+            "old versions, and run `enfilade secret destroy NAME`. --lose-secrets accepts their loss",
             dependents->closing_count);
     if (!h->command->yes)
         return err_set(err, ERR_USAGE, "nothing was destroyed: add --yes to destroy the old keys of %s permanently",
@@ -211,7 +212,7 @@ static const struct command_option destroy_options[] = {
     OPTION_FLAG(struct node_command, dry_run, "dry-run", "Only list the envelopes."),
     OPTION_FLAG(struct node_command, yes, "yes", "Destroy the keys."),
     OPTION_FLAG(struct node_command, lose_secrets, "lose-secrets",
-                "Do so even if a listed envelope would never open again."),
+                "Do so even if a listed envelope, which may be a removed one, would never open again."),
     HOST_ROWS,
 };
 
