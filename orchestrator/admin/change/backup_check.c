@@ -1,4 +1,4 @@
-/* backup_check: compares the newest version that each secret should have with the one that would open. */
+/* backup_check: compares the versions that each secret should have with those that would open. */
 #include "orchestrator/admin/change/backup_check.h"
 #include "common/admission/impact.h"
 #include "common/base/cleanup.h"
@@ -10,14 +10,16 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/restore_merge.h"
 #include "orchestrator/admin/loader/backup_directory.h"
-#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/versions/versions.h"
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define ACCEPTED_FILE "restore.incomplete"
 #define DESCRIBED_MAX 50u
+#define NOTICED_MAX 1024u
 
 struct version {
     char id[2 * ENVELOPE_ID_LEN + 1], name[SECRET_NAME_MAX + 1];
@@ -30,7 +32,8 @@ struct checking {
     const struct backup_token_keys *keys;
     struct document *root;
     struct restore_merged merged;
-    struct buf versions; /* struct version */
+    struct buf versions; /* struct version: the current ones, and those whose files are lost */
+    size_t other_lost_count;
 };
 
 /* ---- the documents */
@@ -89,11 +92,17 @@ static int merge_documents(struct checking *c, const char *directory, const char
 
 /* ---- the secrets */
 
-static void add_version(struct checking *c, const struct envelope *e, bool opens)
+static struct version version_of(const struct envelope *e, bool opens)
 {
     struct version v = {.number = e->generation, .opens = opens};
     hex_encode(BYTES_OF(e->id), v.id);
     WORDS_COPY(v.name, e->secret_name[0] != '\0' ? e->secret_name : v.id);
+    return v;
+}
+
+static void add_version(struct checking *c, const struct envelope *e, bool opens)
+{
+    const struct version v = version_of(e, opens);
     buf_put(&c->versions, BYTES_OF_VALUE(v));
 }
 
@@ -114,21 +123,27 @@ static int add_expected(void *arg, const struct indexed_envelope *found, struct 
     return 0;
 }
 
-static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *err)
+static int check_opens(const struct checking *c, const struct document *d, bool is_current, struct err *err)
 {
-    (void)err;
-    struct checking *c = arg;
-    const struct envelope *e = &found->document->envelope;
+    const struct envelope *e = &d->envelope;
     if (payload_is_on_nodes(e) && !backup_damage_has_intact(&c->result->damage, e->payload_hash))
-        return 0;
-    if (c->keys != NULL && c->keys->is_lost(c->keys->arg, found->document))
-        return 0;
+        return err_set(err, ERR_NOT_FOUND, "no backup has its large value");
+    if (c->keys != NULL && c->keys->is_lost(c->keys->arg, d, is_current))
+        return err_set(err, ERR_NOT_FOUND, "the backup lacks its key");
 
     const struct shelf *shelf = c->merged.state.shelf;
     const struct impact_state state = {.roster = shelf_roster(shelf), .status = shelf_last_status(shelf)};
     const struct document *policy = shelf_policy_in_force(shelf, bytes_str(e->policy_name));
-    if (policy != NULL && impact_opens(&state, policy, found->document, &(struct err){0}) == 0)
-        add_version(c, e, true);
+    if (policy == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the backups have no policy %s in force", e->policy_name);
+    return impact_opens_repaired(&state, policy, d, err);
+}
+
+static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *err)
+{
+    (void)err;
+    if (check_opens(arg, found->document, true, &(struct err){0}) == 0)
+        add_version(arg, &found->document->envelope, true);
     return 0;
 }
 
@@ -148,15 +163,20 @@ static void add_lost_files(struct checking *c)
     }
 }
 
-/* Each secret's highest version comes first, and of two equal ones, the one that opens. */
-static int compare_versions(const void *x, const void *y)
+/* Each secret's highest version comes first. */
+static int compare_numbers(const void *x, const void *y)
 {
     const struct version *a = x, *b = y;
     if (!str_equal(a->id, b->id))
         return strcmp(a->id, b->id);
-    if (a->number != b->number)
-        return a->number > b->number ? -1 : 1;
-    return b->opens - a->opens;
+    return (a->number < b->number) - (a->number > b->number);
+}
+
+static int compare_versions(const void *x, const void *y)
+{
+    const struct version *a = x, *b = y;
+    const int order = compare_numbers(a, b);
+    return order != 0 ? order : b->opens - a->opens;
 }
 
 static void count_secrets(const struct checking *c)
@@ -176,6 +196,38 @@ static void count_secrets(const struct checking *c)
             buf_printf(&c->result->lost, "%s\n", versions[i].name);
         }
     }
+}
+
+/* This is only a notice. The network may have lost the version too, and then no backup would ever pass. */
+static int notice_if_lost(void *checking, const struct stored_version *stored, struct err *err)
+{
+    struct checking *c = checking;
+    const struct version v = version_of(&stored->envelope->envelope, false);
+    const size_t count = c->versions.len / sizeof(v);
+    (void)err;
+    if (count > 0 && bsearch(&v, c->versions.p, count, sizeof(v), compare_numbers) != NULL)
+        return 0;
+
+    struct err why = {0};
+    if (check_opens(c, stored->envelope, false, &why) == 0)
+        return 0;
+
+    if (c->other_lost_count++ < NOTICED_MAX)
+        buf_printf(&c->result->damage.notices,
+                   "version %" PRIu64 " of %s, which is not current, would not open after a restore: %s\n", v.number,
+                   v.name, why.text);
+    return 0;
+}
+
+static int check_other_versions(struct checking *c, struct loader files, struct err *err)
+{
+    files.shelf = c->merged.state.shelf;
+    TRY(versions_each(&(struct versions_query){.files = &files, .arg = c}, notice_if_lost, err));
+
+    if (c->other_lost_count > NOTICED_MAX)
+        buf_printf(&c->result->damage.notices, "%zu more versions that are not current would not open either\n",
+                   c->other_lost_count - NOTICED_MAX);
+    return 0;
 }
 
 static int check(struct checking *c, const char *directory, const char *scratch, struct err *err)
@@ -204,7 +256,7 @@ static int check(struct checking *c, const char *directory, const char *scratch,
     count_secrets(c);
     if (!buf_ok(&c->versions) || !buf_ok(&c->result->lost))
         return err_nomem(err);
-    return 0;
+    return has_documents ? check_other_versions(c, files, err) : 0;
 }
 
 int backup_check(const char *directory, const struct backup_token_keys *keys, struct backup_check *ret, struct err *err)

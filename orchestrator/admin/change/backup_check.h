@@ -1,6 +1,7 @@
 /* backup_check: says which secrets would come back from a directory of backups.
  *
- * It contacts no node, writes only to a temporary directory, and assumes that all nodes get their own keys back. */
+ * It contacts no node, writes only to a temporary directory, and assumes that all nodes get their own keys back.
+ * An older, withdrawn or removed version that would not open gets a line in damage.notices. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_BACKUP_CHECK_H
 
@@ -17,7 +18,7 @@ struct backup_check {
 };
 
 struct backup_token_keys { /* decides whether an envelope's token key, if it has one, would come back */
-    bool (*is_lost)(void *arg, const struct document *envelope);
+    bool (*is_lost)(void *arg, const struct document *envelope, bool is_current);
     void *arg;
 };
 

@@ -22,6 +22,7 @@ struct row { /* one file */
     uint8_t secret[ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN];
     struct secret_version version; /* zero for a record */
     struct secret_state state;     /* zero for an envelope */
+    bool destroys;                 /* the record; its closed versions are meant to be lost */
     const char *name;
     const char *loss; /* why this copy would not open, or NULL */
 };
@@ -69,6 +70,7 @@ static void add_row(struct listing *l, struct document *d)
     memcpy(row.secret, owner, ED25519_PUBLIC_LEN);
     memcpy(row.secret + ED25519_PUBLIC_LEN, id, ENVELOPE_ID_LEN);
     if (is_record) {
+        row.destroys = d->record.destroys;
         (void)!secret_state_read(NULL, d, row.secret, row.secret + ED25519_PUBLIC_LEN, &row.state, NULL);
     } else {
         row.version = secret_version_of(d);
@@ -117,11 +119,11 @@ static int compare_rows(const void *x, const void *y)
     return (a->loss != NULL) - (b->loss != NULL);
 }
 
-static bool is_readable_version(const struct row *rows, size_t i)
+static bool is_version(const struct row *rows, size_t i)
 {
     const uint64_t generation = rows[i].version.generation;
     const bool is_copy = i > 0 && rows[i - 1].version.generation == generation;
-    return generation != 0 && !is_copy && !secret_state_is_closed(&rows[0].state, rows[i].version);
+    return generation != 0 && !is_copy;
 }
 
 static void describe_secret(const struct row *rows, size_t count, struct change_words *w)
@@ -130,7 +132,7 @@ static void describe_secret(const struct row *rows, size_t count, struct change_
     struct secret_version current = {0};
     uint64_t newest_intact = 0;
     for (size_t i = count; i-- > 0;) {
-        if (!is_readable_version(rows, i))
+        if (!is_version(rows, i) || secret_state_is_closed(state, rows[i].version))
             continue;
         if (secret_state_prefers(state, rows[i].version, current))
             current = rows[i].version;
@@ -140,12 +142,14 @@ static void describe_secret(const struct row *rows, size_t count, struct change_
 
     for (size_t i = 0; i < count; i++) {
         const struct row *r = &rows[i];
-        if (!is_readable_version(rows, i) || r->loss == NULL)
+        const bool is_closed = secret_state_is_closed(state, r->version);
+        if (!is_version(rows, i) || r->loss == NULL || (is_closed && rows[0].destroys))
             continue;
 
         const bool is_current = r->version.generation == current.generation;
+        const char *other = is_closed ? "removed or withdrawn" : "other";
         change_words_add(w, WORDS_SECRETS, "Secret %s loses its %s version %" PRIu64 ": %s.", r->name,
-                         is_current ? "current" : "other", r->version.generation, r->loss);
+                         is_current ? "current" : other, r->version.generation, r->loss);
         if (is_current && newest_intact != 0)
             change_words_add(w, WORDS_SECRETS, "Its owner can roll %s back to version %" PRIu64 ".", r->name,
                              newest_intact);

@@ -5,7 +5,7 @@
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/admin/change/change_words.h"
 
-/* Adds a line for each readable version that the restore `c` closes, or whose large value no backup has. The backups
+/* Adds a line for each version that the restore `c` closes, or whose large value no backup has. The backups
  * are in the directory of `file`, which holds the change. `policies` has the policies that this machine knows. The
  * files are not verified, so this protects against accidents only. */
 MUST_CHECK int restore_losses_describe(const struct change *c, const char *file, const struct shelf *policies,

@@ -2,9 +2,11 @@
 # guard_test: no plan, signer or destruction of keys closes a readable version unless somebody has accepted that.
 import concurrent.futures
 import json
+import re
 import subprocess
 import unittest
 
+import backups
 import wording
 import world
 from changes import Case, add_narrow_policy
@@ -94,9 +96,19 @@ class Guard(Case):
             w.on("alice", "change", "cancel", invitation["id"])
         self.says(self.without_n1("--dry-run", "--offline"), "secrets", wording.ONLY_LOCAL_SECRETS)
 
+    def assert_backup_notices(self, names):
+        """The network has lost version 1 of these secrets, which is not current. That makes no backup fail."""
+        w, directory = self.w, backups.storage(self.w, "shared")
+        w.node("c1", "backup", "--data-only", directory)
+        found = json.loads(w.node("c1", "backup", "--check", directory, "--json").out)
+        noticed = re.findall(r"version (\d+) of (\S+), which is not current, would not open", "\n".join(found["notices"]))
+        self.assertEqual((sorted(noticed), found["lost"]), ([("1", name) for name in names], []))
+
     def step_3_destroy_keys_counts_older_versions_and_only_working_hsms(self):
         w = self.w
         self.put("shop/pair", "frank")
+        self.put("shop/gone", "narrow")
+        w.on("frank", "secret", "rm", "shop/gone", "--yes")
         w.describe_node(json.loads(w.node("n1", "rotate", "keys", "--json").out))
         w.change("dave")
         self.put("shop/db", "frank")
@@ -111,6 +123,13 @@ class Guard(Case):
             return sorted(row["generation"] for row in listed if row["closes"])
         try:
             self.assertEqual(closing(), [1])
+            self.assert_backup_notices(["shop/db", "shop/gone"])
+            refused = w.node("n1", "destroy-keys", "--yes", code=2).err
+            self.assertRegex(refused, f"2 {wording.LISTED_ENVELOPES_LOST}.*`enfilade secret destroy NAME`")
+
+            asked = w.on("frank", "secret", "destroy", "shop/gone", "--yes", code=3)
+            w.sign("judy", change=re.search(r"change sign ([0-9a-f]+)", asked.out + asked.err)[1])
+            until(lambda: not json.loads(w.node("n1", "destroy-keys", "--dry-run", "--json").out)["removed"], 20, "shop/gone is destroyed")
             self.assertIn(f"1 {wording.LISTED_ENVELOPES_LOST}", w.node("n1", "destroy-keys", "--yes", code=2).err)
             self.kill_hsm("n2")
             self.assertEqual(closing(), [1, 1, 2])

@@ -207,6 +207,8 @@ class Restores(unittest.TestCase):
         self.admit(*self.on_all(lambda node: json.loads(w.node(node, "rotate", "keys", "--json").out), rotated))
         self.save_keys("newer", rotated)
         self.put("shop/after", "after")
+        self.put("shop/discarded", "discarded")
+        w.on("frank", "secret", "rm", "shop/discarded", "--yes")
         self.save_data("n1", self.shared)
         self.put("shop/large", "x" * 700000)
         self.save_data("n1", self.here / "later")
@@ -229,6 +231,7 @@ class Restores(unittest.TestCase):
             with self.subTest("named"):
                 self.assertEqual(re.findall(r"Secret (\S+) loses", shown).count("shop/after"), 1, shown)
                 self.assertRegex(shown, r"shop/large loses its current version \d+: no backup has its large value")
+                self.assertIn("shop/discarded loses its removed or withdrawn version", shown)
                 self.assertNotIn("shop/before", shown)
                 self.assertEqual(re.findall(r"key backup of (\w+) is older", shown), list(rotated))
         self.assertEqual((self.get("shop/before"), self.get("shop/after")), ("before", ""))

@@ -243,12 +243,17 @@ static bool is_key_saved(struct saved_keys *k, const struct document *d)
     return is_back;
 }
 
-/* A key that another node holds too may come back from that node's backup. */
-static bool is_key_lost(void *saved_keys, const struct document *d)
+/* A key that another node holds too may come back from that node's backup. That of an older version is no fault
+ * of the backup, because the node may have lost it long ago. */
+static bool is_key_lost(void *saved_keys, const struct document *d, bool is_current)
 {
     struct saved_keys *k = saved_keys;
     const struct envelope *e = &d->envelope;
-    return key_ids_is_due(d, k->node.name) && !is_key_saved(k, d) && e->stages[e->stage_count - 1].count == 1;
+    if (!key_ids_is_due(d, k->node.name))
+        return false;
+
+    const bool is_saved = is_current ? is_key_saved(k, d) : backup_places_has_token_key(buf_view(&k->places), d);
+    return !is_saved && e->stages[e->stage_count - 1].count == 1;
 }
 
 /* An older backup has no list of its keys. A hardware HSM's list without fingerprints may be only a guess. */
