@@ -57,6 +57,13 @@ class Documents(unittest.TestCase):
         self.enfilade(*re.search(r"`enfilade (.*?)`", refused.err)[1].split(), "--revoke-device", "device-1")
         self.enfilade("secret", "get", "db", code=3)
 
+    def test_a_renewal_takes_effect_or_fails(self):
+        for _ in range(3):
+            self.enfilade("document", "status", "--config", "demo/signer/client.yaml")
+
+        refused = self.enfilade("renew", "--network", "demo/net", code=2)
+        self.enfilade(*re.search(r"`enfilade (.*?)`", refused.err)[1].split())
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -137,27 +137,49 @@ int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err)
     return rc;
 }
 
-static uint64_t status_version_at(const struct ceremony *c, const char *node)
+/* The signer of `enfilade dev` publishes only to the nodes. */
+static const char *find_dev_node_ahead(const struct loader *l, uint64_t version)
 {
-    char socket[PATH_MAX];
-    struct err ignored = {0};
-    return ceremony_path(c, socket, &ignored, "nodes/%s/state/control", node) == 0 ? control_status_version(socket) : 0;
+    const struct document *roster = shelf_roster(l->shelf);
+    if (roster == NULL || !path_exists(l->network, "../" CEREMONY_DEV_SIGNER))
+        return NULL;
+
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
+        const struct path directory = path_in(path_in(l->network, "nodes").text, n->name);
+        if (control_status_version(path_in(directory.text, "state/control").text) > version)
+            return n->name;
+    }
+    return NULL;
 }
 
-/* The signer of `enfilade dev` publishes only to the nodes. They would ignore a status that follows an older one. */
-static int check_nodes_are_not_ahead(const struct ceremony *c, struct err *err)
+static const char *find_own_node_ahead(const struct client_config *config, uint64_t version)
 {
-    const struct document *roster = shelf_roster(c->shelf), *last = shelf_last_status(c->shelf);
-    if (roster == NULL || last == NULL || !path_exists(c->folder, "../" CEREMONY_DEV_SIGNER))
+    for (const struct client_node *n = config->nodes; n < config->nodes + config->node_count; n++)
+        if (n->control != NULL && control_status_version(n->control) > version)
+            return n->node;
+    return NULL;
+}
+
+int ceremony_check_nodes_are_not_ahead(const struct loader *l, const char *command, struct err *err)
+{
+    const struct document *last = shelf_last_status(l->shelf);
+    if (last == NULL)
         return 0;
 
-    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++)
-        if (status_version_at(c, n->name) > last->version)
-            return err_set(err, ERR_USAGE,
-                           "%s has a newer status than %s, so the nodes would ignore one that is signed there. Use "
-                           "`enfilade document status --config %s/../" CEREMONY_DEV_SIGNER "` in place of --network",
-                           n->name, c->folder, c->folder);
-    return 0;
+    const bool is_test = l->network != NULL;
+    const char *node = is_test ? find_dev_node_ahead(l, last->version) : find_own_node_ahead(l->config, last->version);
+    if (node == NULL)
+        return 0;
+
+    if (is_test)
+        return err_set(err, ERR_USAGE,
+                       "%s has a newer status than %s, so the nodes would ignore one that is signed there. Use "
+                       "`enfilade %s --config %s/../" CEREMONY_DEV_SIGNER "` in place of --network",
+                       node, l->network, command, l->network);
+    return err_set(err, ERR_USAGE,
+                   "%s has a newer status than this host's directory, so the nodes would ignore one that is signed "
+                   "here. Use a connected configuration, or run this on the host that signed the newest",
+                   node);
 }
 
 /* DIR/config may have lost the newest status, or be older than what the nodes were given. */
@@ -169,7 +191,7 @@ static int recall_status(struct ceremony *c, bool first, struct err *err)
                        "%s has no status: copy the newest one into %s/config. --first starts over and forgets all "
                        "revocations and halts",
                        c->folder, c->folder);
-    return check_nodes_are_not_ahead(c, err);
+    return ceremony_check_nodes_are_not_ahead(&c->documents, "document status", err);
 }
 
 int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uint64_t span_ms, struct err *err)

@@ -49,6 +49,9 @@ MUST_CHECK int ceremony_key_new(const struct ceremony *c, const char *role, stru
 MUST_CHECK int ceremony_open_keys(struct ceremony *c, struct err *err);
 /* Signs a text in place with the keys that it needs, takes it into the shelf and publishes it (publish/issuing.h). */
 MUST_CHECK int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err);
+/* ERR_USAGE if a node on this host has a newer status than the loaded directory. What is signed there would be reported
+ * as done, and never take effect. The advice for a development network names `command`. */
+MUST_CHECK int ceremony_check_nodes_are_not_ahead(const struct loader *l, const char *command, struct err *err);
 /* Next status: makes, signs (with the root keys too: whatever its reader has missed, it is taken) and publishes it. It
  * follows the newest in any folder of documents here; without one it has to be the `first`. */
 MUST_CHECK int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uint64_t span_ms,

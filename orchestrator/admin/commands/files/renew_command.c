@@ -1,9 +1,11 @@
 /* renew_command: `enfilade renew` renews expiring documents with the keys on this host. */
 #include "common/base/minmax.h"
 #include "orchestrator/admin/change/own_removal.h"
+#include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/publish/lifetimes.h"
 #include "orchestrator/admin/publish/renew_due.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/client/path.h"
 #include <errno.h>
 #include <signal.h>
@@ -22,6 +24,12 @@ static int renew_loaded(const struct arguments *a, struct loader *l, const struc
     struct renewal r = {.documents = l, .ring = ring, .check = own_removal_check_notes, .keeps_dates = a->keeps_dates};
     if (a->keeps_dates)
         return renew_due_envelopes(&r, err);
+
+    if (a->network != NULL) {
+        struct description command = {""};
+        description_add(&command, "", "renew --keys %s/keys", a->network);
+        TRY(ceremony_check_nodes_are_not_ahead(l, command.text, err));
+    }
 
     TRY(renew_due_documents(&r, err));
     TRY(renew_due_status(&r, a->status_ms, err));

@@ -12,7 +12,6 @@
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
-#include "orchestrator/client/control.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -213,22 +212,6 @@ static int report_nothing_withdrawn(struct err *err)
                    "For a secret with a name, use `enfilade secret withdraw`");
 }
 
-/* If another host has signed since, a revocation from this directory would be reported as done and never take effect.
- */
-static int check_node_is_not_ahead(const struct loader *l, struct err *err)
-{
-    const struct document *last = shelf_last_status(l->shelf);
-    for (size_t i = 0; last != NULL && i < l->config->node_count; i++) {
-        const struct client_node *n = &l->config->nodes[i];
-        if (n->control != NULL && control_status_version(n->control) > last->version)
-            return err_set(err, ERR_USAGE,
-                           "%s has a newer status than this host's directory, so the nodes would ignore one that is "
-                           "signed here. Use a connected configuration, or run this on the host that signed the newest",
-                           n->node);
-    }
-    return 0;
-}
-
 static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms, struct err *err)
 {
     if (g->key == NULL)
@@ -242,7 +225,7 @@ static int sign_in_directory(struct given *g, struct loader *l, uint64_t span_ms
     if (!g->changes.first && shelf_last_status(l->shelf) == NULL)
         TRY(check_new(l->shelf, &l->skipped, err));
     if (!g->changes.first && !g->is_offline)
-        TRY(check_node_is_not_ahead(l, err));
+        TRY(ceremony_check_nodes_are_not_ahead(l, "document status", err));
 
     TRY(add_revocations(g, l->shelf, err));
     bool withdraws_nothing = false;
