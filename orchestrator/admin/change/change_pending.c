@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/documents/delta.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -50,14 +51,38 @@ static bool is_named_by_hash(const struct remote_item *item)
     return str_equal(item->topic + strlen(PREFIX), hex);
 }
 
+static struct description step_label(size_t step)
+{
+    struct description label = {""};
+    description_add(&label, "", "step %zu: ", step);
+    return label;
+}
+
 static void set_result(struct pending_change *p, struct bytes body)
 {
+    p->result_step = 0;
+    for (size_t step = 1; step <= p->change->phase_count; step++)
+        if (bytes_start_with(body, step_label(step).text))
+            p->result_step = step;
+
+    const size_t label_len = p->result_step > 0 ? strlen(step_label(p->result_step).text) : 0;
+    if (label_len > 0)
+        body = BYTES(body.p + label_len, body.len - label_len);
+
     struct buf line;
     buf_init(&line, 8 * sizeof(p->result));
     buf_printable(&line, BYTES(body.p, body.len < sizeof(p->result) ? body.len : sizeof(p->result)));
     const char *text = buf_cstr(&line);
     WORDS_COPY(p->result, text != NULL ? text : "");
     buf_done(&line);
+}
+
+/* A report stays on the nodes for minutes, and another signer may apply its step meanwhile. */
+static void find_progress(struct pending_change *p, const struct shelf *live)
+{
+    p->progress = change_progress_of(&p->signatures, live);
+    if (p->result_step > 0 && p->result_step <= p->progress.phases_done)
+        p->result[0] = '\0';
 }
 
 bool change_pending_is_from_role(const struct document *root, const struct remote_item *item)
@@ -180,7 +205,7 @@ static int read_change(struct change_pending *list, const struct remote_item *it
     if (!p.is_listed_by_majority && list->stray_count++ < STRAYS_ASKED_MAX)
         fetch_attachments(r, live, &p);
 
-    p.progress = change_progress_of(&p.signatures, live);
+    find_progress(&p, live);
     if (is_unbegun(&p) && p.is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
     else if (is_unbegun(&p) && is_dated_ahead(p.change, live))
@@ -358,7 +383,7 @@ bool change_pending_is_alone(struct remote *r, const struct change *c)
 void change_pending_refresh(struct remote *r, struct pending_change *p)
 {
     fetch_attachments(r, r->shelf, p);
-    p->progress = change_progress_of(&p->signatures, r->shelf);
+    find_progress(p, r->shelf);
     if (is_unbegun(p) && p->is_cancelled)
         p->progress.state = CHANGE_CANCELLED;
 }
@@ -642,9 +667,14 @@ int change_pending_cancel(struct remote *r, const struct change_signatures *s, c
     return put(r, s->change, "/cancelled", (struct msg_item){.body = buf_view(&body)}, err);
 }
 
-int change_pending_report(struct remote *r, const struct change_signatures *s, const char *failure, struct err *err)
+int change_pending_report(struct remote *r, const struct change_signatures *s, size_t phase, const char *failure,
+                          struct err *err)
 {
-    const struct msg_item item = {.body = bytes_str(failure), .expires_ms = clock_system_now_ms() + RESULT_LIFETIME_MS};
+    struct description line = step_label(phase + 1);
+    description_add(&line, "", "%s", failure);
+
+    const struct msg_item item = {.body = bytes_str(line.text),
+                                  .expires_ms = clock_system_now_ms() + RESULT_LIFETIME_MS};
     return put(r, s->change, "/result", item, err);
 }
 

@@ -4,7 +4,8 @@
  *   change/ID/signatures   one record of change_signatures.h in each item
  *   change/ID/requests     the fingerprints under request/ that it was planned from; nodes do not evict those items
  *   change/ID/cancelled    a cancellation, signed by a role holder or by one of the change's signers
- *   change/ID/result       one line of text from a role holder who could not apply it; it is shown but not trusted
+ *   change/ID/result       one line of text from a role holder who could not apply it; it is shown but not trusted.
+ *                          If it begins with "step N: ", it is shown only until that step is applied
  *   change/ID/ending       see change_ending.h
  *   change/ID/finished     empty; a status key has found the change applied or outdated
  *   change/lost/ID         see change_lost.h
@@ -36,6 +37,7 @@ struct pending_change {
     struct change_signatures signatures;
     struct change_progress progress;
     char result[ERR_TEXT_MAX]; /* printable ASCII; "" if there is none */
+    size_t result_step;        /* the step that it is about, from 1; 0 if it does not say */
     bool is_cancelled;         /* also if it has become outdated since */
     unsigned recorded_endings; /* the sum of the different ones that status keys have signed */
     bool is_listed_by_majority;
@@ -107,9 +109,9 @@ MUST_CHECK int change_pending_post_signature(struct remote *r, const struct chan
 /* Posts a cancellation. ERR_USAGE: this key may not cancel the change. */
 MUST_CHECK int change_pending_cancel(struct remote *r, const struct change_signatures *s,
                                      const struct ed25519_signer *key, struct err *err);
-/* Tells those who wait for the change why it could not be applied. */
-MUST_CHECK int change_pending_report(struct remote *r, const struct change_signatures *s, const char *failure,
-                                     struct err *err);
+/* Tells those who wait for the change why this phase could not be applied. */
+MUST_CHECK int change_pending_report(struct remote *r, const struct change_signatures *s, size_t phase,
+                                     const char *failure, struct err *err);
 /* r->key must be a status key. */
 MUST_CHECK int change_pending_record(struct remote *r, const struct change *c, enum change_ending ending,
                                      struct err *err);

@@ -54,7 +54,8 @@ static void log_phase(const struct pending_change *p, size_t phase)
 }
 
 /* Each report is a new item, so their rate is limited. */
-static void report(struct signer_changes *c, struct remote *r, const struct pending_change *p, const char *text)
+static void report(struct signer_changes *c, struct remote *r, const struct pending_change *p, size_t phase,
+                   const char *text)
 {
     uint64_t now_ms = clock_system_monotonic_ms();
     struct err err = {.code = 0};
@@ -62,7 +63,7 @@ static void report(struct signer_changes *c, struct remote *r, const struct pend
         return;
 
     c->next_report_ms = now_ms + REPORT_MS;
-    if (change_pending_report(r, &p->signatures, text, &err) != 0)
+    if (change_pending_report(r, &p->signatures, phase, text, &err) != 0)
         log_debug("%s", err.text);
 }
 
@@ -83,7 +84,7 @@ static int apply_phase(struct signer_changes *c, struct remote *r, const struct 
     }
 
     if (rc != ERR_STALE && rc != ERR_UNAVAILABLE && rc != ERR_CANCELLED)
-        report(c, r, p, err->text);
+        report(c, r, p, phase, err->text);
     (void)err_wrap(err, rc, "change %s", p->change->id);
     if (reads_envelopes && rc == ERR_BUSY) {
         c->next_check_ms = began_ms + CHECK_FACTOR * spent_ms;

@@ -48,6 +48,7 @@ struct survey_node {
     bool clocks_differ;  /* it is not reachable, because its certificate is not valid at this machine's time */
     bool is_too_old;     /* it is not reachable, because this release refuses the one that it runs */
     bool has_no_address; /* it is not reachable, because this machine could not look up its name */
+    bool is_awaited;     /* it is not reachable, no peer has seen it, and it may have been added seconds ago */
     struct message *view, *status, *health, *audit, *endings, *exposures; /* NULL where it did not answer */
     struct message *payloads;                                             /* likewise; its lists are sorted */
     int first_error; /* of the first request that it did not answer, or 0 */

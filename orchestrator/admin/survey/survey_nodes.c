@@ -17,6 +17,7 @@
 #define PROBE_MS 3000u
 #define SPREAD_MS 5000u /* a new document reaches every node within this time */
 #define PAUSE_MS 250
+#define START_MS 60000u /* a node that was added starts within this time */
 
 const char *survey_nodes_state_name(enum survey_node_state state)
 {
@@ -304,6 +305,18 @@ static int take_settled_views(struct survey *s, struct err *err)
 
 /* ---- states */
 
+/* Adding a node takes a new status. An HSM node that has served is known to a peer, or has left a copy of its log
+ * there. Nothing shows that for a configuration server. */
+static bool may_be_new(const struct survey *s, const struct survey_node *n)
+{
+    for (const struct survey_node *other = s->nodes; other < s->nodes + s->node_count; other++) {
+        const struct msg_audit_peer *peer = find_peer(other, n);
+        if (peer != NULL && (!bytes_is(peer->state, "unseen") || peer->held > 0))
+            return false;
+    }
+    return s->sync_error.code == 0 && s->status != NULL && s->now_ms < s->status->issued_ms + START_MS;
+}
+
 static void explain_silence(const struct survey *s, struct survey_node *n)
 {
     if (n->is_too_old) /* `why` names its release */
@@ -329,7 +342,15 @@ static void explain_silence(const struct survey *s, struct survey_node *n)
     size_t peer_count = 0;
     for (size_t i = 0; i < s->node_count; i++)
         peer_count += bytes_is(survey_nodes_link(&s->nodes[i], n), "connected");
-    if (peer_count == 0)
+
+    const bool is_new = may_be_new(s, n);
+    n->is_awaited = is_new && (n->entry->roles & NODE_HSM) != 0;
+    if (is_new)
+        (void)snprintf(n->why, sizeof(n->why),
+                       "%s does not answer. A node that was just added starts by "
+                       "itself within a minute. Otherwise run `enfilade node start` there",
+                       n->entry->addresses[0]);
+    else if (peer_count == 0)
         (void)snprintf(n->why, sizeof(n->why),
                        "%s does not answer; run `enfilade node start` there. If its host is lost, restore or replace "
                        "it (manual: Back up, restore and replace nodes)",

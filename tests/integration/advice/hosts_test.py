@@ -53,6 +53,9 @@ class Hosts(unittest.TestCase):
         self.clear("n4 refuses")
         self.kill("signer", "n2")
         self.clear("no signer runs on n2")
+        self.kill("signer", "n2")
+        net["n2"].run("rm /etc/enfilade/keys/status.pem")  # as after a restore from a backup without it
+        self.assertEqual(self.clear("no signer runs on n2")[-1], ("alice", "enfilade add --replace n2=n2 --signers n2"))
         self.kill("signer", "c1", "n2")
         self.clear("no status signer is active")
         self.assert_recovered()

@@ -5,7 +5,6 @@ import json
 import re
 import unittest
 
-import known_faults
 import machines
 from changing import HAS_LOST, WAITS, Changing
 from follower import cures
@@ -89,6 +88,10 @@ class Replacement(Changing):
         self.join("n5", "carol")
         self.net["n5"].power_off()
         self.people.finish("alice", "enfilade add --replace n3=n5 --nodes n5=carol")
+        self.net.do("c1", "document status")  # n5 counts as new for a minute after a status
+        [silent] = self.people.advice(r"n5 is .*does not answer").splitlines()
+        self.assertRegex(silent, "n5 is not ready: .* just added starts by itself")
+        self.assertNotRegex(silent, "restore|replace")
         self.assertEqual(self.people.tolerances(), {"shop/db": 0})
         [waiting] = self.changes()
         self.people.clear(WAITS)
@@ -185,11 +188,8 @@ class Replacement(Changing):
         # Only a key that the replacement does not know is left to apply its last step.
         self.net.do("n1", f"node join {self.invitation()} --address 10.0.0.11 --region west --operator alice --status-key")
         self.agree("add --only-signers n1")
-        if reported := re.search(r"its step (\d) needs another key", self.people.advice(WAITS)):  # if n2 was the active signer at first
-            known_faults.expect("can be about a step that is already done", reported[1], faulty="1")
-            self.people.finish("alice", "enfilade repair")
-        else:
-            self.people.clear(WAITS)
+        self.assertNotIn("its step 1 needs another key", self.people.advice(WAITS))  # n2 reports that if it was the active signer at first
+        self.people.clear(WAITS)
         self.assert_settled("c1 n1 n3 n4 n5")
         self.assertEqual(self.people.findings(HAS_LOST), "")
 

@@ -6,7 +6,6 @@ import unittest
 
 import cases
 import hardware_keys
-import known_faults
 import machines
 import renewing
 from finding_names import NO_BACKUPS, findings_named
@@ -54,8 +53,8 @@ class Refusals(unittest.TestCase):
         net = self.net
         described = " ".join(net.each(("bob", "carol"), "add --signers bob").split())
         self.assertIn(f"The status key of bob is a FIDO2 key, which {CANNOT_SIGN}", described)
-        warnings = [row["text"] for row in renewing.status(net)["findings"] if CANNOT_SIGN in row["text"]]
-        known_faults.expect("Status does not warn of a status key that is marked", warnings, faulty=[])
+        [finding] = findings_named(renewing.status(net), "signer-keys-unusable")
+        self.assertEqual(finding["state"], "warning")
 
         net.do("c1", "halt network")
         self.assertIn(CANNOT_SIGN, net.do("bob", "halt network", code=2).err)
@@ -63,7 +62,8 @@ class Refusals(unittest.TestCase):
         self.assertIn("Still to sign: alice", net.do("carol", f"change sign {net.change}").out.replace("root role: ", ""))
         net.sign("alice")
         await_opening(net)
-        net.each(("bob", "carol"), "add --only-signers c1,n2")
+        net.each(("bob", "carol"), re.search("`enfilade (.*)`", finding["text"])[1])
+        self.assertEqual(findings_named(renewing.status(net), "signer-keys-unusable"), [])
 
     def step_4_a_card_without_its_mark_fails_the_trial_before_the_root_is_published(self):
         net = self.net

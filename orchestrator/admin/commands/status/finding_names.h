@@ -85,12 +85,12 @@
       "Fix the error that the finding gives, and run it again.")                                                       \
     X(SIGNER_ABSENT, WARNING, OUTAGE, "No signer is active. All secrets close when the status expires.",               \
       "Start [the signer](../guides/planning.md#the-signer).")                                                         \
-    X(SIGNER_STANDBY_ABSENT, WARNING, WARNING, "A host has a status key, but no signer runs there.",                   \
-      "Run `enfilade node start` there.")                                                                              \
+    X(SIGNER_STANDBY_ABSENT, WARNING, WARNING, "The root lists a host's status key, but no signer runs there.",        \
+      "Run `enfilade node start` there, or give the host a new key.")                                                  \
     X(SIGNER_EXCLUDED, WARNING, WARNING, "The node that you named with `--without` runs the active signer.",           \
       "Check that a standby runs before you stop it.")                                                                 \
-    X(SIGNER_KEYS_UNUSABLE, WARNING, OUTAGE, "Every status key is a hardware key that cannot sign the status.",        \
-      "Give the role to a host, as the finding says.")                                                                 \
+    X(SIGNER_KEYS_UNUSABLE, WARNING, OUTAGE, "A status key is a hardware key that cannot sign the status.",            \
+      "Leave the role to hosts, as the finding says.")                                                                 \
     X(SIGNER_LINK_MISSING, WARNING, WARNING, "A signer has no connection to a serving node.",                          \
       "Check the firewalls, routes and name servers of its host.")                                                     \
     X(SIGNER_FAULT, WARNING, WARNING, "A signer cannot renew the status or write its cache.",                          \

@@ -120,12 +120,11 @@ static struct description remedy_for(const struct survey *s, const struct survey
     const bool signs = survey_signer_has_key(s, n);
     if (n->state == SURVEY_REVOKED)
         description_add(&remedy, "",
-                        ". To replace it, run `enfilade node join INVITATION --address ADDRESS --region %s --operator "
-                        "%s%s%s` on a new host. The administrators then run `enfilade add --replace %s=NEW --nodes "
-                        "NEW=%s%s`. If there is no new host, they run `enfilade remove node/%s`, which may leave "
-                        "secrets without a spare node",
-                        e->region, e->operator_, (e->roles & NODE_HSM) != 0 ? "" : " --role config",
-                        signs ? " --status-key" : "", e->name, e->operator_, signs ? " --signers NEW" : "", e->name);
+                        ". To replace it, run `%s` on a new host. The administrators then run `enfilade add --replace "
+                        "%s=NEW --nodes NEW=%s%s`. If there is no new host, they run `enfilade remove node/%s`, which "
+                        "may leave secrets without a spare node",
+                        survey_signer_join_command(e, "ADDRESS", signs).text, e->name, e->operator_,
+                        signs ? " --signers NEW" : "", e->name);
     else if (n->state == SURVEY_REFUSING && n->status != NULL && bytes_is(n->status->status.token, "absent"))
         description_add(&remedy, "", ". To start its tokend, run `enfilade node start` there");
     return remedy;
@@ -159,8 +158,8 @@ static void find_state_fault(struct survey *s, const struct survey_node *n)
         f.state = state_of_cause(s, n);
 
     const bool only_stores = n->state == SURVEY_REFUSING && (n->entry->roles & NODE_HSM) == 0;
-    findings_add_with(s, f, "%s %s: %s%s", n->entry->name, only_stores ? "is not ready" : faults[n->state].verb, n->why,
-                      remedy_for(s, n).text);
+    const char *verb = only_stores || n->is_awaited ? "is not ready" : faults[n->state].verb;
+    findings_add_with(s, f, "%s %s: %s%s", n->entry->name, verb, n->why, remedy_for(s, n).text);
 }
 
 static void find_node_faults(struct survey *s, const struct survey_node *n)

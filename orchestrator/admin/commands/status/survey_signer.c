@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/change/change_hardware.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include <inttypes.h>
@@ -91,7 +92,17 @@ static void find_missing_links(struct survey *s, struct bytes key_name)
                      PRINTF_BYTES(key_name), missing.text, is_cut_off(s, key_name) ? ", so it cannot sign" : "");
 }
 
-/* A host that is down, and the absence of all signers, have findings of their own. */
+struct description survey_signer_join_command(const struct roster_node *n, const char *address, bool signs)
+{
+    struct description command = {""};
+    description_add(&command, "", "enfilade node join INVITATION --address %s --region %s --operator %s%s%s", address,
+                    n->region, n->operator_, (n->roles & NODE_HSM) != 0 ? "" : " --role config",
+                    signs ? " --status-key" : "");
+    return command;
+}
+
+/* A host that is down, and the absence of all signers, have findings of their own. The nodes cannot tell whether a
+ * host still has its key. */
 static void find_dead_standbys(struct survey *s, const struct signers *l)
 {
     if (!is_listed(l, s->signer))
@@ -100,11 +111,17 @@ static void find_dead_standbys(struct survey *s, const struct signers *l)
     const struct role_keys *role = &shelf_root(s->remote->shelf)->root.role[ROLE_STATUS];
     for (size_t i = 0; i < role->count; i++) {
         const struct survey_node *host = host_of(s, role->keys[i].name);
-        if (host != NULL && host->state < SURVEY_UNREACHABLE && !is_listed(l, role->keys[i].name))
-            findings_add(s, FINDING_SIGNER_STANDBY_ABSENT, host,
-                         "no signer runs on %s, although it has a status key, so it cannot take over from the active "
-                         "one; see `systemctl status enfilade-signer` there, or run `enfilade node start`",
-                         host->entry->name);
+        if (host == NULL || host->state >= SURVEY_UNREACHABLE || is_listed(l, role->keys[i].name))
+            continue;
+
+        const char *name = host->entry->name;
+        findings_add(s, FINDING_SIGNER_STANDBY_ABSENT, host,
+                     "no signer runs on %s, although the root lists its status key, so it cannot take over from the "
+                     "active one; see `systemctl status enfilade-signer` there, or run `enfilade node start`. If "
+                     "that host lacks the key, as after a restore, run `%s` there, with any further options of its "
+                     "first join. The administrators then run `enfilade add --replace %s=%s --signers %s`",
+                     name, survey_signer_join_command(host->entry, host->entry->addresses[0], true).text, name, name,
+                     name);
     }
 }
 
@@ -125,6 +142,20 @@ static bool is_status_valid(const struct survey *s)
     return s->status != NULL && s->status->expires_ms > s->now_ms && shelf_status(s->remote->shelf) != NULL;
 }
 
+static void find_hardware_keys(struct survey *s)
+{
+    const struct document *root = shelf_root(s->remote->shelf);
+    const struct role_keys *role = &root->root.role[ROLE_STATUS];
+    for (const struct note_key *key = role->keys; key < role->keys + role->count; key++) {
+        const char *name = change_key_name(root->network, key);
+        if (change_hardware_is_status_key(&root->root, key->public))
+            findings_add(s, FINDING_SIGNER_KEYS_UNUSABLE, NULL,
+                         "the status key of %s is %s, which cannot sign the status, so it is no standby. The "
+                         "administrators run `enfilade remove signer/%s`",
+                         name, change_hardware_words(root_hardware_kind(&root->root, key->public)), name);
+    }
+}
+
 void survey_signer_find_absence(struct survey *s)
 {
     static const char remedy[] = "on a host with a status key, run `enfilade node start`, and see `systemctl status "
@@ -139,6 +170,8 @@ void survey_signer_find_absence(struct survey *s)
                           "%s", why.text);
         return;
     }
+
+    find_hardware_keys(s);
     if (s->signer[0] != '\0')
         return;
 

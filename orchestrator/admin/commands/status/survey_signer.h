@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_STATUS_SURVEY_SIGNER_H
 
 #include "orchestrator/admin/survey/survey.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
 
 /* Warns of each signer that is older than all nodes, or cannot renew the status. */
@@ -19,5 +20,7 @@ void survey_signer_write_json(const struct survey *s, struct json *j);
 bool survey_signer_has_key(const struct survey *s, const struct survey_node *n);
 /* Returns false if `--without` does not name the active signer's host. */
 bool survey_signer_describe_loss(const struct survey *s, char ret_text[SURVEY_TEXT_MAX]);
+/* Returns the command with which a host joins in the place of this node. */
+struct description survey_signer_join_command(const struct roster_node *n, const char *address, bool signs);
 
 #endif
