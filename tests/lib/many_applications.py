@@ -47,9 +47,9 @@ PUBLISH_BYTES, PUBLISH_NOTES = 2 << 20, 200  # of one request
 
 
 @contextlib.contextmanager
-def programs_of(release):
+def programs_of(release, build_type="None"):
     """Within this context, commands are those of this release, and so are the hosts that they start. None stands for the tested build."""
-    programs = releases.programs(release) if release else TESTED
+    programs = releases.programs(release, build_type) if release else TESTED
     with mock.patch.object(world, "BIN", programs), mock.patch.object(founded, "BIN", programs):
         yield
 
