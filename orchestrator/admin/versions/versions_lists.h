@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_VERSIONS_VERSIONS_LISTS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_VERSIONS_VERSIONS_LISTS_H
 
-#include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/versions/versions_query.h"
 
 /* Lists all versions of the query's owner and prefix, or with VERSIONS_CURRENT the current ones. Those that are set
  * aside go into *ret_set_aside, unless that is NULL. */

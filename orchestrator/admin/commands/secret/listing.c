@@ -15,6 +15,7 @@
 #include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/show.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/admin/versions/versions_lists.h"
 #include <stdlib.h>
 #include <string.h>

@@ -5,6 +5,7 @@
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
+#include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/client/path.h"
