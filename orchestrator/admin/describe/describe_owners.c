@@ -141,7 +141,7 @@ static int check_version(void *comparison, const struct stored_version *v, struc
     struct comparison *k = comparison;
     const struct envelope *e = &v->envelope->envelope;
     (void)err;
-    if (e->secret_name[0] == '\0' || !versions_is_in_use(v) || !may_lose_name(k, v->envelope))
+    if (e->secret_name[0] == '\0' || v->state == VERSION_CLOSED || !may_lose_name(k, v->envelope))
         return 0;
 
     const bool is_first = k->closed_count == 0 || memcmp(k->last_closed, e->id, sizeof(e->id)) != 0;

@@ -108,7 +108,8 @@ class Access(changes.Case):
     def step_5_a_prefix_that_takes_names_is_weaker_and_names_the_secrets(self):
         def plan(*owners):
             return self.preview(lambda file: (file.update(owners=list(owners)), file.pop("policies")))
-        self.w.on("frank", "secret", "put", "shop/eu/db", stdin=b"x")
+        for value in (b"older", b"x"):  # A secret is named once.
+            self.w.on("frank", "secret", "put", "shop/eu/db", stdin=value)
         frank = self.w.described["owners"][0]
         for change, prefix, closed in ((plan(frank, {"holder": "carol", "prefix": "shop/eu/"}), "shop/eu/", ["shop/eu/db"]),
                                        (plan(frank | {"prefix": "shpo/"}), "shop/", ["shop/db", "shop/eu/db"])):
