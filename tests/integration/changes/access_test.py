@@ -134,7 +134,7 @@ class Access(changes.Case):
         w.settle()
         self.assertEqual(self.alone(), {("carol", "inventory"), ("carol", "roster")})
         self.assertEqual(self.groups("shop/db", "read"), {frozenset({"carol"}): "inventory"})
-        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol.\n", w.on("frank", "network", "status", "--full").out)
+        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol. ", w.on("frank", "network", "status", "--full").out)
         self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, carol alone can read a secret")
 
     def step_8_the_page_has_one_picture_for_each_policy(self):
