@@ -108,7 +108,8 @@ class Access(changes.Case):
     def step_5_a_prefix_that_takes_names_is_weaker_and_names_the_secrets(self):
         def plan(*owners):
             return self.preview(lambda file: (file.update(owners=list(owners)), file.pop("policies")))
-        self.w.on("frank", "secret", "put", "shop/eu/db", stdin=b"x")
+        for value in (b"older", b"x"):  # A secret is named once.
+            self.w.on("frank", "secret", "put", "shop/eu/db", stdin=value)
         frank = self.w.described["owners"][0]
         for change, prefix, closed in ((plan(frank, {"holder": "carol", "prefix": "shop/eu/"}), "shop/eu/", ["shop/eu/db"]),
                                        (plan(frank | {"prefix": "shpo/"}), "shop/", ["shop/db", "shop/eu/db"])):
@@ -133,7 +134,7 @@ class Access(changes.Case):
         w.settle()
         self.assertEqual(self.alone(), {("carol", "inventory"), ("carol", "roster")})
         self.assertEqual(self.groups("shop/db", "read"), {frozenset({"carol"}): "inventory"})
-        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol.\n", w.on("frank", "network", "status", "--full").out)
+        self.assertIn(f"\n{wording.SOMEBODY_ALONE}: carol. ", w.on("frank", "network", "status", "--full").out)
         self.says(self.said("alice", "plan", "--renew", "--dry-run"), "warnings", "As before, carol alone can read a secret")
 
     def step_8_the_page_has_one_picture_for_each_policy(self):
