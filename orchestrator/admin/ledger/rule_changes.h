@@ -10,6 +10,7 @@
 #include "orchestrator/admin/ledger/row_finder.h"
 
 #define RULE_CHANGES_MAX 16384u
+#define RULE_WAIT_MS (62 * DAY_MS) /* for so long a change can wait for signatures, after the date of its documents */
 
 struct walk_history;
 struct walk_record;
@@ -64,6 +65,9 @@ struct rule_changes {
 void walk_history_rules_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found);
 /* Adds the document whose entries these are, if it may be one of the rules. */
 void walk_history_rules_add(struct walk_history *c, const struct walk_record *p);
+/* The policy that applied before a period is found by its date, which is that of its proposal. So the documents that
+ * were logged after the period must be added too. */
+bool walk_history_rules_need_later(const struct walk_history *c);
 /* Fetches the documents, and applies the filter. */
 void walk_history_rules_finish(struct walk_history *c);
 void walk_history_rules_done(struct rule_changes *r);

@@ -258,7 +258,7 @@ void rule_documents_fetch(struct walk_history *c)
     fetch_rows(c, 0);
     search_changes(c);
 
-    bool needs_policies = c->filter.since_ms > 0 && c->changes.held_count > 0;
+    bool needs_policies = walk_history_rules_need_later(c);
     for (size_t i = 0; i < r->count; i++)
         needs_policies |= may_be(&r->at[i], DOCUMENT_POLICY);
     if (needs_policies)

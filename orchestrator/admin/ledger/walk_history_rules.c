@@ -222,6 +222,11 @@ static bool matches_signer(const char *pattern, const struct rule_change *row)
     return pattern == NULL;
 }
 
+bool walk_history_rules_need_later(const struct walk_history *c)
+{
+    return c->rules.are_wanted && c->filter.since_ms > 0 && c->changes.held_count > 0;
+}
+
 /* A period without a change of a policy must still show what that policy allowed. */
 static bool is_last_before_period(const struct walk_history *c, const struct rule_change *row)
 {
@@ -271,7 +276,10 @@ static void describe(struct walk_history *c, struct rule_change *row)
     if (rc != 0)
         change_words_add(&w, WORDS_CHANGES, "The report cannot tell all that has changed: %s.", why.text);
 
-    row->is_combined = before != NULL && describe_published_gap(before, before->version, d, &w);
+    /* The nodes keep every roster since the last restore, and a replacement that is given up skips numbers. */
+    const bool is_next_roster = before != NULL && d->type == DOCUMENT_ROSTER &&
+                                restore_floor_of(before->version) == restore_floor_of(d->version);
+    row->is_combined = before != NULL && !is_next_roster && describe_published_gap(before, before->version, d, &w);
     if (d->type == DOCUMENT_POLICY)
         describe_revoked_approvers(&c->history, &d->policy, &w);
 

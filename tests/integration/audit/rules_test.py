@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # rules_test: a report says who could open a secret or approve its release in a period, and who allowed that.
 import json
+import shutil
 import time
 import unittest
 
@@ -30,20 +31,25 @@ class Rules(unittest.TestCase):
     def rules(self, *options, who=AUDITOR):
         return [row for row in json.loads(self.report("--outcome", "changed", "--json", *options, who=who).out) if "type" in row]
 
-    def mark(self, name):
+    def mark(self, name, is_settled=True):
         """Notes a time that lies between two changes."""
-        self.w.settle()
+        if is_settled:
+            self.w.settle()
         moment_ms = following.now_ms(self.w) // 1000 * 1000 + 1000
         time.sleep(max(0, moment_ms - following.now_ms(self.w)) / 1000)
         self.times[name] = strict.time_text(moment_ms)
 
-    def set_approvers(self, approvers, signer):
+    def set_approvers(self, approvers, signer, meanwhile=()):
         w = self.w
-        if not (w.home(OWNER) / "network.yaml").exists():
-            w.on(OWNER, "plan", "--export", "network.yaml")
+        (w.home(OWNER) / "network.yaml").unlink(missing_ok=True)
+        shutil.rmtree(w.home(OWNER) / "policies", ignore_errors=True)
+        w.on(OWNER, "plan", "--export", "network.yaml")
         (w.home(OWNER) / "policies/release.yaml").unlink(missing_ok=True)
         w.on(OWNER, "policy", "new", "--defaults", "--name", "release", "--approvers", approvers, "--approvals", 1, "--out", "policies/release.yaml")
-        w.sign(signer, OWNER, change=json.loads(w.on(OWNER, "plan", "network.yaml", "--json").out)["id"])
+        change = json.loads(w.on(OWNER, "plan", "network.yaml", "--json").out)["id"]
+        for name in meanwhile:
+            self.mark(name, is_settled=False)
+        w.sign(signer, OWNER, change=change)
         w.settle()
 
     def step_1_the_rules_change(self):
@@ -118,6 +124,16 @@ class Rules(unittest.TestCase):
         rows = self.rules("--since", self.times["joining"])
         self.assertIn("roster", {row["type"] for row in rows})
         self.assertEqual([row for row in rows if "logged_ms" in row or not row["confirmed"]], [])
+
+    def step_8_c_a_change_that_waits_is_not_yet_the_rule(self):
+        self.set_approvers("alice,bob,carol", "alice", meanwhile=("proposed", "unsigned"))
+        rows = self.rules("--secret", "shop/release", "--since", self.times["proposed"], "--until", self.times["unsigned"])
+        self.assertEqual([(row["version"], row["before_period"]) for row in rows], [(2, True)])
+
+    def step_8_d_a_machine_that_has_connected_later_says_what_it_lacks(self):
+        self.assertNotIn("knows no root", self.report(who="alice").out)
+        self.w.on("bob", "connect", self.w.on("alice", "invite").out.strip())
+        self.assertIn("knows no root before version", self.report(who="bob").out)
 
     def step_9_revocations_are_explained(self):
         w = self.w

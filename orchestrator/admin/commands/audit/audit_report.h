@@ -65,7 +65,7 @@ struct report_period {
 struct report_period report_period(const struct walk_history *c);
 
 struct report_extent {
-    char text[512];
+    char text[640];
 };
 /* Says from when on the changes of the rules are complete, and what only the feed has. */
 struct report_extent report_rules_extent(const struct walk_history *c);

@@ -43,6 +43,20 @@ static bool may_see_all_names(void)
     return !node_access_was_refused() && node_access_owner() == NULL;
 }
 
+/* An invitation pins the root of its time, and nothing proves which roots came before that one. */
+static struct report_extent note_first_root(const struct walk_history *c)
+{
+    const struct shelf *s = c->history.first_roots;
+    const struct document *first = shelf_roots_at(s != NULL && shelf_root(s) != NULL ? s : c->shelf->shelf, 0);
+    struct report_extent e = {""};
+    if (first->version > 1 && !first->root.is_founding && first->issued_ms > c->filter.since_ms)
+        (void)snprintf(e.text, sizeof(e.text),
+                       " This machine knows no root before version %" PRIu64
+                       ", so it cannot describe earlier ones, and omits those that no log has.",
+                       first->version);
+    return e;
+}
+
 struct report_extent report_rules_extent(const struct walk_history *c)
 {
     bool is_whole = !c->rules.is_cut;
@@ -55,9 +69,10 @@ struct report_extent report_rules_extent(const struct walk_history *c)
     (void)snprintf(
         e.text, sizeof(e.text),
         "This list is %s %s%s. Only the feed has revocations, halts, when a policy took effect, what an inventory "
-        "changed, and what a restore has lost.",
+        "changed, and what a restore has lost.%.160s",
         is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
-        lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "");
+        lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "",
+        note_first_root(c).text);
     return e;
 }
 
@@ -155,9 +170,10 @@ struct report_gaps report_list_gaps(const struct walk_history *c)
                 c->stats.unknown_secret_count);
     if (c->stats.unknown_attempt_count > 0)
         add_gap(&g, false,
-                "The %s of %" PRIu64 " refused or unfinished walks is not known, so the filter omits them. "
-                "Their nodes have lost, erased or withheld the names.",
-                c->filter.use != NULL ? "secret, caller or use" : "secret or caller", c->stats.unknown_attempt_count);
+                "The %s of %" PRIu64 " refused or unfinished walks is not known, so the filter omits them. %s.",
+                c->filter.use != NULL ? "secret, caller or use" : "secret or caller", c->stats.unknown_attempt_count,
+                may_see_all_names() ? "Their nodes have lost, erased or withheld the names"
+                                    : "Only an auditor may see the names of all walks");
     if (c->stats.unknown_caller_count > 0)
         add_gap(&g, may_see_all_names(),
                 "The caller of %" PRIu64 " granted walks is not known, so the filter omits them. Their nodes have "
