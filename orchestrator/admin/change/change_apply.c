@@ -13,6 +13,7 @@
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/publish/signing.h"
+#include "orchestrator/admin/publish/status_keys.h"
 #include "orchestrator/admin/publish/status_publish.h"
 #include "orchestrator/client/remote/remote_policies.h"
 #include "orchestrator/client/remote/remote_voters.h"
@@ -320,6 +321,13 @@ static void select_policies(struct remote *r, const struct change *c, const stru
         remote_policies_select_all(r);
 }
 
+int change_apply_check_returning_keys(const struct change *c, const struct shelf *live, struct err *err)
+{
+    for (size_t i = 0; i < c->phase_count && c->restore_since_ms == 0; i++)
+        TRY(status_keys_check_next(live, c->base_root, c->phases[i].root, err));
+    return 0;
+}
+
 int change_apply(struct remote *r, const struct user_key *key, const struct change_signatures *s,
                  uint64_t status_span_ms, unsigned skips, struct err *err)
 {
@@ -338,6 +346,9 @@ int change_apply(struct remote *r, const struct user_key *key, const struct chan
                        a.phase + 1, (unsigned long long)root->version, root->root.role[ROLE_STATUS].keys[0].name);
     TRY(status_publish_check_key(r, key, err));
 
+    /* Those who have signed may have connected after the key was removed, and then their machines cannot know it. */
+    if (a.phase == 0 && (skips & CHANGE_SKIP_GUARD) == 0)
+        TRY(change_apply_check_returning_keys(s->change, r->shelf, err));
     if (a.phase > 0)
         TRY(check_previous_phase(r, s->change, a.phase, err));
     if ((skips & CHANGE_SKIP_REPAIR) == 0)

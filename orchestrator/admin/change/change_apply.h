@@ -12,6 +12,8 @@
 bool change_apply_has_key(const struct remote *r, const struct user_key *key, const struct change *c, size_t phase);
 /* Returns true if too few status keys stay in the first phase to sign a status. */
 bool change_apply_replaces_status_keys(const struct change *c);
+/* ERR_CONFIG if a removed status key returns. A restore is never refused, so its signers only read of that. */
+MUST_CHECK int change_apply_check_returning_keys(const struct change *c, const struct shelf *live, struct err *err);
 
 enum change_skip {
     CHANGE_SKIP_REPAIR = 1,   /* waits neither for a repair nor for the guard */

@@ -86,6 +86,13 @@ class Apart(Changing):
             self.assertRegex(said, "(?s)was removed earlier, and returns.*nothing was signed: .*may not return")
             self.assertNotIn("have 1 new key", said)
 
+        with self.subTest("the machines of both signers know no earlier root"):
+            for who in ("bob", "carol"):
+                self.net.do(who, f"connect {self.invitation()}")
+                self.net[who].run("enfilade add --signers n2 --wait 0", stdin=f"{{name: n2, key: {old}}}\n".encode())
+            self.wait_for(lambda: "may not return" in "".join(row["report"] or "" for row in self.changes()), "the signer refuses")
+            self.net.do("alice", f"change cancel {self.changes()[0]['id']}")
+
         self.agree("add --signers n2")
         self.wait_for(lambda: len(self.people.report()["signers"]) == 2, "n2 runs a signer again")
 

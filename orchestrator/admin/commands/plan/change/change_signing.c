@@ -16,7 +16,6 @@
 #include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/plan/change/change_addresses.h"
 #include "orchestrator/admin/key/hardware_key.h"
-#include "orchestrator/admin/publish/status_keys.h"
 #include "orchestrator/admin/remote/remote_rosters.h"
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/client/terminal.h"
@@ -139,15 +138,6 @@ static int check_status_keys(const struct change *c, const struct ed25519_signer
     if (lacks_mark && role_keys_include(&root->role[ROLE_STATUS], key->public))
         return err_set(err, ERR_CONFIG, "your key is a FIDO2 key, which cannot sign the status. %s", advice);
     return change_hardware_check_signers(root, advice, err);
-}
-
-/* A restore is never refused, so its signers only read that such a key returns. */
-static int check_returning_keys(const struct change *c, const struct shelf *live, struct err *err)
-{
-    for (size_t i = 0; i < c->phase_count && c->restore_since_ms == 0; i++)
-        if (status_keys_check_next(live, c->base_root, c->phases[i].root, err) != 0)
-            return err_wrap(err, ERR_CONFIG, "nothing was signed");
-    return 0;
 }
 
 /* The key must not have signed yet. */
@@ -380,7 +370,8 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
     TRY(change_signing_check_conflicts(s, signer->key, err));
     TRY(check_documents(p->change, s->loader.remote, err));
     TRY(check_status_keys(p->change, key, err));
-    TRY(check_returning_keys(p->change, s->loader.shelf, err));
+    if (change_apply_check_returning_keys(p->change, s->loader.shelf, err) != 0)
+        return err_wrap(err, ERR_CONFIG, "nothing was signed");
     TRY(change_rows_verify(p->change, s->loader.shelf, err));
     TRY(check_names(s, o, signer->key, err));
     TRY(enrol_devices(s, o, is_named, signer->key, err));

@@ -462,10 +462,23 @@ static int skip_line_of_node(struct adding *a, const char *name, struct err *err
     return 0;
 }
 
+/* The plan would leave such a key out, because a network file may go on naming it. */
+static int check_node_has_not_left(const struct adding *a, const char *name, struct err *err)
+{
+    const bool is_in_use = network_edit_find(a->edit.file, "nodes", name) != NULL ||
+                           network_edit_find(a->edit.file, "holders", name) != NULL;
+    if (is_in_use || !status_revokes(shelf_last_status(a->live), REVOKED_NODE, bytes_str(name)))
+        return 0;
+    return err_set(err, ERR_USAGE, "node %s was removed, so its status key may not return; name another node", name);
+}
+
 static int add_person(struct adding *a, const struct item *item, struct err *err)
 {
     json_t *file = a->edit.file;
     const bool is_signer = item->subject == SIGNERS || item->subject == ONLY_SIGNERS;
+    if (is_signer)
+        TRY(check_node_has_not_left(a, item->name, err));
+
     for (enum role role = 0; role < ROLE_COUNT; role++)
         if (role == ROLE_STATUS ? is_signer : item->subject == ADMINS)
             network_edit_include(network_edit_role(file, role), item->name);
