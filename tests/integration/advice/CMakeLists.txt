@@ -1,5 +1,5 @@
 foreach(case new_node_is_lost new_node_is_revoked new_node_is_unreachable new_node_never_starts new_node_is_reset shares_return another_successor
-        old_node_dies other_changes older_version older_version_in_emergencies older_version_of_a_removed_policy closed_versions skipped_repair
+        old_node_dies other_changes older_version older_version_in_emergencies older_version_of_a_removed_policy closed_versions consent_while_members_are_down versions_without_a_successor skipped_repair
         version_of_an_owner_who_has_left halts
         urgent_change old_node_reboots old_node_returns no_share_can_move puts_before_the_first_step)
   enf_test(advice.replacement.${case} PYTHON replacement_test.py ARGS Replacement.test_${case} TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)

@@ -63,6 +63,7 @@ class Replacement(Changing):
         self.assert_settled(AS_BEFORE)
         self.assertEqual(self.people.findings(HAS_LOST), "")
         self.assertIn("removed or revoked", self.type("alice", "add --nodes n5=bob --signers n5", code=2))
+        self.assertIn("node n5 was removed", self.type("alice", "add --signers n5", code=2))
         self.people.follow("alice", standby)
         self.wait_for(lambda: len(self.people.report()["signers"]) == 2, "n2 runs a signer again")
         self.assertIn("shop/meanwhile", self.net.do("alice", "audit report --json", seconds=90).out)
@@ -303,6 +304,32 @@ class Replacement(Changing):
         [partner] = [set(stage["members"]) - {"n5"} for stage in net.stages(name="shop/removed") if "n5" in stage["members"]]
         net[partner.pop()].power_off()
         self.assertEqual((net.opens(name="shop/db --version 1").out, net.opens(name="shop/removed").out), (VALUE, "removed"))
+
+    def test_consent_while_members_are_down(self):
+        """Nodes that do not answer must not make another successor look better."""
+        self.join("n6", "alice")
+        self.agree("add --nodes n6=alice")
+        self.await_serving("n6")
+        self.begin("n1", "n5", "alice")
+        for node in set(self.members()) - {"n1"}:
+            self.net.do(node, "node stop")
+        consents = json.loads(self.net.do("carol", "repair --json", code=None).out)["consents"]
+        self.assertEqual([(row["node"], row["successor"]) for row in consents], [("n1", "n5")])
+
+    def test_versions_without_a_successor(self):
+        """Carol runs n3 and n4, so the one that is no member may not take Alice's share."""
+        self.put("shop/db")
+        self.put("shop/db")
+        self.net.do("carol", "secret rollback shop/db 2")
+        self.net.do("c1", "revoke n1", code=None)
+        lines = {number: line for line, number in re.findall(r"(shop/db \(version (\d).*)", self.type("carol", "repair", code=3))}
+        self.assertIn("`enfilade add --replace`", lines["2"])
+        self.assertIn("`enfilade secret withdraw shop/db --before 2`", lines["1"])
+        self.assertNotIn("--before", lines["3"])
+
+        self.net.do("c1", "revoke n2 --force", code=None)
+        self.net.do("c1", "halt network")
+        self.assertRegex(self.type("carol", "secret rollback shop/db 3", code=3), "version 3 .* cannot be opened, because (?!.*halted)")
 
     @cures("secret-older-member-lost")
     def test_skipped_repair(self):

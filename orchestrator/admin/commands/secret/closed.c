@@ -15,9 +15,14 @@ void closed_check(struct survey *s, struct document *envelope, struct closed *re
     /* A policy that awaits its first workload is no outage for `network status`, but the owner should know of it. */
     const struct envelope *e = &envelope->envelope;
     const struct impact_state all_work = {s->roster, s->status, NULL};
+    struct err lasting = {0};
     ret->is_lasting =
-        secret.margin < 0 && s->status != NULL && impact_opens(&all_work, secret.policy, envelope, NULL) != 0;
-    if (secret.margin < 0)
+        secret.margin < 0 && s->status != NULL && impact_opens(&all_work, secret.policy, envelope, &lasting) != 0;
+
+    /* Whoever reads only of a halt expects the version to open once that is lifted. */
+    if (ret->is_lasting && status_halts(s->status, BYTES_NONE, bytes_str(e->policy_name)))
+        WORDS_COPY(ret->why, lasting.text);
+    else if (secret.margin < 0)
         WORDS_COPY(ret->why, secret.why);
     else if (survey_secrets_awaits_workload(s, e))
         (void)snprintf(ret->why, sizeof(ret->why), "policy %s admits no enrolled workload; %.300s", e->policy_name,

@@ -26,6 +26,7 @@ struct pass {
     struct repair_task *tasks; /* [PORTION_MAX] */
     size_t task_count, finished_count, total_count;
     uint64_t progress_ms;
+    name_text last_current; /* the id of the last secret whose current version was visited */
 
     struct buf subjects; /* envelope.repairs.subject of each version that is not set aside; those come first */
     bool are_subjects_sorted;
@@ -206,7 +207,13 @@ static int add_version(void *pass, const struct stored_version *v, struct err *e
     if (!buf_ok(&p->subjects))
         return err_nomem(err);
 
-    p->tasks[p->task_count++] = (struct repair_task){document_ref(v->envelope), w, .state = v->state};
+    /* A secret's versions come with the newest first. */
+    const bool is_below_current = str_equal(p->last_current, v->envelope->name);
+    if (v->state == VERSION_CURRENT)
+        WORDS_COPY(p->last_current, v->envelope->name);
+
+    p->tasks[p->task_count++] =
+        (struct repair_task){document_ref(v->envelope), w, .state = v->state, .is_below_current = is_below_current};
     p->total_count = v->total_count;
     if (p->task_count < PORTION_MAX)
         return 0;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/repair/repair_report.h"
 #include "common/admission/holders.h"
 #include "common/documents/policy_owners.h"
+#include "common/documents/repair.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/cli/cli.h"
@@ -30,6 +31,7 @@ struct repair_leftover {
     enum repair_outcome outcome;
     int code;
     enum version_state state;
+    bool is_below_current, lacks_successor;
     uint8_t owner[ED25519_PUBLIC_LEN];
     uint64_t generation;
     const char *id, *secret, *owner_name, *stage, *node, *reason;
@@ -53,6 +55,15 @@ static const char *name_halt(struct arena *memory, const struct repair_task *t)
     char name[NAME_MAX_LEN + 8];
     change_halt_name(found, name);
     return alloc_text(memory, name);
+}
+
+static bool lacks_successor(const struct chain_world *w, const struct envelope_member *m)
+{
+    const struct roster *roster = &w->roster->roster;
+    for (size_t i = 0; i < roster->successor_count; i++)
+        if (str_equal(roster->successors[i].replaced, m->node))
+            return false;
+    return roster_find(w->roster, bytes_str(m->node)) != NULL && !repair_is_in_service(m, w->roster, w->status);
 }
 
 void repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
@@ -82,6 +93,8 @@ void repair_report_add(struct repair_report *r, const struct repair_task *t, enu
     l->outcome = outcome;
     l->code = why->code;
     l->state = t->state;
+    l->is_below_current = t->is_below_current;
+    l->lacks_successor = why->code == ERR_CHAIN && lacks_successor(&t->world, holders_in_slot(stage, t->slot));
     l->generation = e->generation;
     memcpy(l->owner, e->owner, sizeof(l->owner));
 
@@ -191,10 +204,14 @@ static void write_remedy(const struct repair_leftover *l, struct buf *out)
                    ". Once the reason for the halt has ended, the administrators run `enfilade plan --lift-halt %s "
                    "--sign`. Then repeat the repair",
                    l->halt);
+    if (l->lacks_successor)
+        buf_printf(out, ". The administrators can give %s a successor with `enfilade add --replace`", l->node);
     if (l->secret[0] == '\0' || l->state == VERSION_CURRENT)
         return;
 
-    if (l->state == VERSION_OLDER)
+    if (l->state == VERSION_OLDER && !l->is_below_current)
+        buf_str(out, ". It is later than the current version, so it can be withdrawn only after the next put");
+    else if (l->state == VERSION_OLDER)
         buf_printf(out,
                    ". If the newer versions suffice, the owner runs `enfilade secret withdraw %s --before %" PRIu64 "`",
                    l->secret, l->generation + 1);

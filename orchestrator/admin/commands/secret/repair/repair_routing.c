@@ -204,8 +204,9 @@ static bool try_route(struct batch *b, const char *successor, uint32_t members, 
     struct repair_plans *plans = b->routing->plans;
     const char *replaced = holder_of(tasks[0])->node;
     const bool may_ask = rc != ERR_REFUSED || repair_plans_check_free(plans, replaced, successor, &verdict) == 0;
+    const bool is_answered = rc == 0 || rc == ERR_REFUSED || rc == ERR_TIME; /* silence is no consent */
     *refusing |= lacking;
-    *asked |= may_ask ? members : 0;
+    *asked |= may_ask && is_answered ? members : 0;
 
     if (runs)
         exchange(b->routing, tasks, count);
