@@ -1,9 +1,9 @@
 /* cert_bundle: tries to parse the input as DER, and then as PEM. */
 #include "orchestrator/attest/cert_bundle.h"
-#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
+#include "common/crypto/openssl_cleanup.h"
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -51,7 +51,7 @@ static int take_der(struct cert_bundle *b, struct bytes *data)
 
 static int add_block(struct cert_bundle *b, struct bytes text)
 {
-    BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
+    CLEANUP_POINTER(BIO_free) BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
     char *name = NULL, *header = NULL;
     uint8_t *der = NULL;
     long len = 0;
@@ -62,7 +62,6 @@ static int add_block(struct cert_bundle *b, struct bytes text)
     OPENSSL_free(name);
     OPENSSL_free(header);
     OPENSSL_clear_free(der, (size_t)len);
-    BIO_free(in);
     return rc == ERR_NOT_FOUND ? ERR_FORMAT : rc;
 }
 
@@ -163,12 +162,11 @@ static void put(const X509 *certificate, int (*encode)(BIO *, const X509 *), str
     if (certificate == NULL)
         return;
 
-    BIO *bio = BIO_new(BIO_s_mem());
+    CLEANUP_POINTER(BIO_free) BIO *bio = BIO_new(BIO_s_mem());
     if (bio != NULL && encode(bio, certificate) == 1 && BIO_get_mem_ptr(bio, &made) == 1)
         buf_put(out, BYTES(made->data, made->length));
     else
         out->failed = true;
-    BIO_free(bio);
 }
 
 void cert_bundle_put_der(const X509 *certificate, struct buf *out)

@@ -125,14 +125,13 @@ static int put(const struct entry *e, const char *name, struct bytes data, struc
 
 static int get_word(const struct entry *e, const char *name, char ret[WORD_MAX], struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, WORD_MAX - 1);
     int error = evidence_dir_read_file(e->fd, name, &text);
 
     memset(ret, 0, WORD_MAX);
     for (size_t i = 0; i < text.len && text.p[i] > ' '; i++)
         ret[i] = (char)text.p[i];
-    buf_done(&text);
     return check(error, name, err);
 }
 

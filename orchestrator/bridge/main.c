@@ -1,5 +1,6 @@
 /* main: `enfilade-bridge`, which selects a command and reports its error. */
 #include "common/base/bytes.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/bridge/key_command.h"
 #include "orchestrator/bridge/serve.h"
@@ -61,21 +62,18 @@ static bool has_word(int argc, char **argv, const char *word)
 
 static void print_error(const struct err *err, bool json)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, (size_t)4 * ERR_TEXT_MAX);
     buf_printable(&text, bytes_str(err->text));
     const char *printable = buf_cstr(&text);
-    json_t *object = json_pack("{s:s,s:s,s:i}", "error", err_name(err->code), "text", printable, "exit_code",
-                               (int)err_exit(err->code));
+    json_auto_t *object = json_pack("{s:s,s:s,s:i}", "error", err_name(err->code), "text", printable, "exit_code",
+                                    (int)err_exit(err->code));
 
     if (json)
         (void)json_dumpf(object, stderr, JSON_COMPACT);
     else
         (void)fprintf(stderr, "enfilade-bridge: %s", printable != NULL ? printable : "out of memory");
     (void)fputc('\n', stderr);
-
-    json_decref(object);
-    buf_done(&text);
 }
 
 static int dispatch(int argc, char **argv, struct err *err)

@@ -1,6 +1,7 @@
 /* dispatch: finds the command that the arguments name, parses its options and runs it. */
 #include "orchestrator/cli/dispatch.h"
 #include "common/base/abort_unless.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/locked_heap.h"
 #include "common/base/macros.h"
@@ -203,7 +204,7 @@ int dispatch_finish(int result, const struct err *err)
 
 static int run_command(const struct command_row *row, const struct command *command, int argc, char **argv)
 {
-    struct parsed p;
+    CLEANUP(parsed_done) struct parsed p;
     struct err err = {0};
 
     int result = parse(row, command, argc, argv, &p, &err);
@@ -217,7 +218,6 @@ static int run_command(const struct command_row *row, const struct command *comm
     else if (result == 0)
         result = check_and_run(row, command, &p, &err);
 
-    parsed_done(&p);
     return dispatch_finish(result, &err);
 }
 
@@ -226,7 +226,7 @@ static int run_command(const struct command_row *row, const struct command *comm
  * with `words`, the function removes these from argv and returns true. */
 static bool take_words(const struct command *command, const char *words, int *argc, char **argv)
 {
-    struct parsed p;
+    CLEANUP(parsed_done) struct parsed p;
     struct err ignored = {0};
     size_t count = 0;
     (void)parse(NULL, command, *argc, argv, &p, &ignored); /* the command itself reports wrong options */
@@ -251,7 +251,6 @@ static bool take_words(const struct command *command, const char *words, int *ar
         argv[kept] = NULL;
         *argc = kept;
     }
-    parsed_done(&p);
     return matches;
 }
 

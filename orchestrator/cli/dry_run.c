@@ -77,7 +77,7 @@ static const char *obstacle(struct enf *e, const struct self *s)
 static void make_evidence(struct attesters *all, const struct factor *tree, struct self *s)
 {
     struct attest_order order = {.bound = true, .as_pieces = true};
-    struct attest_result made = {.count = 0};
+    CLEANUP(attest_result_done) struct attest_result made = {.count = 0};
     struct msg_evidence pieces[ATTEST_EVIDENCE_MAX];
     struct rng rng = rng_system();
 
@@ -94,7 +94,6 @@ static void make_evidence(struct attesters *all, const struct factor *tree, stru
 
     s->facts.evidence = s->shown.at;
     s->facts.evidence_count = s->shown.count;
-    attest_result_done(&made);
 }
 
 static void find_vouchers(struct enf *e, const struct factor *tree, struct self *s)

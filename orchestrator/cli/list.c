@@ -1,5 +1,6 @@
 /* list: `enfilade list`, which reports whether each secret of client.yaml would open. */
 #include "common/admission/guest.h"
+#include "common/base/cleanup.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/dry_run.h"
@@ -57,8 +58,8 @@ static enum dry_run_state check_secret(struct listing *l, const struct client_op
 
 static void list_one(struct listing *l, const struct client_operation *op)
 {
-    struct gather_result p = {.chain = NULL};
-    struct diagnostics r = {.first = NULL};
+    CLEANUP(gather_result_done) struct gather_result p = {.chain = NULL};
+    CLEANUP(diagnostics_done) struct diagnostics r = {.first = NULL};
 
     bool shows_progress = isatty(STDERR_FILENO);
     if (shows_progress)
@@ -89,9 +90,6 @@ static void list_one(struct listing *l, const struct client_operation *op)
         diagnostics_write(&r, &out);
         (void)cli_print(&out); /* main reports a failure to write */
     }
-
-    diagnostics_done(&r);
-    gather_result_done(&p);
 }
 
 static int prepare(struct listing *l, const char *config, struct operands names, struct err *err)

@@ -1,5 +1,6 @@
 /* warnings: prints a warning as a line, or holds it for a JSON object. */
 #include "orchestrator/cli/warnings.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/base/notices.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,7 +56,7 @@ void warnings_flush(void)
     if (held_count == 0)
         return;
 
-    struct buf out;
+    CLEANUP(buf_done) struct buf out;
     struct json j;
     buf_init(&out, WARNINGS_JSON_MAX);
     json_start(&j, &out);
@@ -65,5 +66,4 @@ void warnings_flush(void)
 
     const char *text = buf_cstr(&out);
     (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
-    buf_done(&out);
 }

@@ -93,10 +93,9 @@ int config_edit_write(const char *path, struct buf *text, struct err *err)
 
 static void hash_file(const char *path, uint8_t ret[HASH_LEN])
 {
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     if (file_read(path, CONFIG_EDIT_MAX, &text, NULL) == 0)
         sha256(buf_view(&text), ret);
-    buf_done(&text);
 }
 
 void config_edit_state(const char *config, const char *other, const char *key, uint8_t ret[HASH_LEN])

@@ -1,5 +1,6 @@
 /* platform: writes and reads platform.txt. */
 #include "orchestrator/client/platform.h"
+#include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include "orchestrator/client/path.h"
@@ -22,11 +23,10 @@ int platform_record(struct bytes vendor, const char *directory, struct err *err)
 enum platform platform_recorded(const char *directory)
 {
     enum platform platform = PLATFORM_UNKNOWN;
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     if (file_read(path_in(directory, FILE_NAME).text, 64, &text, NULL) == 0)
         for (enum platform p = PLATFORM_AWS; p < PLATFORM_OWN; p++)
             if (bytes_contain(buf_view(&text), platform_names[p]))
                 platform = p;
-    buf_done(&text);
     return platform;
 }

@@ -84,12 +84,11 @@ static int generate_chain(const struct gather_request *s, const struct chain_req
         return err_set(err, ERR_DOCUMENTS, "policy '%s' is not active, or the version that the status names is missing",
                        policy);
 
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     int rc = chain_choose(&w, wish, &text, err);
     if (rc == 0)
         rc = try_chain(s, wish->operation, buf_view(&text), "generated chain", envelope, ret, err);
     ret->is_generated = rc == 0;
-    buf_done(&text);
     return rc;
 }
 

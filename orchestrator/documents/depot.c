@@ -1,5 +1,6 @@
 /* depot: folders and offered documents in, one shelf of documents out. */
 #include "orchestrator/documents/depot.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/documents/folder.h"
@@ -49,11 +50,10 @@ static bool was_clock_reset(const struct depot *d)
 
 static void see_refused(struct depot *d, struct bytes note, const char *source)
 {
-    struct document *doc = NULL;
+    CLEANUP_POINTER(document_unref) struct document *doc = NULL;
     struct bytes text;
     if (note_text(note, &text, NULL) == 0 && document_parse(text, source, &doc, NULL) == 0)
         see_time(d, doc);
-    document_unref(doc);
 }
 
 static int load_deferred(void *arg, const struct folder_file *f, bool state, struct err *err);
@@ -223,11 +223,10 @@ static void judge_by(void *arg, struct document *root)
 {
     struct judging *j = arg;
     struct document_trust trust = {.root = root};
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (j->right || root->type != DOCUMENT_ROOT || document_open(j->note, trust, "", &d, NULL) != 0)
         return;
     j->right = true;
-    document_unref(d);
 }
 
 /* An envelope counts as undamaged unless it has a wrong signature of an owner that the policy lists now. */
@@ -268,7 +267,7 @@ static bool is_outlived(const struct depot *d, const struct folder_file *f, bool
  * shelf_fresh lets no walk start from it. */
 static bool is_last_known_roster(const struct depot *d, const struct folder_file *f)
 {
-    struct document *doc = NULL;
+    CLEANUP_POINTER(document_unref) struct document *doc = NULL;
     struct bytes text;
     const struct document *held = shelf_roster(d->shelf);
     if (d->pool == NULL || f->claim.type != DOCUMENT_ROSTER || (held != NULL && held->expires_ms > now_ms()))
@@ -276,9 +275,7 @@ static bool is_last_known_roster(const struct depot *d, const struct folder_file
     if (note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
         return false;
 
-    bool has_expired = doc->expires_ms <= now_ms();
-    document_unref(doc);
-    return has_expired;
+    return doc->expires_ms <= now_ms();
 }
 
 static int load_one(struct depot *d, const struct folder_file *f, bool state, struct err *err)
@@ -362,6 +359,7 @@ static bool is_on_shelf(void *shelf, const char *path, struct bytes note)
 /* state: our own folder, whose documents count whatever their age is. */
 static int load_folder(struct depot *d, const char *path, bool state, struct err *err)
 {
+    CLEANUP(folder_done)
     struct folder folder = {.omits_text = d->postpones_inventory ? is_long_inventory : NULL,
                             .omits_file = d->pool != NULL ? is_on_shelf : NULL,
                             .arg = d->shelf,
@@ -374,7 +372,6 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
         document_unref(d->chains[--d->chain_count]);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
         rc = load_one(d, folder.at[i], state, err);
-    folder_done(&folder);
     return rc;
 }
 
@@ -569,12 +566,11 @@ static bool is_no_long_inventory(struct bytes text)
 /* Errors are ignored, because a missing inventory is fetched from the nodes. */
 static void load_long_inventories(struct depot *d, const char *path, bool state)
 {
-    struct folder folder = {.omits_text = is_no_long_inventory};
+    CLEANUP(folder_done) struct folder folder = {.omits_text = is_no_long_inventory};
     (void)!folder_read(path, &folder, NULL);
     for (size_t i = 0; i < folder.count; i++)
         if (folder.at[i]->claim.type == DOCUMENT_INVENTORY)
             (void)load_one(d, folder.at[i], state, NULL);
-    folder_done(&folder);
 }
 
 void depot_read_inventory(struct depot *d)

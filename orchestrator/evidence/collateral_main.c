@@ -147,12 +147,11 @@ static size_t fetch_for_paths(struct command *c, const char *const *paths)
 {
     size_t count = 0;
     for (; paths[count] != NULL; count++) {
-        struct evidence_file x = {.format = NULL};
+        CLEANUP(evidence_file_close) struct evidence_file x = {.format = NULL};
         struct err err = {.code = 0};
         int rc = fetch_for_file(c, &x, paths[count], &err);
         if (rc != 0)
             report(c, err_wrap(&err, rc, "%s", paths[count]), &err);
-        evidence_file_close(&x);
     }
     return count;
 }

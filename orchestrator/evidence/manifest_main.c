@@ -34,13 +34,12 @@ static int read_manifests(struct verification *q, char **paths)
 
 static int print(const json_t *values)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, SUGGEST_MAX);
     suggest_write(evidence_find(bytes_str("nvidia")), values, &text);
     buf_str(&text, "  # manifest_signers needs the collateral that enfilade-collateral fetches for these files\n");
 
     bool ok = buf_ok(&text) && fwrite(text.p, text.len, 1, stdout) == 1 && fflush(stdout) == 0;
-    buf_done(&text);
     return ok ? EXIT_DONE : EXIT_INTERNAL;
 }
 

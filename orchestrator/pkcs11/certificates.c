@@ -1,5 +1,6 @@
 /* certificates: parses with OpenSSL, and keeps only DER. */
 #include "orchestrator/pkcs11/certificates.h"
+#include "common/crypto/openssl_cleanup.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdlib.h>
@@ -21,7 +22,7 @@ static int no_passphrase(char *room, int size, int is_writing, void *arg) /* NOL
 /* Returns false if a block is damaged. */
 static bool parse_pem(struct bytes file, struct parsed *ret)
 {
-    BIO *bio = file.len > 0 ? BIO_new_mem_buf(file.p, (int)file.len) : NULL;
+    CLEANUP_POINTER(BIO_free) BIO *bio = file.len > 0 ? BIO_new_mem_buf(file.p, (int)file.len) : NULL;
     while (bio != NULL && ret->count <= CERTIFICATES_MAX) {
         ret->at[ret->count] = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL);
         if (ret->at[ret->count] == NULL)
@@ -29,9 +30,7 @@ static bool parse_pem(struct bytes file, struct parsed *ret)
         ret->count++;
     }
 
-    bool is_whole = ret->count > CERTIFICATES_MAX || ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-    BIO_free(bio);
-    return is_whole;
+    return ret->count > CERTIFICATES_MAX || ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
 }
 
 static int parse(struct bytes file, struct parsed *ret, struct err *err)

@@ -73,11 +73,10 @@ static int read_sender(const json_t *epk, uint8_t ret[EC_POINT_LEN], struct err 
     bool is_good = bytes_is(text_at(epk, "kty"), "EC") && bytes_is(text_at(epk, "crv"), "P-256");
     ret[0] = 0x04;
     for (size_t i = 0; i < 2 && is_good; i++) {
-        struct buf value;
+        CLEANUP(buf_done) struct buf value;
         is_good = decode_exactly(text_at(epk, i == 0 ? "x" : "y"), COORDINATE_LEN, &value);
         if (is_good)
             memcpy(ret + 1 + i * COORDINATE_LEN, value.p, COORDINATE_LEN);
-        buf_done(&value);
     }
 
     if (!is_good || ec_point_check(BYTES(ret, EC_POINT_LEN)) != 0)
@@ -94,10 +93,9 @@ static void put_counted(struct buf *info, struct bytes data)
 static int put_party(const json_t *header, const char *key, struct buf *info, struct err *err)
 {
     const json_t *given = json_object_get(header, key);
-    struct buf party;
+    CLEANUP(buf_done) struct buf party;
     bool is_good = decode(text_at(header, key), HEADER_MAX, &party) && (given == NULL || json_is_string(given));
     put_counted(info, buf_view(&party));
-    buf_done(&party);
     return is_good ? 0 : REFUSE_JWE(err, "%s in its header is not base64url", key);
 }
 

@@ -6,6 +6,7 @@
  *
  * Every event schedules approval_wait_step on a timer, which decides whether the wait is over. */
 #include "orchestrator/walk/approval_wait.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -308,7 +309,7 @@ static void set_timeout_error(const struct approval_wait *p, const struct approv
     for (size_t i = 0; i < p->note_count; i++)
         approval_tally_add(&p->c, status_of(p), p->notes[i].issued_ms, &p->notes[i], &given);
 
-    struct buf count;
+    CLEANUP(buf_done) struct buf count;
     buf_init(&count, (size_t)8 * ERR_TEXT_MAX);
     write_count(p, &given, &count);
     err_set(ret, tally->count < p->c.terms->count ? ERR_APPROVALS : ERR_UNAVAILABLE,
@@ -316,7 +317,6 @@ static void set_timeout_error(const struct approval_wait *p, const struct approv
             p->ends_with_chain
                 ? "the chain expired, and with it the links of the earlier stages; use a chain that lasts longer"
                 : "the time ran out");
-    buf_done(&count);
 }
 
 /* Every member has dropped the request. A node may notice the timeout a moment before we do. */

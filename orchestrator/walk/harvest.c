@@ -2,6 +2,7 @@
 #include "orchestrator/walk/harvest.h"
 #include "common/admission/holders.h"
 #include "common/admission/link_expiry.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/ledger/entry.h"
@@ -188,7 +189,7 @@ static int unwrap_answer(const struct harvest_order *o, const struct msg_answer 
 
 static int open_answer(const struct harvest_order *o, struct bytes answer, struct harvested *g, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(message_unpack(MESSAGE_ANSWER, answer, &m, err));
 
     struct session_fields f;
@@ -197,7 +198,6 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
 
     wipe(&f, sizeof(f));
     secret_free(kek);
-    message_free(m);
     return rc;
 }
 
@@ -205,7 +205,7 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
 
 static int read_body(const struct harvest_order *o, struct bytes body, struct harvested *g, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(link_parse(body, &m, err));
     g->roster_version = m->link_body.roster_version;
     g->status_version = m->link_body.status_version;
@@ -224,7 +224,6 @@ static int read_body(const struct harvest_order *o, struct bytes body, struct ha
         used += (size_t)n;
     }
 
-    message_free(m);
     return 0;
 }
 

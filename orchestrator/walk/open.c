@@ -1,4 +1,5 @@
 /* open: finds a secret's documents, walks their chain, and decrypts the payload. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/rng.h"
@@ -560,12 +561,11 @@ static void warm_up(struct enf *e, const struct document *chain)
 
 int open_prefetch(struct enf *e, const struct open_order *order, bool warm, struct err *err)
 {
-    struct gather_result p = {0};
+    CLEANUP(gather_result_done) struct gather_result p = {0};
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     int rc = open_find_papers(e, order, &p, err);
     if (rc == 0 && warm)
         warm_up(e, p.chain);
-    gather_result_done(&p);
     return rc;
 }
 

@@ -1,4 +1,5 @@
 /* walk_errors: writes the error messages of a failed walk. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
@@ -86,7 +87,7 @@ void walk_errors_add_suspects(const struct walk *w, const struct route_set *susp
 {
     const struct chain *c = &w->in.chain->chain;
     size_t used = strlen(why->text);
-    struct buf names;
+    CLEANUP(buf_done) struct buf names;
     buf_init(&names, ERR_TEXT_MAX);
 
     for (unsigned stage = 0; stage + 1 < w->stage; stage++)
@@ -96,5 +97,4 @@ void walk_errors_add_suspects(const struct walk *w, const struct route_set *susp
 
     snprintf(why->text + used, sizeof(why->text) - used, " (suspects: itself, or %s from %.*s)",
              matter == ROUTE_TAGS ? "a wrong chain tag" : "a wrongly dated link", PRINTF_BYTES(names));
-    buf_done(&names);
 }

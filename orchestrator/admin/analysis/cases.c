@@ -1,5 +1,6 @@
 /* cases: parses a file of test cases, and converts each case into a simulated workload. */
 #include "orchestrator/admin/analysis/cases.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/secret_name.h"
@@ -376,8 +377,8 @@ static int read_cases(struct reading *g, const struct raw_file *raw, cases_visit
 
 int cases_each(const char *path, const struct document *policy, cases_visit visit, void *arg, struct err *err)
 {
-    struct arena memory = {0};
-    struct buf file;
+    CLEANUP(arena_done) struct arena memory = {0};
+    CLEANUP(buf_done) struct buf file;
     void *raw = NULL;
     factors_fields_init();
     int rc = file_read(path, CASES_FILE_MAX, &file, err);
@@ -394,7 +395,5 @@ int cases_each(const char *path, const struct document *policy, cases_visit visi
     }
 
     yaml_free(&file_value, raw);
-    arena_done(&memory);
-    buf_done(&file);
     return rc;
 }

@@ -23,7 +23,7 @@ static int as_renewed(const struct document *was, const char *path, const struct
 int diff_each(const struct document *was, const struct document *now, bool is_brief, diff_visit visit, void *arg,
               bool *ret_is_weaker, struct err *err)
 {
-    struct document *renewed = NULL;
+    CLEANUP_POINTER(document_unref) struct document *renewed = NULL;
     struct diagnostics r = {.first = NULL}, skipped = {.first = NULL};
     struct bytes line;
     struct buf text;
@@ -44,7 +44,6 @@ int diff_each(const struct document *was, const struct document *now, bool is_br
     buf_done(&text);
     diagnostics_done(&r);
     diagnostics_done(&skipped);
-    document_unref(renewed);
     return rc;
 }
 

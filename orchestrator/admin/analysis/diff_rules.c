@@ -4,6 +4,7 @@
  * has become stricter. A new policy key needs code here. */
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/crypto/note_keys.h"
@@ -64,7 +65,7 @@ static void report_unknown(const struct pass *p, const char *code, const char *w
 
 static void compare_trees(const struct pass *p, const struct factor *a, const struct factor *b)
 {
-    struct hypothetical found;
+    CLEANUP(hypothetical_done) struct hypothetical found;
     struct description who = {""};
     enum answer more = solver_admits_more(b, a, p->when, &found);
     if (more == ANSWER_YES) {
@@ -78,7 +79,6 @@ static void compare_trees(const struct pass *p, const struct factor *a, const st
     if (more == ANSWER_UNKNOWN)
         report_unknown(p, "factors",
                        "its factors could not be proven as strict as before, and no example shows that they are not");
-    hypothetical_done(&found);
 }
 
 /* Quota counters are keyed by `per` and the window, so they start at zero when the window changes. */

@@ -1,4 +1,5 @@
 /* lint_roles: puts into lint's words which holders of signing keys could obtain a secret without its workload. */
+#include "common/base/cleanup.h"
 #include "common/factors/evidence.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/analysis/access_findings.h"
@@ -139,9 +140,10 @@ static int report_policy(const struct policy_context *s, struct access *a, struc
 
 void lint_roles(const struct policy_context *s, struct diagnostics *r)
 {
+    CLEANUP(access_network_close)
     struct access_network n = {
         .root = s->root, .inventory = s->inventory, .status = s->status, .roster = s->roster, .history = &s->history};
-    struct access a;
+    CLEANUP(access_close) struct access a;
     struct err why = {0};
 
     access_network_open(&n);
@@ -150,7 +152,4 @@ void lint_roles(const struct policy_context *s, struct diagnostics *r)
         rc = report_policy(s, &a, r, &why);
     if (rc != 0)
         diagnostics_warn(r, TOPIC_ALONE, "unknown", "", "cannot tell for the signers: %s", why.text);
-
-    access_close(&a);
-    access_network_close(&n);
 }

@@ -80,13 +80,12 @@ static int add_values(struct filling *d, const struct policy_context *s, const c
 static bool is_draft(const char *text)
 {
     struct buf file;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     char said[USER_TEXT_NOTICE_MAX];
     if (text == NULL || (strstr(text, "@network@") == NULL && strstr(text, "@issued@") == NULL))
         return false;
 
     int rc = user_text_parse(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
-    document_unref(d);
     buf_done(&file);
     return rc != 0;
 }
@@ -95,7 +94,7 @@ static bool is_draft(const char *text)
 static int fill_draft(const struct policy_context *s, struct buf *file, struct err *err)
 {
     struct filling d = {.values.count = 0};
-    struct buf plain;
+    CLEANUP(buf_done) struct buf plain;
     const char *text = normalize_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
     int rc = 0;
 
@@ -107,7 +106,6 @@ static int fill_draft(const struct policy_context *s, struct buf *file, struct e
     }
 
     arena_done(&d.memory);
-    buf_done(&plain);
     return rc;
 }
 
@@ -115,7 +113,7 @@ static int fill_draft(const struct policy_context *s, struct buf *file, struct e
 
 static int read_in_force(const struct policy_context *s, const char *name, struct buf *ret_file, struct err *err)
 {
-    struct loader l;
+    CLEANUP(loader_close) struct loader l;
     int rc = loader_open(&(struct loader_source){.config = cli_config(s->config), .accepts_minority = true}, &l, err);
     const struct document *policy = rc == 0 ? shelf_policy_in_force(l.shelf, bytes_str(name)) : NULL;
 
@@ -127,7 +125,6 @@ static int read_in_force(const struct policy_context *s, const char *name, struc
     else
         buf_put(ret_file, policy->note);
 
-    loader_close(&l);
     return rc;
 }
 
@@ -209,7 +206,7 @@ static bool is_wanted(const struct policy_context *s, const char *network)
 
 static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
 {
-    struct buf words;
+    CLEANUP(buf_done) struct buf words;
     buf_init(&words, DOCUMENT_MAX);
     buf_printf(&words, "%s %d%d%d ", e->operation, e->is_hybrid, e->was_classical, (int)e->key.use);
     buf_put(&words, BYTES_OF(e->owner));
@@ -230,7 +227,6 @@ static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
         buf_printf(&words, "%s ", e->repairs.records[i].member.node);
 
     sha256(buf_ok(&words) ? buf_view(&words) : BYTES_OF(e->id), ret); /* without memory it is like no other */
-    buf_done(&words);
 }
 
 static int of_other_network(const struct policy_context *s, const char *path, const char *network, struct err *err)
@@ -267,11 +263,10 @@ static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err
     if (e->path != NULL && !is_wanted(s, e->document->network))
         return of_other_network(s, e->path, e->document->network, err);
 
-    struct document *effective = NULL;
+    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
     if (repair_apply(e->document, s->roster_document, s->status, &effective) != 0)
         return err_nomem(err);
     add_to_group(s, effective);
-    document_unref(effective);
     return 0;
 }
 
@@ -304,7 +299,7 @@ static int add_config(struct policy_context *s, struct err *err)
 
 static int add_file(struct policy_context *s, const struct folder_file *file, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (file->claim.type == DOCUMENT_CHAIN || file->claim.type == DOCUMENT_POLICY)
         return 0;
     if (!is_wanted(s, file->claim.network))
@@ -312,7 +307,6 @@ static int add_file(struct policy_context *s, const struct folder_file *file, st
 
     TRY(loader_parse(file, &d, err));
     keep(s, d);
-    document_unref(d);
     return 0;
 }
 

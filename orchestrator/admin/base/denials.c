@@ -1,5 +1,6 @@
 /* denials: asks for the records after an id, which begins with 48 bits of time. */
 #include "orchestrator/admin/base/denials.h"
+#include "common/base/cleanup.h"
 #include <string.h>
 
 #define PAGES_MAX 8192u /* enough for 100,000 records of the largest size */
@@ -9,7 +10,7 @@ static bool visit_page(const struct denials_reader *r, const struct msg_denials 
 {
     bool has_moved = false;
     for (size_t i = 0; i < page->records.count; i++) {
-        struct message *m = NULL;
+        CLEANUP_POINTER(message_free) struct message *m = NULL;
         if (message_unpack(MESSAGE_EXPLAIN, page->records.at[i].text, &m, NULL) != 0)
             continue;
 
@@ -19,7 +20,6 @@ static bool visit_page(const struct denials_reader *r, const struct msg_denials 
             has_moved = true;
             r->visit(r->arg, &m->explain);
         }
-        message_free(m);
     }
     return has_moved;
 }

@@ -1,5 +1,6 @@
 /* network_precheck: validates node addresses and device CAs. */
 #include "orchestrator/admin/base/network_precheck.h"
+#include "common/base/cleanup.h"
 #include "common/documents/lifetime.h"
 #include "common/net/address.h"
 #include "common/net/certificate.h"
@@ -44,12 +45,11 @@ int network_precheck(const struct document *d, uint64_t now_ms, struct err *err)
 
 int network_precheck_text(struct bytes text, uint64_t now_ms, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(document_parse(text, "the next version", &d, err));
 
     int rc = network_precheck(d, now_ms, err);
     if (rc != 0)
         (void)err_wrap(err, rc, "the next %s", document_type_name(d->type));
-    document_unref(d);
     return rc;
 }

@@ -1,5 +1,6 @@
 /* host: locates a node's files, in the layout of deploy/systemd or in one directory, and imports documents. */
 #include "orchestrator/admin/host/host.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -163,13 +164,13 @@ static int check_roster(const struct host *h, struct err *err)
     if (!is_newer || loader_path_of(&h->loaded, roster, h->documents.text) != NULL)
         return 0;
 
-    struct document *before = active_versions_find(&h->loaded, named);
+    CLEANUP_POINTER(document_unref) struct document *before = active_versions_find(&h->loaded, named);
     const struct guard_question change = {.documents = &h->loaded,
                                           .before = {.roster = before, .status = status},
                                           .after = &(struct guard_state){.roster = roster, .status = status},
                                           .phase_count = 1,
                                           .is_quiet = h->command->json};
-    struct guard_report r;
+    CLEANUP(guard_report_done) struct guard_report r;
 
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
@@ -180,8 +181,6 @@ static int check_roster(const struct host *h, struct err *err)
                       " imports it anyway",
                       r.first);
 
-    guard_report_done(&r);
-    document_unref(before);
     return rc;
 }
 

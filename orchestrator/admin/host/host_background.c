@@ -1,5 +1,6 @@
 /* host_background: runs the same command lines as the units in deploy/systemd. */
 #include "orchestrator/admin/host/host_background.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/host/background.h"
 #include "orchestrator/admin/host/host_dev.h"
@@ -124,11 +125,10 @@ int host_background_check(const struct host *h, enum host_program program, struc
 static bool is_serving(const struct host *h)
 {
     struct err ignored = {0};
+    CLEANUP_POINTER(message_free)
     struct message *m =
         control_get(path_in(h->state.text, "control").text, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
-    bool serves = m != NULL && (!h->is_hsm || bytes_is(m->status.ledger, "ready"));
-    message_free(m);
-    return serves;
+    return m != NULL && (!h->is_hsm || bytes_is(m->status.ledger, "ready"));
 }
 
 int host_background_await_node(const struct host *h, unsigned timeout_s, struct err *err)

@@ -1,5 +1,6 @@
 /* host_config: reads top-level keys without a schema, and replaces them line by line. */
 #include "orchestrator/admin/host/host_config.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
@@ -324,10 +325,9 @@ static bool has_older_roster(const char *cache, const struct shelf *s)
 {
     const struct document *ours = shelf_roster(s);
     struct document_claim cached = {.version = 0};
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     bool is_read = file_read(path_in(cache, "roster.note").text, NOTE_MAX, &note, NULL) == 0 &&
                    document_peek(buf_view(&note), &cached, NULL) == 0;
-    buf_done(&note);
     return !is_read || (ours != NULL && cached.version < ours->version);
 }
 

@@ -30,7 +30,7 @@ static bool ask(struct remote *r, struct remote_node *holder, const struct roste
     struct msg_document_want want = {.type = bytes_str(ROSTER_ATTESTATION_WANT),
                                      .hash = BYTES_OF(node->attestation.hash)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {.at = &want, .count = 1}};
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     bool is_down = holder->view == NULL && holder->err.code != 0;
 
     buf_done(text);
@@ -38,7 +38,6 @@ static bool ask(struct remote *r, struct remote_node *holder, const struct roste
     if (!is_down && remote_ask(r, holder, &question, MESSAGE_DOCUMENTS, &answer, NULL) == 0 &&
         answer->documents.notes.count == 1)
         buf_put(text, answer->documents.notes.at[0].text);
-    message_free(answer);
     return roster_attestation_is(node, buf_view(text));
 }
 

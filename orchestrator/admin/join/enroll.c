@@ -127,7 +127,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
                    const char *out_key, uint8_t ret_key_hash[HASH_LEN], struct err *err)
 {
     void *key = NULL;
-    struct buf spki;
+    CLEANUP(buf_done) struct buf spki;
     buf_init(&spki, 1024);
     int rc = identity_key_new(&key);
     if (rc == 0)
@@ -146,7 +146,6 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
         identity_spki_hash(key, ret_key_hash);
 
     identity_key_free(key);
-    buf_done(&spki);
     return rc;
 }
 

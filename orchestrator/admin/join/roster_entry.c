@@ -1,5 +1,6 @@
 /* roster_entry: reads, writes and compares rosters that have a single node. */
 #include "orchestrator/admin/join/roster_entry.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/roster_attestation.h"
@@ -82,8 +83,8 @@ int roster_entry_apply_options(struct roster_entry *l, const struct node_command
 
 int roster_entry_read(const char *path, const char *network, struct roster_entry *ret, struct err *err)
 {
-    struct buf file;
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf file;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     int rc = cli_read_typed(path, &file, &d, err);
     if (rc == 0 && (d->type != DOCUMENT_ROSTER || d->roster.count != 1))
         rc = err_set(err, ERR_CONFIG, "%s is not an entry as `enfilade node join` writes it", path);
@@ -92,8 +93,6 @@ int roster_entry_read(const char *path, const char *network, struct roster_entry
     if (rc == 0)
         roster_entry_init(ret, &d->roster.nodes[0]);
 
-    document_unref(d);
-    buf_done(&file);
     return rc;
 }
 

@@ -132,12 +132,11 @@ static bool add_devices(struct candidates *c, const struct history *h)
 
 void candidates_ask(struct candidates *c, const struct client_node *node)
 {
-    struct message *m = node_access_get(node, MESSAGE_MARGINS_GET, MESSAGE_MARGINS, NULL);
+    CLEANUP_POINTER(message_free) struct message *m = node_access_get(node, MESSAGE_MARGINS_GET, MESSAGE_MARGINS, NULL);
     for (size_t i = 0; m != NULL && i < m->margins.margins.count; i++) {
         const struct msg_margin *one = &m->margins.margins.at[i];
         add_secret(c, one->owner, one->id, one->operation);
     }
-    message_free(m);
 }
 
 /* A match moves to the front, because the same device or secret is likely to appear again. */

@@ -1,5 +1,6 @@
 /* coverage: keeps the list of logs, and writes the messages about missing ones. */
 #include "orchestrator/admin/ledger/coverage.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
@@ -112,7 +113,7 @@ static void add_known_to(struct coverage *c, const struct client_node *n, const 
         for (size_t i = 0; i < reported->held->history.logs.count; i++)
             add_held(c, reported->held->history.logs.at[i].node);
 
-    struct message *m = node_access_get(n, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
+    CLEANUP_POINTER(message_free) struct message *m = node_access_get(n, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
     if (m == NULL)
         return;
 
@@ -122,7 +123,6 @@ static void add_known_to(struct coverage *c, const struct client_node *n, const 
         if (log != NULL && (bytes_is(peer->state, "lost") || bytes_is(peer->state, "unseen")))
             log->disconnected_from = n->node;
     }
-    message_free(m);
 }
 
 void coverage_init(struct coverage *c, const struct history *h, const struct cli_list *without)
@@ -163,7 +163,7 @@ void coverage_done(struct coverage *c)
 
 void coverage_add_entry(struct coverage *c, struct bytes entry)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     /* The first field of an entry is its type, so other entries need not be parsed. */
     bool is_frontier = entry.len >= 2 && entry.p[0] == 0x08 && entry.p[1] == ENTRY_FRONTIER;
     if (!is_frontier || entry_parse(entry, &m, NULL) != 0)
@@ -180,7 +180,6 @@ void coverage_add_entry(struct coverage *c, struct bytes entry)
         if (has_left || m->entry.time_ms + REPLICATION_MS < c->now_ms)
             log->recorded_size = max_u64(log->recorded_size, item->size);
     }
-    message_free(m);
 }
 
 void coverage_mark_read(struct coverage *c, const char *node, uint64_t size)

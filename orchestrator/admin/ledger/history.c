@@ -166,10 +166,9 @@ static void fetch(struct history *h, size_t node, struct msg_document_want *want
     if (count == 0 || h->nodes[node].held == NULL)
         return;
 
-    struct message *answer = node_access_documents(n, wants, count);
+    CLEANUP_POINTER(message_free) struct message *answer = node_access_documents(n, wants, count);
     for (size_t i = 0; answer != NULL && i < answer->documents.notes.count; i++)
         take(h, answer->documents.notes.at[i].text, n->node);
-    message_free(answer);
 }
 
 static void fetch_newest(struct history *h, size_t node, enum document_type type, take_note take)
@@ -427,7 +426,7 @@ static void fetch_secrets(struct history *h, size_t node)
 /* Also reads expired and replaced inventories, because they name devices that have since been removed. */
 static void read_inventories(struct history *h)
 {
-    struct folder folder = {0};
+    CLEANUP(folder_done) struct folder folder = {0};
     struct document *held = shelf_inventory(h->shelf->shelf);
     if (held != NULL && h->inventory_count < HISTORY_INVENTORIES_MAX &&
         !has_hash(h->inventories, h->inventory_count, BYTES_OF(held->hash)))
@@ -436,7 +435,6 @@ static void read_inventories(struct history *h)
     if (loader_list(h->shelf, DOCUMENT_INVENTORY, &folder, NULL) == 0)
         for (size_t i = folder.count; i-- > 0;)
             take_inventory(h, buf_view(&folder.at[i]->note), folder.at[i]->path);
-    folder_done(&folder);
 }
 
 static void check_inventory(struct history *h, size_t node)

@@ -371,15 +371,13 @@ static void write_unmet_factors(const struct msg_explain *x, struct buf *out)
 
 static const char *message_of(struct walk_history *c, const struct msg_explain *x)
 {
-    struct buf message;
+    CLEANUP(buf_done) struct buf message;
     buf_init(&message, MESSAGE_MAX_LEN);
     unicode_line_message(x->text, false, &message);
     if (x->text.len == 0)
         write_unmet_factors(x, &message);
 
-    const char *kept = walk_history_batch_text(c, buf_view(&message));
-    buf_done(&message);
-    return kept;
+    return walk_history_batch_text(c, buf_view(&message));
 }
 
 static void take_record(void *naming, const struct msg_explain *x)

@@ -1,5 +1,6 @@
 /* active_versions: stores and finds copies of documents in files that are named by their hash. */
 #include "orchestrator/admin/loader/active_versions.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
 #include "orchestrator/client/remote/remote_policies.h"
@@ -93,10 +94,9 @@ struct document *active_versions_find(const struct loader *l, const struct statu
 
 static void write_if_changed(const char *path, struct bytes note)
 {
-    struct buf there;
+    CLEANUP(buf_done) struct buf there;
     if (file_read(path, NOTE_MAX, &there, NULL) != 0 || !bytes_equal(buf_view(&there), note))
         (void)!file_write(path, note, 0644, NULL);
-    buf_done(&there);
 }
 
 static bool names_hash(const struct document *status, const uint8_t hash[HASH_LEN])
@@ -171,9 +171,8 @@ static bool has_other_file(const char *directory, const char *path, const struct
 static bool verifies_under_newest_root(const struct shelf *s, const struct document *d)
 {
     const struct document_trust trust = {.root = shelf_root(s)};
-    struct document *verified = NULL;
+    CLEANUP_POINTER(document_unref) struct document *verified = NULL;
     int rc = document_open(d->note, trust, COPIES, &verified, NULL);
-    document_unref(verified);
     return rc == 0;
 }
 
@@ -192,12 +191,12 @@ void active_versions_serve(const struct loader *l, const char *directory)
             snprintf(path, sizeof(path), "%s/policy-%s.in-force.note", directory, e->name) >= PATH_MAX)
             continue;
 
+        CLEANUP_POINTER(document_unref)
         struct document *d = newest->version > e->version ? active_versions_find(l, e) : NULL;
         bool is_needed = d != NULL && verifies_under_newest_root(s, d);
         if (is_needed)
             write_if_changed(path, d->note);
         else if (has_other_file(directory, path, newest))
             (void)remove(path);
-        document_unref(d);
     }
 }

@@ -1,5 +1,6 @@
 /* backup_damage: compares each backup with its own list, and then looks for what it lacks in the others. */
 #include "orchestrator/admin/loader/backup_damage.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
@@ -99,15 +100,13 @@ static int add_link(struct search *s, const char *path, struct err *err)
 
 static void notice_written_level(struct search *s, const char *path)
 {
-    struct buf note;
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf note;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     const bool is_status = file_read(path, NOTE_MAX, &note, NULL) == 0 &&
                            loader_has_type(buf_view(&note), DOCUMENT_STATUS) &&
                            document_parse_note(buf_view(&note), path, &d, NULL) == 0;
     if (is_status && d->status.written_level > s->written_level)
         s->written_level = d->status.written_level;
-    document_unref(d);
-    buf_done(&note);
 }
 
 static int read_file(void *arg, const char *path, const char *name, struct err *err)
@@ -215,7 +214,7 @@ static void check_without_list(struct search *s, const char *backup, const char 
 
 static void add_set_aside(struct backup_damage *d, const char *backup)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     (void)!file_read(path_in(backup, BACKUP_SET_ASIDE).text, SET_ASIDE_MAX, &text, NULL);
 
     struct cursor rest = {buf_view(&text)};
@@ -227,7 +226,6 @@ static void add_set_aside(struct backup_damage *d, const char *backup)
         if (!bytes_contain(buf_view(&d->set_aside), line))
             buf_str(&d->set_aside, line);
     }
-    buf_done(&text);
 }
 
 static int check_backup(void *arg, const char *backup, const char *name, struct err *err)
@@ -244,7 +242,7 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
         buf_printf(&s->result->notices, "the last run that wrote %s failed, so it may lack newer values\n", shown);
     add_set_aside(s->result, backup);
 
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     struct backup_list list;
     if (file_read(path_in(backup, BACKUP_LIST).text, BACKUP_LIST_MAX, &text, NULL) != 0 ||
         backup_list_parse(buf_view(&text), &list) != 0)
@@ -253,7 +251,6 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
         add_list_fault(s->result, shown, "outdated");
     else
         compare_with_list(s, list, shown, failed_ms > 0);
-    buf_done(&text);
     return 0;
 }
 

@@ -117,11 +117,10 @@ int backup_directory_write_time(const char *path, uint64_t time_ms, struct err *
 
 uint64_t backup_directory_read_time(const char *path)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     uint64_t time_ms = 0;
     const char *line = file_read(path, CLOCK_TEXT_LEN + 2, &text, NULL) == 0 ? buf_cstr(&text) : NULL;
     bool is_time = line != NULL && clock_parse(line, &time_ms) == 0;
-    buf_done(&text);
     return is_time ? time_ms : 0;
 }
 

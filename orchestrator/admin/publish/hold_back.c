@@ -1,5 +1,6 @@
 /* hold_back: checks the draft, then the draft without the harmful policies, then without the new roster. */
 #include "orchestrator/admin/publish/hold_back.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/guard/guard.h"
 #include "orchestrator/admin/guard/guard_root.h"
 #include "orchestrator/admin/loader/active_versions.h"
@@ -35,9 +36,8 @@ static void find_new(struct holding *h, uint64_t issued_ms)
         if (!is_newer || !shelf_binds(h->change.documents->shelf, is->type) || !is_guarded)
             continue;
 
-        struct document *previous = active_versions_find(h->change.documents, was);
+        CLEANUP_POINTER(document_unref) struct document *previous = active_versions_find(h->change.documents, was);
         h->can_wait[i] = previous == NULL || previous->expires_ms > issued_ms;
-        document_unref(previous);
     }
 }
 
@@ -110,7 +110,7 @@ static void print_held_back(const struct holding *h, const struct guard_report *
 
 static void hold_harmful(struct holding *h, const struct hold_back_options *o)
 {
-    struct guard_report r;
+    CLEANUP(guard_report_done) struct guard_report r;
     bool is_harmful = has_findings(h, &r);
     if (!is_harmful || !o->allows_outage)
         guard_report_warn(&r);
@@ -126,7 +126,6 @@ static void hold_harmful(struct holding *h, const struct hold_back_options *o)
             hold_roster_if_harmful(h);
         print_held_back(h, &r);
     }
-    guard_report_done(&r);
 }
 
 /* Nodes with the previous root may refuse what was signed under the new one, so all new documents wait with it. If the
@@ -161,7 +160,8 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
         return;
 
     const struct status_entry *roster = active_versions_entry(&next->status, DOCUMENT_ROSTER, "");
-    struct document *after = active_versions_find(l, roster);
+    CLEANUP_POINTER(document_unref) struct document *after = active_versions_find(l, roster);
+    CLEANUP_POINTER(document_unref)
     struct document *before = active_versions_find(
         l, o->is_roster_checked ? roster : active_versions_entry(&last->status, DOCUMENT_ROSTER, ""));
     struct holding h = {
@@ -177,7 +177,4 @@ void hold_back(const struct loader *l, const struct hold_back_options *o, const 
     } else {
         hold_harmful(&h, o);
     }
-
-    document_unref(before);
-    document_unref(after);
 }

@@ -77,7 +77,7 @@ static int add_certificates(struct reading *r, const char *path, struct bytes te
 static int add_envelope(struct reading *r, const char *path, struct bytes note)
 {
     struct record one = {.is_valid = 0};
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct bytes text;
     int rc = note_text(note, &text, r->err);
     if (rc != 0)
@@ -90,7 +90,6 @@ static int add_envelope(struct reading *r, const char *path, struct bytes note)
         u64be_put(d->version, one.generation);
         add(r, one, d->expires_ms);
     }
-    document_unref(d);
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* issuing: finds the signers of a text, and the files that its note belongs in. */
 #include "orchestrator/admin/publish/issuing.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/loader/active_versions.h"
@@ -41,11 +42,9 @@ static int sign_parsed(const struct loader *l, const struct keyring *k, const st
 int issuing_sign(const struct loader *l, const struct keyring *k, struct buf *text, struct buf *ret_missing,
                  struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(document_parse(buf_view(text), "the next version", &d, err));
-    int rc = sign_parsed(l, k, d, text, ret_missing, err);
-    document_unref(d);
-    return rc;
+    return sign_parsed(l, k, d, text, ret_missing, err);
 }
 
 /* ---- publishing */

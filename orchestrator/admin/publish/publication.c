@@ -1,5 +1,6 @@
 /* publication: offers the notes to the loader's shelf as a node would, checks for an outage, and publishes. */
 #include "orchestrator/admin/publish/publication.h"
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_parts.h"
@@ -35,13 +36,11 @@ static int verify_envelope(const struct shelf *s, const struct publication_note 
 {
     const struct document_trust trust = {.root = shelf_root(s),
                                          .policy = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim->policy))};
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (trust.policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "%s: the network has no policy %s; publish it first, or in the same command",
                        n->source, claim->policy);
-    int rc = document_open(n->note, trust, n->source, &d, err);
-    document_unref(d);
-    return rc;
+    return document_open(n->note, trust, n->source, &d, err);
 }
 
 int publication_offer(struct shelf *s, const struct publication_note *n, const struct document **ret_held,

@@ -1,5 +1,6 @@
 /* renew_due: builds, signs and publishes the next version of each document that is due. */
 #include "orchestrator/admin/publish/renew_due.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/expiry.h"
@@ -137,14 +138,13 @@ int renew_due_documents(struct renewal *r, struct err *err)
 /* Does the text of the next status name another document than the last one does? */
 static bool names_other_documents(const struct document *last, struct bytes text)
 {
-    struct document *next = NULL;
+    CLEANUP_POINTER(document_unref) struct document *next = NULL;
     bool differs = document_parse(text, "the next status", &next, NULL) != 0;
     for (size_t i = 0; !differs && i < next->status.document_count; i++) {
         const struct status_entry *is = &next->status.documents[i];
         const struct status_entry *was = active_versions_entry(&last->status, is->type, is->name);
         differs = was == NULL || !hash_equal(was->hash, is->hash);
     }
-    document_unref(next);
     return differs;
 }
 
@@ -154,11 +154,11 @@ static void check_held_back(struct renewal *r)
     const struct status *status = &shelf_last_status(r->documents->shelf)->status;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *newest = shelf_find(r->documents->shelf, e->type, bytes_str(e->name));
+        CLEANUP_POINTER(document_unref)
         struct document *d =
             newest != NULL && newest->version > e->version ? active_versions_find(r->documents, e) : NULL;
         if (d != NULL)
             report_failure(r, d, ERR_UNAVAILABLE, "its next version is not active");
-        document_unref(d);
     }
 }
 

@@ -3,6 +3,7 @@
  * Two signers at once get different numbers, and each status lacks the other's changes. A node refuses whichever comes
  * second, so that signer starts again, and then merges both. */
 #include "orchestrator/admin/publish/status_publish.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf_archive.h"
@@ -42,13 +43,12 @@ static void add_parts(const struct attempt *a, struct parts *parts)
 
 static int preload_parts(const struct attempt *a, struct bytes note, struct err *err)
 {
-    struct parts *parts = NULL;
+    CLEANUP_POINTER(parts_unref) struct parts *parts = NULL;
     TRY(parts_from_text(note, "a new document", &parts, err));
     if (parts != NULL)
         add_parts(a, parts);
 
     shelf_preload_parts(a->documents.shelf, parts);
-    parts_unref(parts);
     return 0;
 }
 
@@ -161,10 +161,10 @@ static uint64_t highest_version(const struct attempt *a, const struct document *
 
     for (size_t i = 0; i < a->remote->status_count; i++) {
         const struct document *d = a->remote->statuses[i];
-        struct document *verified = NULL; /* the versions of a key that has lost the role do not count */
+        /* The versions of a key that has lost the role do not count. */
+        CLEANUP_POINTER(document_unref) struct document *verified = NULL;
         if (d->version > highest && document_open(d->note, trust, SOURCE, &verified, NULL) == 0)
             highest = d->version;
-        document_unref(verified);
     }
     return highest;
 }

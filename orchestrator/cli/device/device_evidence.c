@@ -241,11 +241,10 @@ static int write_pieces(struct writing *w, const struct attest_result *r, struct
             w->count = 0;
         w->format = r->at[i].format;
 
-        struct message *m = NULL;
+        CLEANUP_POINTER(message_free) struct message *m = NULL;
         TRY(message_unpack(MESSAGE_PIECES, buf_view(&r->at[i].data), &m, err));
         for (size_t p = 0; rc == 0 && p < m->pieces.pieces.count; p++)
             rc = write_piece(w, &m->pieces.pieces.at[p], err);
-        message_free(m);
     }
     return rc;
 }

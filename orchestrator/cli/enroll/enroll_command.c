@@ -249,7 +249,7 @@ static bool remember(void *arg, struct bytes item)
 static int answer(struct enrolment *e, struct bytes credential, struct err *err)
 {
     struct remote *r = e->link.remote;
-    struct enroll_file challenge;
+    CLEANUP(enroll_file_done) struct enroll_file challenge;
     struct secret *secret = NULL;
     uint8_t proof[HASH_LEN];
     enroll_file_init(&challenge);
@@ -264,7 +264,6 @@ static int answer(struct enrolment *e, struct bytes credential, struct err *err)
                             err);
 
     secret_free(secret);
-    enroll_file_done(&challenge);
     return rc;
 }
 

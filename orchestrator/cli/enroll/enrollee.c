@@ -393,9 +393,7 @@ bool enrollee_accepts_certificate(const struct enrollee *e, const struct documen
 
 bool enrollee_has_certificate(const struct enrollee *e, const struct document *root)
 {
-    struct buf der = {0};
-    bool has = identity_cert_load(e->certificate.text, &der, NULL) == 0 &&
-               enrollee_accepts_certificate(e, root, buf_view(&der));
-    buf_done(&der);
-    return has;
+    CLEANUP(buf_done) struct buf der = {0};
+    return identity_cert_load(e->certificate.text, &der, NULL) == 0 &&
+           enrollee_accepts_certificate(e, root, buf_view(&der));
 }

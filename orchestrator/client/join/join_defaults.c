@@ -50,10 +50,8 @@ static bool has_secure_boot(void)
 {
     const struct path path = in_sysfs("firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c");
 
-    struct buf value;
-    const bool is_on = file_read(path.text, 5, &value, &(struct err){0}) == 0 && value.len == 5 && value.p[4] == 1;
-    buf_done(&value);
-    return is_on;
+    CLEANUP(buf_done) struct buf value;
+    return file_read(path.text, 5, &value, &(struct err){0}) == 0 && value.len == 5 && value.p[4] == 1;
 }
 
 static bool has_log_with_program_in_pcr2(void)

@@ -114,7 +114,7 @@ int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file
 int tpm_proof_all_steps(struct tpm *tpm, const struct tpm_proof_options *o, struct enroll_file *request,
                         struct err *err)
 {
-    struct enroll_file challenge;
+    CLEANUP(enroll_file_done) struct enroll_file challenge;
     struct secret *asked = NULL, *answered = NULL;
     enroll_file_init(&challenge);
 
@@ -128,7 +128,6 @@ int tpm_proof_all_steps(struct tpm *tpm, const struct tpm_proof_options *o, stru
 
     secret_free(asked);
     secret_free(answered);
-    enroll_file_done(&challenge);
     return rc;
 }
 

@@ -1,4 +1,5 @@
 /* remote_ask: the requests of remote.h, and the message that explains why too few nodes granted one. */
+#include "common/base/cleanup.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/client/remote/remote_connection.h"
 #include <stdlib.h>
@@ -131,14 +132,12 @@ static int decisive_code(const struct remote *r)
 
 int remote_explain(const struct remote *r, const char *what, struct err *err)
 {
-    struct buf reasons;
+    CLEANUP(buf_done) struct buf reasons;
     buf_init(&reasons, 4 * ERR_TEXT_MAX);
     for (size_t i = 0; i < r->count && buf_ok(&reasons); i++)
         if (has_failed(r->nodes[i]))
             list_reason(r, i, &reasons);
 
-    int rc = err_set(err, decisive_code(r), "%s%s%.*s", what, reasons.len > 0 ? ": " : "", (int)reasons.len,
-                     reasons.len > 0 ? (const char *)reasons.p : "");
-    buf_done(&reasons);
-    return rc;
+    return err_set(err, decisive_code(r), "%s%s%.*s", what, reasons.len > 0 ? ": " : "", (int)reasons.len,
+                   reasons.len > 0 ? (const char *)reasons.p : "");
 }

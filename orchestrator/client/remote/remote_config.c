@@ -107,15 +107,13 @@ int remote_config_pin(const char *path, const struct document *root, struct err 
 bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN])
 {
     const size_t head_len = strlen(FIRST_ROOT_LINE), hex_len = (size_t)2 * HASH_LEN;
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     const uint8_t *line = NULL;
     if (file_read(path, CONFIG_FILE_MAX, &text, NULL) == 0 && text.len > 0)
         line = memmem(text.p, text.len, FIRST_ROOT_LINE, head_len);
 
-    bool is_found = line != NULL && (size_t)(text.p + text.len - line) >= head_len + hex_len &&
-                    hex_decode(BYTES(line + head_len, hex_len), ret_hash, HASH_LEN) == 0;
-    buf_done(&text);
-    return is_found;
+    return line != NULL && (size_t)(text.p + text.len - line) >= head_len + hex_len &&
+           hex_decode(BYTES(line + head_len, hex_len), ret_hash, HASH_LEN) == 0;
 }
 
 int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN], struct err *err)

@@ -7,6 +7,7 @@
  * A round may end before a slow node has answered. Its connection stays open, and the late answer is discarded.
  * With early questions (remote_early.h), the Login, the question and those are sent without waiting in between. */
 #include "orchestrator/client/remote/remote_connection.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
@@ -486,7 +487,7 @@ static void end_round(struct remote *r, bool is_early)
 static void print_progress(const struct remote *r)
 {
     static char printed[ERR_TEXT_MAX / 4 + 1];
-    struct buf names;
+    CLEANUP(buf_done) struct buf names;
     buf_init(&names, ERR_TEXT_MAX / 4);
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->connection->question != NULL)
@@ -496,7 +497,6 @@ static void print_progress(const struct remote *r)
         WORDS_COPY_BYTES(printed, buf_view(&names));
         (void)fprintf(stderr, "enfilade: waiting for%s%s\n", printed, buf_ok(&names) ? "" : " and others");
     }
-    buf_done(&names);
 }
 
 /* On a slow network the remaining nodes get as long again as the first ones took. */

@@ -1,5 +1,6 @@
 /* remote_early: recognises a round's question by its encoding. */
 #include "orchestrator/client/remote/remote_early.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/client/remote/remote_private.h"
 
 static bool pack(const struct message *m, struct buf *ret)
@@ -52,11 +53,9 @@ void remote_early_keep(struct remote_connection *c, size_t index, struct message
 
 static bool is_same(const struct remote_early *e, const struct message *question)
 {
-    struct buf packed = {0};
-    const bool is_equal = e->question->type == question->type && pack(question, &packed) &&
-                          bytes_equal(buf_view(&packed), buf_view(&e->packed));
-    buf_done(&packed);
-    return is_equal;
+    CLEANUP(buf_done) struct buf packed = {0};
+    return e->question->type == question->type && pack(question, &packed) &&
+           bytes_equal(buf_view(&packed), buf_view(&e->packed));
 }
 
 void remote_early_match(struct remote_connection *c)

@@ -194,11 +194,9 @@ static size_t take_parts(struct parts *p, const struct message *answer)
 
 static bool is_cached(const struct remote *r, const uint8_t hash[HASH_LEN])
 {
-    struct buf path = {0};
-    const bool exists = r->config != NULL && parts_path(r->config->documents, hash, &path, NULL) == 0 &&
-                        access(buf_cstr(&path), R_OK) == 0;
-    buf_done(&path);
-    return exists;
+    CLEANUP(buf_done) struct buf path = {0};
+    return r->config != NULL && parts_path(r->config->documents, hash, &path, NULL) == 0 &&
+           access(buf_cstr(&path), R_OK) == 0;
 }
 
 /* The cache has most parts from the previous version. Those are read and verified only when they are needed. */

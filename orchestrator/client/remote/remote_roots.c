@@ -1,5 +1,6 @@
 /* remote_roots: asks one node for page after page. */
 #include "orchestrator/client/remote/remote_roots.h"
+#include "common/base/cleanup.h"
 
 void remote_roots_fetch(struct remote *r, struct remote_node *n, uint64_t from, struct root_pages *ret)
 {
@@ -11,10 +12,9 @@ void remote_roots_fetch(struct remote *r, struct remote_node *n, uint64_t from, 
     for (bool continues = true; continues;) {
         struct msg_document_want want = {.type = bytes_str("root"), .name = bytes_str(ret->name)};
         const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
-        struct message *page = NULL;
+        CLEANUP_POINTER(message_free) struct message *page = NULL;
         continues =
             remote_ask(r, n, &question, MESSAGE_DOCUMENTS, &page, NULL) == 0 && root_pages_add(ret, &page->documents);
-        message_free(page);
     }
 
     n->answer = earlier;

@@ -176,10 +176,9 @@ static bool has_parts(const struct building *b, const struct remote_candidate *c
         return true;
     parts_unref(named);
 
+    CLEANUP_POINTER(document_unref)
     struct document *d = c->claim.type == DOCUMENT_STATUS ? verify_status_of_any_key(b, c) : verify(b, c);
-    bool is_complete = d != NULL && b->rules->complete(b->rules->arg, b->state->shelf, d) == 0;
-    document_unref(d);
-    return is_complete;
+    return d != NULL && b->rules->complete(b->rules->arg, b->state->shelf, d) == 0;
 }
 
 /* Is there more than one node's word that the network has ever held this document? */
@@ -199,13 +198,12 @@ static bool restore_status(const struct building *b, const struct remote_candida
         return true;
 
     const struct shelf_judges judges = {.root = shelf_root(b->state->shelf)};
-    struct document *d = verify(b, c);
+    CLEANUP_POINTER(document_unref) struct document *d = verify(b, c);
     int rc = ERR_THRESHOLD;
     if (d != NULL) /* at the time of its issue, so that it may have expired */
         rc = shelf_offer_opened(b->state->shelf, d, &judges, NULL, SOURCE, d->issued_ms, &outcome, &held, NULL);
     else if (is_confirmed(b, c) && (!c->is_unmerged || c->holder_count > 1))
         rc = shelf_restore(b->state->shelf, c->note, SOURCE, &outcome, &held, NULL);
-    document_unref(d);
     return rc == 0;
 }
 
@@ -250,9 +248,8 @@ static bool has_valid_successor(const struct building *b, const struct remote_ca
  * one, it must not replace the status that a majority holds, and is only merged. */
 static bool is_lone_baseline(const struct building *b, const struct remote_candidate *c)
 {
-    struct document *d = c->claim.type == DOCUMENT_STATUS ? verify(b, c) : NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = c->claim.type == DOCUMENT_STATUS ? verify(b, c) : NULL;
     const bool has_expired = d != NULL && d->expires_ms <= now_ms();
-    document_unref(d);
     return has_expired && !has_valid_successor(b, c);
 }
 
@@ -449,10 +446,8 @@ static bool is_needed(const struct building *b, const struct remote_candidate *c
     if (has_newer_in_cache(b, c))
         return false;
 
-    struct document *d = verify(b, c);
-    bool is_valid = d != NULL && d->expires_ms > now_ms();
-    document_unref(d);
-    return is_valid;
+    CLEANUP_POINTER(document_unref) struct document *d = verify(b, c);
+    return d != NULL && d->expires_ms > now_ms();
 }
 
 static void restore_policies(const struct building *b)

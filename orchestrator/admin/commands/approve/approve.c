@@ -1,5 +1,6 @@
 /* approve: `enfilade approve`, with which an approver lists, answers and watches requests. */
 #include "orchestrator/admin/commands/approve/approve.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/unicode_line.h"
 #include "orchestrator/admin/base/admin.h"
@@ -26,12 +27,11 @@ static bool is_interactive(const struct approve_run *d)
 
 static void print_warnings(const struct approve_run *d)
 {
-    struct buf warnings;
+    CLEANUP(buf_done) struct buf warnings;
     buf_init(&warnings, DISPLAY_JSON_MAX);
     approve_run_write_warnings(d, &warnings);
     if (warnings.len > 0)
         (void)fwrite(warnings.p, 1, warnings.len, stderr);
-    buf_done(&warnings);
 }
 
 static bool has_silent_node(const struct board_client *r)

@@ -1,5 +1,6 @@
 /* board_documents: asks one node for the documents that its Board refers to. */
 #include "orchestrator/admin/commands/approve/board_documents.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include <string.h>
 
@@ -27,13 +28,12 @@ static void want(struct missing *w, const struct shelf *shelf, enum document_typ
 
 static void want_for_request(struct missing *w, const struct shelf *shelf, const struct msg_request *request)
 {
-    struct document *chain = NULL;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     if (document_parse(request->chain, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN) {
         want(w, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
         for (size_t k = 0; k < chain_envelope_count(&chain->chain); k++)
             want(w, shelf, DOCUMENT_ENVELOPE, chain_envelope_hash(&chain->chain, k));
     }
-    document_unref(chain);
 }
 
 /* Lists the missing documents among the active policies and those that this node's requests name. */

@@ -1,5 +1,6 @@
 /* ended_list: computes the id and the secrets of each request in Board.ended. */
 #include "orchestrator/admin/commands/approve/ended_list.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/alloc.h"
 #include <stdlib.h>
 #include <string.h>
@@ -44,7 +45,7 @@ void ended_list_add(struct ended_list *list, struct board_node *s)
 {
     for (size_t i = 0; i < s->board->board.ended.count && list->count < ENDED_LIST_MAX; i++) {
         const struct msg_request *request = &s->board->board.ended.at[i];
-        struct document *chain = NULL;
+        CLEANUP_POINTER(document_unref) struct document *chain = NULL;
         if (document_parse(request->chain, "chain", &chain, NULL) == 0 && is_well_formed(request, chain)) {
             struct ended_report *report = alloc_zeroed(1, sizeof(*report));
             report->node = s->node;
@@ -55,7 +56,6 @@ void ended_list_add(struct ended_list *list, struct board_node *s)
             list_secrets(depot_shelf(s->client->depot), &chain->chain, report);
             list->at[list->count++] = report;
         }
-        document_unref(chain);
     }
 }
 

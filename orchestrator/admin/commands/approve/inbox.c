@@ -1,5 +1,6 @@
 /* inbox: verifies notes and requests, and merges what the members report. */
 #include "orchestrator/admin/commands/approve/inbox.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/crypto/note_keys.h"
@@ -258,7 +259,7 @@ static int check_request(const struct shelf *shelf, const struct msg_request *re
 static int read_request(const struct shelf *shelf, const struct msg_request *request, struct inbox_item *ret,
                         struct err *err)
 {
-    struct document *chain = NULL;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
     if (rc != 0)
         err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
@@ -274,7 +275,6 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
         if (rc == 0 && !mutant("DOCKET"))
             rc = check_request(shelf, request, chain, envelopes, ret, err);
     }
-    document_unref(chain);
     return rc;
 }
 

@@ -21,7 +21,7 @@ static void write_statements_json(const struct key_statements *all, struct json 
 {
     json_open(j, "statements", '[');
     for (const struct key_statement *s = all->at; s < all->at + all->count; s++) {
-        struct buf point;
+        CLEANUP(buf_done) struct buf point;
         buf_init(&point, (size_t)2 * EC_POINT_LEN);
         buf_base64(&point, BYTES_OF(s->point));
 
@@ -34,7 +34,6 @@ static void write_statements_json(const struct key_statements *all, struct json 
         json_close(j, '}');
 
         out->failed |= !buf_ok(&point);
-        buf_done(&point);
     }
     json_close(j, ']');
 }

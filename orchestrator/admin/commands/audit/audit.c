@@ -1,5 +1,6 @@
 /* audit: loads what an audit command needs, and runs it. */
 #include "orchestrator/admin/commands/audit/audit.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
@@ -53,7 +54,7 @@ static int load(const struct audit_given *g, enum audit_needs needs, struct load
 int audit_run(struct audit_given *g, struct operands operands, enum audit_needs needs, audit_work work, struct err *err)
 {
     struct loader shelf = {0};
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     struct json j;
     int exit_code = EXIT_DONE;
     g->words = operands;
@@ -74,6 +75,5 @@ int audit_run(struct audit_given *g, struct operands operands, enum audit_needs 
 
     if (rc == 0 && g->json && cli_print(&b) != EXIT_DONE)
         exit_code = EXIT_INTERNAL;
-    buf_done(&b);
     return rc != 0 ? rc : exit_code;
 }

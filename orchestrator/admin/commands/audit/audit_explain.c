@@ -1,5 +1,6 @@
 /* audit_explain: `enfilade audit explain`, which prints why a node has denied a request. */
 #include "common/admission/refused_values.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
@@ -17,20 +18,18 @@
 /* A node's message may quote an approver in any language. */
 static void print_message(struct bytes message)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, MESSAGE_TEXT_MAX);
     unicode_line_message(message, true, &text);
     printf("%.*s", PRINTF_BYTES(buf_ok(&text) && text.len > 0 ? buf_view(&text) : message));
-    buf_done(&text);
 }
 
 static void put_message(struct json *j, const char *key, struct bytes message)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, MESSAGE_TEXT_MAX);
     unicode_line_message(message, false, &text);
     json_bytes(j, key, buf_ok(&text) && text.len > 0 ? buf_view(&text) : message);
-    buf_done(&text);
 }
 
 /* Returns one line for each component that the event logs hold responsible for the factor's failure. */
@@ -44,18 +43,17 @@ static int find_components(const struct audit_given *g, const struct msg_factor_
 
 static int print_components(const struct audit_given *g, const struct msg_factor_result *f, struct err *err)
 {
-    struct buf lines;
+    CLEANUP(buf_done) struct buf lines;
     int rc = find_components(g, f, "    ", &lines, err);
     if (lines.len > 0)
         printf("%.*s", PRINTF_BYTES(buf_view(&lines)));
-    buf_done(&lines);
     return rc;
 }
 
 static int put_components(struct json *j, const struct audit_given *g, const struct msg_factor_result *f,
                           struct err *err)
 {
-    struct buf lines;
+    CLEANUP(buf_done) struct buf lines;
     struct bytes line;
     int rc = find_components(g, f, "", &lines, err);
     if (lines.len > 0) {
@@ -64,7 +62,6 @@ static int put_components(struct json *j, const struct audit_given *g, const str
             json_bytes(j, NULL, line);
         json_close(j, ']');
     }
-    buf_done(&lines);
     return rc;
 }
 

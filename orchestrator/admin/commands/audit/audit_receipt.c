@@ -31,13 +31,12 @@ struct seen {
 static int read_entry_facts(const struct checkpoint *c, struct bytes entry, struct seen *io, struct err *err)
 {
     struct bytes network, node;
-    struct message *e = NULL;
+    CLEANUP_POINTER(message_free) struct message *e = NULL;
     if (!checkpoint_origin_split(bytes_str(c->origin), &network, &node) || entry_parse(entry, &e, NULL) != 0)
         return 0;
     bool same = e->entry.index == io->index;
     io->type = entry_type_name(e->entry.type);
     io->time_ms = e->entry.time_ms;
-    message_free(e);
     return same ? 0 : err_set(err, ERR_PROOF, "the entry and the receipt have different indexes");
 }
 
@@ -147,12 +146,11 @@ static int hex_bytes(const struct json_value *v, const char *key, struct buf *re
 
 static int check_link(struct bytes body, struct bytes entry, struct err *err)
 {
-    struct message *e = NULL;
+    CLEANUP_POINTER(message_free) struct message *e = NULL;
     uint8_t hash[HASH_LEN];
     TRY(entry_parse(entry, &e, err));
     sha256(body, hash);
     bool right = e->entry.type == ENTRY_GRANT && bytes_equal(e->entry.link_hash, BYTES_OF(hash));
-    message_free(e);
     return right ? 0 : err_set(err, ERR_LINK, "the entry is not the grant of this link");
 }
 

@@ -1,4 +1,5 @@
 /* audit_status: enfilade audit status: who holds how much of whose log. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
@@ -171,7 +172,7 @@ static bool has_peer(const struct msg_audit *a, struct bytes node)
 /* After a restart, a removed node is no peer any more, but the store still has its log. */
 static void tell_node(const struct client_node *n, const struct msg_audit *said, bool pairs, struct json *j)
 {
-    struct message *held = node_access_get(n, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
+    CLEANUP_POINTER(message_free) struct message *held = node_access_get(n, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
     struct msg_audit a = *said;
     size_t held_count = held != NULL ? held->history.logs.count : 0;
     struct msg_audit_peer *all = calloc(said->peers.count + held_count + 1, sizeof(*all));
@@ -189,7 +190,6 @@ static void tell_node(const struct client_node *n, const struct msg_audit *said,
     else
         print_node(n->node, &a, pairs);
     free(all);
-    message_free(held);
 }
 
 /* Exit code 5: a log is frozen or damaged; 4: a node does not answer or has lost another. */

@@ -329,12 +329,12 @@ int follow_read(struct follow *f, struct follow_log *log, const struct client_no
     unsigned denial_pages_left = DENIAL_PAGES_MAX;
     const bool is_copy = !str_equal(holder->node, log->covered->name);
     struct merkle_range *position = log->is_provisional ? &log->copied : &log->named;
+    CLEANUP(page_done)
     struct page p = {f, log, holder, is_copy, .before = *position, .denial_pages_left = &denial_pages_left};
     row_finder_init(&p.rows, &f->history, log->covered->name);
 
     const int rc = read_page(&p, position, may_skip, err);
     *ret_has_more = (log->is_provisional ? log->copied.size : log->named.size) < p.head.size;
-    page_done(&p);
     return rc;
 }
 

@@ -1,4 +1,5 @@
 /* html_nodes: renders the state of the ledger: each log on a timeline, the mirrors' copies, and forks. */
+#include "common/base/cleanup.h"
 #include "common/ledger/fork.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include "orchestrator/admin/ledger/node_access.h"
@@ -82,7 +83,7 @@ static size_t put_mirror_rows(struct buf *o, const char *node, const struct msg_
 
 static void put_mirrors(const struct client_config *config, struct buf *o)
 {
-    struct buf rows;
+    CLEANUP(buf_done) struct buf rows;
     size_t problem_count = 0;
     buf_init(&rows, o->max);
 
@@ -116,7 +117,6 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
                summary);
     buf_put(o, buf_view(&rows));
     buf_str(o, "</table></details>\n");
-    buf_done(&rows);
 }
 
 static void fork_row(struct buf *o, const struct audit_trust *trust, struct bytes fork, const char *holder)

@@ -111,19 +111,17 @@ static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
     struct fetching *f = arg;
     const struct client_node *node = f->node;
     struct message question = {.type = MESSAGE_ENTRIES_GET, .entries_get = {.from = 0, .count = 1}};
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     TRY(node_access_ask(node, &question, MESSAGE_ENTRIES, &answer, err));
     f->minimum = answer->entries.from;
 
-    struct message *heads = node_access_get(node, MESSAGE_HEADS_GET, MESSAGE_HEADS, NULL);
+    CLEANUP_POINTER(message_free) struct message *heads = node_access_get(node, MESSAGE_HEADS_GET, MESSAGE_HEADS, NULL);
     buf_put(&ret->note[CHECKPOINT_SET_SIGNED], answer->entries.checkpoint);
     if (heads != NULL) {
         buf_put(&ret->note[CHECKPOINT_SET_CONFIRMED], heads->heads.confirmed);
         buf_put(&ret->note[CHECKPOINT_SET_WITNESSED], heads->heads.witnessed);
         buf_put(&ret->witnesses, heads->heads.witnesses);
     }
-    message_free(heads);
-    message_free(answer);
     return 0;
 }
 
@@ -133,7 +131,7 @@ static int export_running(const struct client_node *node, const char *folder, en
 {
     struct fetching f = {.node = node};
     const struct checkpoint_source source = {fetch_newest, &f, true};
-    struct checkpoint_set newest;
+    CLEANUP(checkpoint_set_done) struct checkpoint_set newest;
     struct checkpoint head = {.size = 0};
     struct bytes note = BYTES_NONE;
 
@@ -154,7 +152,6 @@ static int export_running(const struct client_node *node, const char *folder, en
     for (unsigned i = 0; i < TILE_LEVELS; i++)
         leaves_done(&f.level[i]);
     message_free(f.page);
-    checkpoint_set_done(&newest);
     return rc;
 }
 

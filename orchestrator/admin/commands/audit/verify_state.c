@@ -1,6 +1,7 @@
 /* verify_state: reads and writes the files. A missing file does not fail the run, but an unwritable one does.
  */
 #include "orchestrator/admin/commands/audit/verify_state.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
@@ -92,12 +93,11 @@ static void path_of(const struct verify_state *v, struct bytes what, const char 
 static struct checkpoint read_head(const struct verify_state *v, const struct note_key *log, char ret_path[PATH_MAX])
 {
     struct checkpoint head;
-    struct buf file = {0};
+    CLEANUP(buf_done) struct buf file = {0};
     path_of(v, BYTES_OF(log->public), "checkpoint", ret_path);
     if (!verify_state_is_enabled(v) || file_read(ret_path, CHECKPOINT_ANY_MAX, &file, NULL) != 0 ||
         checkpoint_open_any(buf_view(&file), log, log->name, &head, NULL) != 0)
         head = (struct checkpoint){.size = 0};
-    buf_done(&file);
     return head;
 }
 
@@ -121,7 +121,7 @@ void verify_state_set_aside(struct verify_state *v, const struct note_key *log, 
 void verify_state_read_last_run(const struct verify_state *v, const char *network, struct verify_last_run *ret)
 {
     char path[PATH_MAX];
-    struct buf file = {0};
+    CLEANUP(buf_done) struct buf file = {0};
     struct bytes hash = BYTES_NONE;
     *ret = (struct verify_last_run){.is_known = false};
     path_of(v, bytes_str(network), "run", path);
@@ -133,7 +133,6 @@ void verify_state_read_last_run(const struct verify_state *v, const char *networ
     }
     if (ret->is_known)
         memcpy(ret->root_hash, hash.p, HASH_LEN);
-    buf_done(&file);
 }
 
 void verify_state_write_last_run(struct verify_state *v, const char *network, const struct verify_last_run *run)
@@ -152,7 +151,7 @@ void verify_state_write_last_run(struct verify_state *v, const char *network, co
 
 static void save_place(struct verify_resume *r, const struct tiles_place *p)
 {
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     uint8_t sum[HASH_LEN];
 
     buf_init(&b, PLACE_MAX);
@@ -168,7 +167,6 @@ static void save_place(struct verify_resume *r, const struct tiles_place *p)
 
     if (buf_ok(&b))
         save(r->verified, r->place_path, buf_view(&b));
-    buf_done(&b);
 }
 
 static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_place *ret)

@@ -124,14 +124,13 @@ static int warn_of_lost_policies(struct remote *r, const struct cli_list *lifts,
             !revoked_is_removed_policy(shelf_last_status(r->shelf), bytes_str(h.policy)))
             continue;
 
-        struct document *policy = NULL;
+        CLEANUP_POINTER(document_unref) struct document *policy = NULL;
         TRY(remote_policies_fetch(r, h.policy, &policy, err));
         if (policy == NULL)
             (void)fprintf(stderr,
                           "enfilade: warning: the present policy role has not signed policy %s, so this only frees its "
                           "name. Afterwards, plan its file again, and have its owners sign\n",
                           h.policy);
-        document_unref(policy);
     }
     return 0;
 }

@@ -1,5 +1,6 @@
 /* lint: `enfilade policy lint`, which explains what a policy allows and warns about weaknesses. */
 #include "orchestrator/admin/analysis/lint.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
 
@@ -59,14 +60,13 @@ struct arguments {
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct arguments *a = arguments;
-    struct document *policy = NULL;
+    CLEANUP_POINTER(document_unref) struct document *policy = NULL;
     TRY(policy_context_read_policy(&a->context, operands.at[0], NULL, &policy, err));
     a->context.wants_history = true;
     int result = policy_context_load(&a->context, policy, err);
     if (result == 0)
         result = report(&a->context, operands.at[0], a->is_strict, a->context.json);
     policy_context_done(&a->context);
-    document_unref(policy);
     return result;
 }
 

@@ -55,12 +55,11 @@ static const struct note_key *listed_owner(const struct root *root, const char *
 
 static void set_owner(const struct note_key *key, struct new_defaults *d)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, sizeof(d->owner) - 1);
     note_key_text(key, &text);
     if (buf_ok(&text))
         memcpy(d->owner, text.p, text.len);
-    buf_done(&text);
 }
 
 /* A team's first key may belong to somebody who has left. */
@@ -72,7 +71,7 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
 
     const struct note_key *holders[TEAM_MEMBERS_MAX];
     const size_t count = team_members(root, o, TEAM_HOLDER, holders);
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, sizeof(d->holders) - 1);
     for (size_t i = 0; i < count; i++) {
         buf_str(&text, i > 0 ? " " : "");
@@ -80,7 +79,6 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
     }
     if (buf_ok(&text) && text.len > 0)
         memcpy(d->holders, text.p, text.len);
-    buf_done(&text);
 }
 
 /* `owner` may be NULL. Whoever owns several prefixes must name one, or one application would get another's workloads.

@@ -34,6 +34,7 @@ static int object(struct loader *l, const char *name, uint64_t *ret_version, str
 
     *ret_version = policy->version;
     /* A later version that the owner has signed already would end the objection as soon as it became active. */
+    CLEANUP_POINTER(document_unref)
     struct document *newest = document_ref(shelf_find(l->shelf, DOCUMENT_POLICY, bytes_str(name)));
     bool has_later = newest != policy && newest->policy.repair.is_allowed;
     int rc = send_objection(l, policy, err);
@@ -41,7 +42,6 @@ static int object(struct loader *l, const char *name, uint64_t *ret_version, str
         rc = send_objection(l, newest, err);
         *ret_version = newest->version;
     }
-    document_unref(newest);
     return rc;
 }
 

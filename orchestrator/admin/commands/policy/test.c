@@ -1,11 +1,12 @@
 /* test: `enfilade policy test`, which evaluates example workloads with the nodes' own code. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/cases_run.h"
 #include "orchestrator/admin/analysis/policy_context.h"
 #include "orchestrator/cli/description.h"
 
 static void finish(struct cases_run *run)
 {
-    struct diagnostics r = {.first = NULL};
+    CLEANUP(diagnostics_done) struct diagnostics r = {.first = NULL};
     cases_run_find_untested(run, &r);
     if (run->json != NULL) {
         json_close(run->json, ']');
@@ -18,7 +19,6 @@ static void finish(struct cases_run *run)
                    run->failed_count);
     }
     buf_str(run->text, "\n");
-    diagnostics_done(&r);
 }
 
 static int run_files(const struct document *policy, struct operands files, bool json, struct err *err)
@@ -51,11 +51,9 @@ struct arguments {
 static int run_test(void *arguments, struct operands operands, struct err *err)
 {
     struct policy_context *s = &((struct arguments *)arguments)->context;
-    struct document *policy = NULL;
+    CLEANUP_POINTER(document_unref) struct document *policy = NULL;
     TRY(policy_context_read_policy(s, operands.at[0], NULL, &policy, err));
-    int result = run_files(policy, (struct operands){operands.at + 1, operands.count - 1}, s->json, err);
-    document_unref(policy);
-    return result;
+    return run_files(policy, (struct operands){operands.at + 1, operands.count - 1}, s->json, err);
 }
 
 static const struct command_option options[] = {

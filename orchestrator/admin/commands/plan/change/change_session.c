@@ -513,7 +513,7 @@ static void write_signers_json(const struct change_signatures *s, struct json *j
 void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j)
 {
     char created[CLOCK_TEXT_LEN + 1];
-    struct buf summary;
+    CLEANUP(buf_done) struct buf summary;
     buf_init(&summary, LINE_MAX_LEN);
     change_pending_write_summary(p, &summary);
     clock_text(p->change->created_ms, created);
@@ -535,7 +535,6 @@ void change_session_write_json(const struct change_session *s, const struct pend
         if (change_pending_are_in_conflict(&s->pending.at[i], p))
             json_text(j, NULL, s->pending.at[i].change->id);
     json_close(j, ']');
-    buf_done(&summary);
 }
 
 static int print_json(const struct change_session *s)

@@ -1,5 +1,6 @@
 /* change_signing: everything that can refuse comes before the key is used. */
 #include "orchestrator/admin/commands/plan/change/change_signing.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
@@ -402,7 +403,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
 void change_signing_say_missing(const struct change_session *s)
 {
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing;
     buf_init(&missing, CHANGE_MAX);
     if (s->words.is_brief)
         change_signatures_write_missing_names(&s->chosen->signatures, &missing);
@@ -410,7 +411,6 @@ void change_signing_say_missing(const struct change_session *s)
         change_signatures_write_missing(&s->chosen->signatures, &missing);
     if (missing.len > 0)
         change_session_say(s, "Still to sign: %.*s.", PRINTF_BYTES(missing));
-    buf_done(&missing);
 }
 
 void change_signing_say_last_step(const struct change_session *s, const char *file)

@@ -1,5 +1,6 @@
 /* collateral: `enfilade collateral`, whose commands do the same at each node. */
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/admin/remote/remote_login.h"
@@ -123,11 +124,10 @@ static int run(const struct arguments *a, collateral_action action, struct colla
 
 static int run_import(void *arguments, struct operands operands, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     int result = import_read(operands.at[0], &file, err);
     if (result == 0)
         result = run(arguments, import_into, (struct collateral_job){.file = buf_view(&file)}, err);
-    buf_done(&file);
     return result;
 }
 
@@ -140,13 +140,12 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
 static int run_missing(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    struct buf samples;
+    CLEANUP(buf_done) struct buf samples;
     (void)operands;
     buf_init(&samples, OUTPUT_MAX);
     int result = run(a, missing_list, (struct collateral_job){.samples = &samples}, err);
     if (result >= 0 && a->out != NULL && file_write(a->out, buf_view(&samples), 0644, err) != 0)
         result = err->code;
-    buf_done(&samples);
     return result;
 }
 

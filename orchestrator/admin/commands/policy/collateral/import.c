@@ -1,4 +1,5 @@
 /* import: sends a file of collateral to one node in batches. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/commands/policy/builds/build_file.h"
@@ -21,9 +22,8 @@ int import_read(const char *path, struct buf *ret, struct err *err)
     struct cursor file = {buf_view(ret)};
     int rc = ret->len > 0 ? 0 : err_set(&why, ERR_FORMAT, "it is empty");
     while (rc == 0 && file.left.len > 0) {
-        struct message *batch = NULL;
+        CLEANUP_POINTER(message_free) struct message *batch = NULL;
         rc = collateral_file_next_batch(&file, &batch, &why);
-        message_free(batch);
     }
 
     if (rc != 0)

@@ -1,4 +1,5 @@
 /* evidence: `enfilade evidence show`, which prints the claims of evidence without verifying it. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/policy/evidence/show_log.h"
 #include "orchestrator/admin/commands/policy/evidence/verify.h"
@@ -49,9 +50,9 @@ struct arguments {
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    struct evidence_file x = {.format = NULL};
+    CLEANUP(evidence_file_close) struct evidence_file x = {.format = NULL};
     struct verification q = evidence_file_inquiry(&x, cli_now_s_ms(), err);
-    json_t *log = NULL;
+    json_auto_t *log = NULL;
 
     int result = evidence_file_open(&x, operands.at[0], NULL, err);
     if (result == 0 && evidence_verify(x.format, &q) == ERR_NOMEM)
@@ -63,9 +64,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     else if (result == 0)
         result = show_text(x.format, &q.claims, log);
 
-    json_decref(log);
     claims_done(&q.claims);
-    evidence_file_close(&x);
     return result;
 }
 

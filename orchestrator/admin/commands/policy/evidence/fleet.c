@@ -171,10 +171,9 @@ static bool add_phases(const struct fleet *f, size_t sample, const char *own, js
     for (size_t i = 0; i < values.count; i++) {
         char hex[2 * HASH512_LEN + 1];
         hex_encode(BYTES(values.at[i].value, values.digest_len), hex);
-        json_t *value = json_string(hex);
+        json_auto_t *value = json_string(hex);
         if (!policy_body_list_has(to, value))
             (void)json_array_append(to, value);
-        json_decref(value);
     }
     return true;
 }
@@ -270,13 +269,12 @@ static int merge_register(const struct fleet *f, const struct claim_rule *rule, 
 
 static int merge_registers(const struct fleet *f, const struct claim_rule *rule, json_t *to)
 {
-    json_t *registers = json_object();
+    json_auto_t *registers = json_object();
     int rc = 0;
     for (unsigned i = 0; rc == 0 && i <= rule->number; i++)
         rc = merge_register(f, rule, i, registers);
     if (json_object_size(registers) > 0)
         (void)json_object_set(to, rule->key, registers);
-    json_decref(registers);
     return rc;
 }
 

@@ -1,4 +1,5 @@
 /* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/base/word_list.h"
@@ -62,7 +63,7 @@ static void announce_warning(void *factor, const char *code, const char *subject
 /* A factor that still lacks a required key cannot be parsed here. `policy lint` prints the same warnings later. */
 static void write_warnings(const struct request *r, struct factor_text *t)
 {
-    struct expectation w = {.policy = NULL};
+    CLEANUP(expectation_done) struct expectation w = {.policy = NULL};
     struct err unread = {.code = 0};
     bool is_covered =
         r->samples->count > 1 || (r->options.platform == PLATFORM_OWN && str_equal(t->format->name, "snp"));
@@ -75,7 +76,6 @@ static void write_warnings(const struct request *r, struct factor_text *t)
         vendor_advice_check(&w.references[0], cpu, announce_warning, t);
         vendor_advice_warn_of_age(&w.references[0], r->options.now_ms);
     }
-    expectation_done(&w);
 }
 
 static bool is_allowable(const struct evidence_format *f, const char *caveat)
@@ -254,10 +254,9 @@ static int check_text(const char *path, struct bytes text, struct err *err)
     if (text.len == 0 || memchr(text.p, '{', text.len) == NULL || memchr(text.p, 0, text.len) != NULL)
         return 0;
 
-    json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, &fault);
+    json_auto_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, &fault);
     if (json == NULL)
         return err_set(err, ERR_USAGE, "%s: line %d: not JSON: %s", path, fault.line, fault.text);
-    json_decref(json);
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* show_log: replays each register, and compares the result with the evidence. */
 #include "orchestrator/admin/commands/policy/evidence/show_log.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/client/boot_log.h"
 #include "orchestrator/client/path.h"
 #include <jansson.h>
@@ -25,12 +26,11 @@ static json_t *changes_of(const struct boot_log *before, const struct boot_log *
 {
     json_t *changes = json_array();
     struct bytes line;
-    struct buf lines;
+    CLEANUP(buf_done) struct buf lines;
     buf_init(&lines, EVENT_LOG_MAX);
     boot_log_compare(before, now, index, "", &lines);
     for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;)
         (void)json_array_append_new(changes, json_stringn((const char *)line.p, line.len));
-    buf_done(&lines);
     return changes;
 }
 

@@ -1,8 +1,8 @@
 /* jwks: converts each JWK to a SubjectPublicKeyInfo. */
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
-#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
+#include "common/crypto/openssl_cleanup.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/x509.h"
 #include <string.h>
@@ -62,9 +62,8 @@ static EVP_PKEY *key_of_certificate(struct verification *q, const json_t *x5c)
         return NULL;
 
     const uint8_t *at = der;
-    X509 *certificate = d2i_X509(NULL, &at, (long)len);
+    CLEANUP_POINTER(X509_free) X509 *certificate = d2i_X509(NULL, &at, (long)len);
     EVP_PKEY *key = certificate != NULL ? X509_get_pubkey(certificate) : NULL;
-    X509_free(certificate);
     return key != NULL ? key_own(q, key) : NULL;
 }
 

@@ -6,6 +6,7 @@
  * A reseal begins with ACCEPT. A slot that fails stays in the batch as skipped, because the entries cover it. */
 #include "orchestrator/admin/commands/secret/repair/repair_exchange.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -146,12 +147,11 @@ static void take_result(const char *node, const struct msg_repair_result *result
     if (code == 0 || !may_replace)
         return;
 
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4 * NODE_TEXT_MAX + 1);
     buf_printable(&text, BYTES(result->text.p, min_size(result->text.len, NODE_TEXT_MAX)));
     const char *words = text.len > 0 ? buf_cstr(&text) : NULL;
     (void)err_set(err, code, "%s: %s", node, words != NULL ? words : err_advice_text(code));
-    buf_done(&text);
 }
 
 static void take_results(struct exchange *x, const struct party *p, const struct remote_node *n)
@@ -329,10 +329,9 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
     record.proofs = proofs;
     record.proof_count = x->proof_count + 1;
 
-    struct buf note = {.p = NULL};
+    CLEANUP(buf_done) struct buf note = {.p = NULL};
     if (repair_record_attach(t->envelope, &record, 1, &note, &t->err) == 0)
         (void)open_note(x->link->remote, t, &record, buf_view(&note));
-    buf_done(&note);
 }
 
 static void publish(struct exchange *x)
