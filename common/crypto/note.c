@@ -74,11 +74,6 @@ void note_key_id_as(const struct note_key *key, uint8_t type, uint8_t ret_id[KEY
     memcpy(ret_id, hash, KEY_ID_LEN);
 }
 
-void note_key_id(const struct note_key *key, uint8_t ret_id[4])
-{
-    note_key_id_as(key, NOTE_TYPE_ED25519, ret_id);
-}
-
 int note_key_make(const char *name, const uint8_t public[ED25519_PUBLIC_LEN], struct note_key *ret_key)
 {
     struct bytes view = bytes_str(name);

@@ -30,7 +30,6 @@ struct note_key { /* a verification key */
 MUST_CHECK int note_key_parse(const char *vkey, struct note_key *ret_key, struct err *err); /* ERR_FORMAT */
 MUST_CHECK int note_key_make(const char *name, const uint8_t public[ED25519_PUBLIC_LEN], struct note_key *ret_key);
 void note_key_text(const struct note_key *key, struct buf *out);
-void note_key_id(const struct note_key *key, uint8_t ret_id[4]);
 /* The same for keys that sign in another way: type is one of NOTE_TYPE_*. */
 MUST_CHECK int note_key_parse_as(const char *vkey, uint8_t type, struct note_key *ret_key, struct err *err);
 void note_key_text_as(const struct note_key *key, uint8_t type, struct buf *out);

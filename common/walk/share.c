@@ -6,7 +6,6 @@
 #include <string.h>
 
 #define FRAME_LEN (SHARE_LEN + SALT_LEN)
-#define TAG_LEN 32
 #define STAGE_SECRET_LEN 32
 
 static void commit(const struct share_fields *f, const struct secret *frame, uint8_t ret[HASH_LEN])

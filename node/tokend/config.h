@@ -13,7 +13,6 @@
 #define TOKEND_SPARE_WORKERS 2 /* one for a share, one for signatures (node/spare_workers.h) */
 #define TOKEND_REQUESTS 4000   /* SoftHSM leaks about 2 KB of each release */
 #define TOKEND_REQUESTS_MAX 1000000
-#define TOKEND_LABEL_MAX 32 /* CK_TOKEN_INFO.label */
 #define TOKEND_PATH_MAX 512
 #define TOKEND_TIMEOUT_S 30
 #define TOKEND_SECONDS_MAX 86400

@@ -5,7 +5,6 @@
 #include "common/base/secret.h"
 
 #define CREDENTIAL_SECRET_LEN 32
-#define CREDENTIAL_MAX 1024u
 
 /* Performs TPM2_MakeCredential in software, with a new random secret. ek and ak are TPMT_PUBLIC structures. Errors:
  * ERR_FORMAT, and ERR_EVIDENCE if the EK matches no TCG template or the AK could sign a forged quote. */

@@ -10,8 +10,6 @@
 #include "orchestrator/base/notices.h"
 #include "orchestrator/documents/depot.h"
 
-#define APPROVAL_WAIT_POLICY_LIMIT UINT64_MAX /* as long as the policy allows */
-
 struct approval_wait_options { /* chosen by the workload */
     const char *reason;        /* shown to the approvers; NULL: none */
     uint64_t wait_ms;          /* for each stage; with 0 no approver is asked */

@@ -335,7 +335,7 @@ static json_t *sign_as(struct run *r, const json_t *signer, struct buf *note)
         vec_check(r, note_sign(buf_view(note), name, key, &next, &err), err.text);
     }
     if (!r->bad) {
-        note_key_id(&note_key, id);
+        note_key_id_as(&note_key, NOTE_TYPE_ED25519, id);
         note_key_text(&note_key, &vkey);
         json_object_set_new(made, "name", json_string(name));
         json_object_set_new(made, "seed", vec_hex(raw));
