@@ -287,6 +287,14 @@ int note_text(struct bytes note, struct bytes *ret_text, struct err *err)
     return note_verify(note, NULL, 0, NULL, ret_text, err);
 }
 
+int note_hash(struct bytes note, uint8_t ret[HASH_LEN], struct err *err)
+{
+    struct bytes text;
+    TRY(note_text(note, &text, err));
+    sha256(text, ret);
+    return 0;
+}
+
 int note_verify(struct bytes note, const struct note_key *keys, size_t count, bool *ret_signed, struct bytes *ret_text,
                 struct err *err)
 {

@@ -11,6 +11,7 @@
 #define ENFILADE_CRYPTO_NOTE_H
 
 #include "common/base/bytes.h"
+#include "common/crypto/hash.h"
 #include "common/crypto/signature.h"
 
 #define NOTE_MAX (1024u * 1024u + 16u * 1024u)
@@ -37,6 +38,8 @@ void note_key_id_as(const struct note_key *key, uint8_t type, uint8_t ret_id[4])
 
 /* The text part, borrowed from `note`, without checking any signature. ERR_FORMAT, ERR_TOO_LONG. */
 MUST_CHECK int note_text(struct bytes note, struct bytes *ret_text, struct err *err);
+/* The SHA-256 of that text, which is the hash of the document in the note. The errors are the same. */
+MUST_CHECK int note_hash(struct bytes note, uint8_t ret[HASH_LEN], struct err *err);
 
 /* Verify against keys[0..count). ret_signed[i] says whether keys[i] signed; ret_text as above.
  * Succeeds also when nobody known signed: the caller counts with note_count. ERR_FORMAT, ERR_SIGNATURE (a known key's

@@ -46,10 +46,8 @@ static void judge_again(struct shelf *s, const struct document *root)
 /* No earlier root vouches for the first one, so the configuration must. */
 static int check_pin(const struct offer *o)
 {
-    struct bytes text;
     uint8_t hash[HASH_LEN];
-    TRY(note_text(o->note, &text, o->err));
-    sha256(text, hash);
+    TRY(note_hash(o->note, hash, o->err));
 
     if (o->s->pinned && !hash_equal(hash, o->s->root_hash))
         return err_set(o->err, ERR_DOCUMENTS,

@@ -108,12 +108,8 @@ int record_store_raise_deleted(struct store_txn *t, const uint8_t owner[ED25519_
 /* Returns ERR_NOT_FOUND if the slot is empty. */
 static int read_slot(struct store_txn *t, struct note_row_key key, struct bytes *ret_note, uint8_t ret_hash[HASH_LEN])
 {
-    struct bytes text;
     TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), ret_note));
-    if (note_text(*ret_note, &text, NULL) != 0)
-        return ERR_STORAGE;
-    sha256(text, ret_hash);
-    return 0;
+    return note_hash(*ret_note, ret_hash, NULL) == 0 ? 0 : ERR_STORAGE;
 }
 
 int record_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)

@@ -149,20 +149,12 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
 
 /* ---- damage */
 
-static int hash_note(struct bytes note, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    TRY(note_text(note, &text, NULL));
-    sha256(text, ret);
-    return 0;
-}
-
 int stored_notes_find_intact(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN],
                              struct bytes *ret)
 {
     uint8_t actual[HASH_LEN];
     TRY(stored_notes_find(t, type, hash, ret));
-    return hash_note(*ret, actual) == 0 && hash_equal(actual, hash) ? 0 : ERR_INTEGRITY;
+    return note_hash(*ret, actual, NULL) == 0 && hash_equal(actual, hash) ? 0 : ERR_INTEGRITY;
 }
 
 bool stored_notes_is_damaged(struct bytes key, struct bytes value)
@@ -178,7 +170,7 @@ bool stored_notes_is_damaged(struct bytes key, struct bytes value)
     const bool is_past = bytes_start_with(key, PAST_ROOT_PREFIX) || bytes_start_with(key, ROSTER_HISTORY_PREFIX);
     if (type == DOCUMENT_NONE && !is_past)
         return false;
-    if (hash_note(value, hash) != 0)
+    if (note_hash(value, hash, NULL) != 0)
         return true;
     if (is_past)
         return !ends_with(key, BYTES_OF(hash));
@@ -202,13 +194,11 @@ static bool on_note(void *arg, struct bytes key, struct bytes value)
     struct unlisted *u = arg;
     struct feed_row row = {.type = DOCUMENT_NONE}, listed;
     struct document_claim claim;
-    struct bytes text;
     if (!bytes_start_with(key, u->prefix))
         return false;
 
-    if (note_text(value, &text, NULL) != 0)
+    if (note_hash(value, row.hash, NULL) != 0)
         return true;
-    sha256(text, row.hash);
     if (feed_store_find(u->txn, row.hash, &listed) != ERR_NOT_FOUND || document_peek(value, &claim, NULL) != 0)
         return true;
 

@@ -72,12 +72,11 @@ static bool is_unchanged(const struct updater_envelopes *b, const struct dirent 
 
 static bool is_stored(struct store_txn *t, struct bytes note)
 {
-    struct bytes text, stored;
+    struct bytes stored;
     uint8_t hash[HASH_LEN];
-    if (t == NULL || note_text(note, &text, NULL) != 0)
+    if (t == NULL || note_hash(note, hash, NULL) != 0)
         return false;
 
-    sha256(text, hash);
     if (repair_record_is_in_note(note))
         return envelope_store_note(t, hash, &stored) == 0 && bytes_equal(stored, note);
     return envelope_store_has(t, hash);

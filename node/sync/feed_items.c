@@ -214,13 +214,11 @@ bool feed_items_wants(const struct feed_items *items, size_t index, const struct
 
 bool feed_items_deliver(struct feed_items *items, size_t from, size_t to, struct bytes note)
 {
-    struct bytes text;
     uint8_t hash[HASH_LEN];
     bool was_asked = false;
-    if (note_text(note, &text, NULL) != 0)
+    if (note_hash(note, hash, NULL) != 0)
         return false;
 
-    sha256(text, hash);
     for (size_t i = from; i < to; i++) {
         struct feed_item *item = &items->at[i];
         if (item->was_asked && !item->was_delivered && hash_equal(item->row.hash, hash)) {

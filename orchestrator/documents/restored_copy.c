@@ -9,15 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool read_hash(const struct folder_file *f, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    if (note_text(buf_view(&f->note), &text, NULL) != 0)
-        return false;
-    sha256(text, ret);
-    return true;
-}
-
 bool restored_copy_find_earlier_root(const char *documents, const uint8_t pinned[HASH_LEN], uint8_t ret_hash[HASH_LEN])
 {
     CLEANUP(folder_done) struct folder saved = {.count = 0};
@@ -27,7 +18,7 @@ bool restored_copy_find_earlier_root(const char *documents, const uint8_t pinned
 
     for (size_t i = saved.count; !is_found && i-- > 0;) {
         const struct folder_file *f = saved.at[i];
-        if (f->claim.type != DOCUMENT_ROOT || !read_hash(f, ret_hash))
+        if (f->claim.type != DOCUMENT_ROOT || note_hash(buf_view(&f->note), ret_hash, NULL) != 0)
             continue;
         if (hash_equal(ret_hash, pinned))
             floor = restore_floor_of(f->claim.version);
@@ -47,7 +38,8 @@ static bool is_of_other_restore(const struct folder_file *f, const struct shelf 
         return true;
 
     const bool is_same_version = shelf_root_before(network, f->claim.version + 1)->version == f->claim.version;
-    return is_same_version && read_hash(f, hash) && shelf_find_hash(network, DOCUMENT_ROOT, hash) == NULL;
+    return is_same_version && note_hash(buf_view(&f->note), hash, NULL) == 0 &&
+           shelf_find_hash(network, DOCUMENT_ROOT, hash) == NULL;
 }
 
 /* The roots go last, so that an interrupted run can be repeated. */

@@ -16,12 +16,10 @@ static int write_kept(const char *folder, struct bytes note, struct err *err)
 {
     char path[PATH_MAX], name[64], hex[2 * HASH_LEN + 1];
     struct document_claim claim;
-    struct bytes text;
     uint8_t hash[HASH_LEN];
     TRY(document_peek(note, &claim, err));
-    TRY(note_text(note, &text, err));
+    TRY(note_hash(note, hash, err));
 
-    sha256(text, hash);
     hex_encode(BYTES_OF(hash), hex);
     (void)snprintf(name, sizeof(name), "%llu-%.*s.note", (unsigned long long)claim.version, HASH_DIGITS, hex);
 

@@ -38,20 +38,10 @@ static bool has_hash(struct document *const *all, size_t count, struct bytes has
     return false;
 }
 
-bool history_hash_note(struct bytes note, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    if (note_text(note, &text, NULL) != 0)
-        return false;
-
-    sha256(text, ret);
-    return true;
-}
-
 static bool has_note(struct document *const *all, size_t count, struct bytes note)
 {
     uint8_t hash[HASH_LEN];
-    return history_hash_note(note, hash) && has_hash(all, count, BYTES_OF(hash));
+    return note_hash(note, hash, NULL) == 0 && has_hash(all, count, BYTES_OF(hash));
 }
 
 static void take_on_shelf(struct history *h, struct bytes note, const char *source)
@@ -476,7 +466,7 @@ struct bytes history_fetch_note(const struct history *h, const struct client_nod
             m != NULL && m->documents.notes.count > 0 ? m->documents.notes.at[0].text : BYTES_NONE;
 
         uint8_t found[HASH_LEN];
-        if (note.len > 0 && history_hash_note(note, found) && hash_equal(found, hash)) {
+        if (note.len > 0 && note_hash(note, found, NULL) == 0 && hash_equal(found, hash)) {
             *ret_answer = m;
             return note;
         }

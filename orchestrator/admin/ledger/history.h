@@ -53,7 +53,6 @@ struct bytes history_fetch_note(const struct history *h, const struct client_nod
 /* Like loader_verify, and also with the roots before the pinned one. */
 MUST_CHECK int history_verify(const struct history *h, struct bytes note, const char *source, struct document **ret,
                               struct err *err);
-bool history_hash_note(struct bytes note, uint8_t ret[HASH_LEN]); /* false if it is malformed */
 /* Returns true if the chain of signed roots leads from the root with this hash to the current one. */
 bool history_continues_root(struct history *h, const uint8_t hash[HASH_LEN]);
 /* Returns the newest roster in which this node has a log, or NULL. */

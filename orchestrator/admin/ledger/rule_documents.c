@@ -126,7 +126,7 @@ static void ask(const struct history *h, const struct client_node *node, struct 
         const struct bytes note = m->documents.notes.at[i].text;
         struct rule_change *row = NULL;
         uint8_t hash[HASH_LEN];
-        if (!history_hash_note(note, hash))
+        if (note_hash(note, hash, NULL) != 0)
             continue;
 
         for (size_t k = 0; k < a->count; k++) {

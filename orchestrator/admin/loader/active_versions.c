@@ -36,13 +36,11 @@ static int try_note(void *arg, const char *path, struct bytes note, const struct
 {
     struct search *q = arg;
     struct document *d = NULL;
-    struct bytes text;
     uint8_t hash[HASH_LEN];
     (void)path;
-    if (unread != NULL || note_text(note, &text, NULL) != 0)
+    if (unread != NULL || note_hash(note, hash, NULL) != 0)
         return 0;
 
-    sha256(text, hash);
     if (!hash_equal(hash, q->entry->hash) || loader_verify(q->loader, note, COPIES, &d, NULL) != 0)
         return 0;
 

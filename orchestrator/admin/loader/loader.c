@@ -52,15 +52,6 @@ static int read_type(const char *directory, enum document_type type, struct fold
     return rc;
 }
 
-static bool hash_text(const struct folder_file *file, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    if (note_text(buf_view(&file->note), &text, NULL) != 0)
-        return false;
-    sha256(text, ret);
-    return true;
-}
-
 static int new_shelf(struct loader *l, const char *network, const uint8_t *root_hash, struct err *err)
 {
     int rc = shelf_new(SHELF_COMMAND, network, root_hash, &l->shelf);
@@ -180,7 +171,7 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     }
 
     /* Two different documents have the same version. The hash lets the user tell them apart. */
-    (void)hash_text(file, hash);
+    (void)!note_hash(buf_view(&file->note), hash, NULL);
     hex_encode(BYTES_OF(hash), hex);
     return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text, hex);
 }
@@ -204,7 +195,8 @@ static int restore_pinned_root(struct loader *l, const uint8_t root_hash[HASH_LE
         const struct folder_file *file = l->files.at[i];
         enum shelf_outcome outcome;
         uint8_t hash[HASH_LEN];
-        if (file->claim.type != DOCUMENT_ROOT || !hash_text(file, hash) || !hash_equal(hash, root_hash))
+        if (file->claim.type != DOCUMENT_ROOT || note_hash(buf_view(&file->note), hash, NULL) != 0 ||
+            !hash_equal(hash, root_hash))
             continue;
         TRY(new_shelf(l, file->claim.network, root_hash, err));
         return shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &l->pinned_root, err);

@@ -126,7 +126,7 @@ static int write_head(struct making *m, struct source *s, struct err *err)
 static int write_root(struct making *m, struct bytes note, struct err *err)
 {
     if (bytes_is_zero(BYTES_OF(m->first_root)))
-        (void)history_hash_note(note, m->first_root);
+        (void)!note_hash(note, m->first_root, NULL);
     return write_note(m, note, err);
 }
 
