@@ -32,4 +32,10 @@ static inline bool hash_equal(const void *a, const void *b)
     return memcmp(a, b, HASH_LEN) == 0;
 }
 
+/* The order of hashes, or of records that begin with one, for qsort and bsearch. */
+static inline int hash_compare(const void *a, const void *b)
+{
+    return memcmp(a, b, HASH_LEN);
+}
+
 #endif

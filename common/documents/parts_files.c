@@ -109,11 +109,6 @@ static bool add_named_in(const char *folder, struct buf *named)
     return is_known && buf_ok(named);
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 /* `named` must be sorted. */
 static bool is_unnamed_part(const char *name, const struct buf *named)
 {
@@ -123,7 +118,7 @@ static bool is_unnamed_part(const char *name, const struct buf *named)
 
     uint8_t hash[HASH_LEN];
     return hex_decode(BYTES(name, digits), hash, HASH_LEN) == 0 &&
-           bsearch(hash, named->p, named->len / HASH_LEN, HASH_LEN, compare_hashes) == NULL;
+           bsearch(hash, named->p, named->len / HASH_LEN, HASH_LEN, hash_compare) == NULL;
 }
 
 static void remove_others(const char *parts_folder, struct buf *named, uint64_t now_ms)
@@ -132,7 +127,7 @@ static void remove_others(const char *parts_folder, struct buf *named, uint64_t 
     if (dir == NULL)
         return;
 
-    qsort(named->p, named->len / HASH_LEN, HASH_LEN, compare_hashes);
+    qsort(named->p, named->len / HASH_LEN, HASH_LEN, hash_compare);
     for (struct dirent *e; (e = readdir(dir)) != NULL;) {
         struct stat st;
         if (!is_unnamed_part(e->d_name, named) || fstatat(dirfd(dir), e->d_name, &st, 0) != 0)

@@ -13,15 +13,10 @@ const struct team_line *shelf_team_find_removal(const struct document *root, con
     return team_find_removal(root, team, signature->name, signature->key);
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 bool shelf_team_is_kept(const struct document *removal, const uint8_t hash[HASH_LEN])
 {
     const struct removal *list = &removal->removal;
-    return list->count > 0 && bsearch(hash, list->kept, list->count, HASH_LEN, compare_hashes) != NULL;
+    return list->count > 0 && bsearch(hash, list->kept, list->count, HASH_LEN, hash_compare) != NULL;
 }
 
 /* A grant can leave the root again, if a removal has overtaken the change that made it. */

@@ -48,11 +48,6 @@ struct search {
     struct buf damaged;     /* a struct backup_entry for each file that does not match its name */
 };
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 static void sort(struct buf *array, size_t size, int (*compare)(const void *a, const void *b))
 {
     if (array->len > 0)
@@ -61,7 +56,7 @@ static void sort(struct buf *array, size_t size, int (*compare)(const void *a, c
 
 static bool has_hash(const struct buf *sorted, const uint8_t hash[HASH_LEN])
 {
-    return sorted->len > 0 && bsearch(hash, sorted->p, sorted->len / HASH_LEN, HASH_LEN, compare_hashes) != NULL;
+    return sorted->len > 0 && bsearch(hash, sorted->p, sorted->len / HASH_LEN, HASH_LEN, hash_compare) != NULL;
 }
 
 static bool has_file(const struct buf *sorted, const struct backup_entry *e)
@@ -153,7 +148,7 @@ static int read_files(struct search *s, const char *backup, struct err *err)
         TRY(backup_directory_each_file(path_in(backup, name).text, read_file, s, err));
     }
 
-    sort(&s->intact, HASH_LEN, compare_hashes);
+    sort(&s->intact, HASH_LEN, hash_compare);
     buf_put(&s->result->intact, buf_view(&s->intact));
     return 0;
 }
@@ -279,7 +274,7 @@ static void add_file_fault(struct backup_damage *d, const struct backup_entry *e
 
 static void keep_files_without_copy(struct backup_damage *d)
 {
-    sort(&d->intact, HASH_LEN, compare_hashes);
+    sort(&d->intact, HASH_LEN, hash_compare);
     sort(&d->lost, sizeof(struct backup_entry), compare_entries);
 
     struct backup_entry *entries = (void *)d->lost.p;

@@ -226,11 +226,6 @@ static int remove_leavers(struct building *b, const struct root_owner *old, enum
     return 0;
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 /* If there are too many, the older versions are left out first. The description names what is missing. */
 static void fill_list(struct planning *p, const struct leaver_documents *found, bool saves_room, struct removal *list)
 {
@@ -243,7 +238,7 @@ static void fill_list(struct planning *p, const struct leaver_documents *found, 
         if (!is_repeat && !is_spared && change_leaver_should_keep(&found->at[i]))
             memcpy(list->kept[list->count++], found->at[i].hash, HASH_LEN);
     }
-    qsort(list->kept, list->count, HASH_LEN, compare_hashes);
+    qsort(list->kept, list->count, HASH_LEN, hash_compare);
 }
 
 static int write_list(struct building *b, struct team_line *removal, bool saves_room)

@@ -29,15 +29,10 @@ static int add_file(void *arg, const struct indexed_envelope *e, struct err *err
     return 0;
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 static const struct envelope_file *find_file(const struct files *f, const uint8_t hash[HASH_LEN])
 {
     return bsearch(hash, f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file),
-                   compare_hashes);
+                   hash_compare);
 }
 
 static int write_file(void *files, const struct stored_version *v, struct err *err)
@@ -60,7 +55,7 @@ static void keep_changed(void *files, struct remote_envelopes *list)
 
 static int update(struct remote *r, struct files *f, struct err *err)
 {
-    qsort(f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file), compare_hashes);
+    qsort(f->list.p, f->list.len / sizeof(struct envelope_file), sizeof(struct envelope_file), hash_compare);
     const struct versions_query q = {r, .scope = VERSIONS_CURRENT, .shorten = keep_changed, .arg = f};
     return versions_each(&q, write_file, err);
 }
