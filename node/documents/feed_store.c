@@ -1,6 +1,7 @@
 /* feed_store: encodes the feed's rows and keeps their chain of hashes. */
 #include "node/documents/feed_store.h"
 #include "common/base/macros.h"
+#include "node/documents/hash_key.h"
 #include <string.h>
 
 #define HEAD_KEY "head"
@@ -12,15 +13,6 @@
 /* These structs have only byte arrays, so they are their own encoding. */
 struct row_key {
     uint8_t prefix[sizeof(ROW_PREFIX) - 1], number[8];
-};
-struct hash_key {
-    uint8_t prefix[sizeof(HASH_PREFIX) - 1], hash[HASH_LEN];
-};
-struct repairs_key {
-    uint8_t prefix[sizeof(REPAIRS_PREFIX) - 1], hash[HASH_LEN];
-};
-struct origin_key {
-    uint8_t prefix[sizeof(ORIGIN_PREFIX) - 1], hash[HASH_LEN];
 };
 struct row_value {
     uint8_t chain[HASH_LEN], type, version[8], hash[HASH_LEN], owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
@@ -34,30 +26,6 @@ static struct row_key row_key(uint64_t number)
     struct row_key k;
     memcpy(k.prefix, ROW_PREFIX, sizeof(k.prefix));
     u64be_put(number, k.number);
-    return k;
-}
-
-static struct hash_key hash_key(const uint8_t hash[HASH_LEN])
-{
-    struct hash_key k;
-    memcpy(k.prefix, HASH_PREFIX, sizeof(k.prefix));
-    memcpy(k.hash, hash, HASH_LEN);
-    return k;
-}
-
-static struct repairs_key repairs_key(const uint8_t hash[HASH_LEN])
-{
-    struct repairs_key k;
-    memcpy(k.prefix, REPAIRS_PREFIX, sizeof(k.prefix));
-    memcpy(k.hash, hash, HASH_LEN);
-    return k;
-}
-
-static struct origin_key origin_key(const uint8_t hash[HASH_LEN])
-{
-    struct origin_key k;
-    memcpy(k.prefix, ORIGIN_PREFIX, sizeof(k.prefix));
-    memcpy(k.hash, hash, HASH_LEN);
     return k;
 }
 
@@ -90,25 +58,22 @@ static struct feed_row row_of(const struct row_value *v)
 
 static int find_key(struct store_txn *t, const uint8_t hash[HASH_LEN], struct row_key *ret)
 {
-    struct hash_key by_hash = hash_key(hash);
     *ret = row_key(0);
-    return get(t, BYTES_OF_VALUE(by_hash), ret->number, sizeof(ret->number));
+    return get(t, HASH_KEY(HASH_PREFIX, hash), ret->number, sizeof(ret->number));
 }
 
 /* ---- reading */
 
 uint64_t feed_store_origin(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    struct origin_key key = origin_key(hash);
     uint8_t origin[8];
-    return get(t, BYTES_OF_VALUE(key), origin, sizeof(origin)) == 0 ? number_of(origin) : 0;
+    return get(t, HASH_KEY(ORIGIN_PREFIX, hash), origin, sizeof(origin)) == 0 ? number_of(origin) : 0;
 }
 
 void feed_store_complete_row(struct store_txn *t, struct feed_row *row)
 {
-    struct repairs_key key = repairs_key(row->hash);
     row->origin = feed_store_origin(t, row->hash);
-    if (get(t, BYTES_OF_VALUE(key), row->repairs, HASH_LEN) != 0)
+    if (get(t, HASH_KEY(REPAIRS_PREFIX, row->hash), row->repairs, HASH_LEN) != 0)
         memset(row->repairs, 0, HASH_LEN);
 }
 
@@ -251,17 +216,14 @@ static int delete_row(struct store_txn *t, const uint8_t hash[HASH_LEN])
     struct row_key key;
     TRY(find_key(t, hash, &key));
 
-    struct hash_key by_hash = hash_key(hash);
-    struct repairs_key repairs = repairs_key(hash);
-    TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(by_hash)));
+    TRY(store_delete(t, STORE_FEED, HASH_KEY(HASH_PREFIX, hash)));
     TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(key)));
-    return store_delete(t, STORE_FEED, BYTES_OF_VALUE(repairs));
+    return store_delete(t, STORE_FEED, HASH_KEY(REPAIRS_PREFIX, hash));
 }
 
 int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    struct origin_key origin = origin_key(hash);
-    int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(origin));
+    int rc = store_delete(t, STORE_FEED, HASH_KEY(ORIGIN_PREFIX, hash));
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
 
@@ -287,19 +249,16 @@ int feed_store_add(struct store_txn *t, const struct feed_row *row, struct err *
     memcpy(value.id, row->id, ENVELOPE_ID_LEN);
 
     struct row_key key = row_key(last.number + 1);
-    struct hash_key by_hash = hash_key(row->hash);
     TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(key), BYTES_OF_VALUE(value), false, err));
-    TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(by_hash), BYTES_OF(key.number), false, err));
+    TRY(store_put(t, STORE_FEED, HASH_KEY(HASH_PREFIX, row->hash), BYTES_OF(key.number), false, err));
 
-    struct repairs_key repairs = repairs_key(row->hash);
     if (feed_store_repairs(row).len > 0)
-        TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(repairs), BYTES_OF(row->repairs), false, err));
+        TRY(store_put(t, STORE_FEED, HASH_KEY(REPAIRS_PREFIX, row->hash), BYTES_OF(row->repairs), false, err));
 
-    struct origin_key origin = origin_key(row->hash);
     uint8_t origin_value[8];
     u64be_put(row->origin, origin_value);
     if (row->origin != 0)
-        TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(origin), BYTES_OF(origin_value), false, err));
+        TRY(store_put(t, STORE_FEED, HASH_KEY(ORIGIN_PREFIX, row->hash), BYTES_OF(origin_value), false, err));
 
     return store_put(t, STORE_FEED, bytes_str(HEAD_KEY), BYTES_OF_VALUE(head), false, err);
 }

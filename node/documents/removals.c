@@ -6,6 +6,7 @@
 #include "common/documents/secret_kind.h"
 #include "node/base/node.h"
 #include "node/documents/feed_store.h"
+#include "node/documents/hash_key.h"
 #include "node/documents/record_store.h"
 #include <string.h>
 
@@ -26,23 +27,12 @@ struct mark {
     name_text policy;
 };
 
-/* These structs have only byte arrays, so they are their own encoding. */
-struct mark_key {
-    uint8_t prefix[sizeof(MARK_PREFIX) - 1], hash[HASH_LEN];
-};
+/* This struct has only byte arrays, so it is its own encoding. */
 struct sum_key {
     uint8_t prefix[sizeof(SUM_PREFIX) - 1], owner[ED25519_PUBLIC_LEN];
 };
 
 /* ---- rows */
-
-static struct mark_key mark_key(const uint8_t hash[HASH_LEN])
-{
-    struct mark_key k;
-    memcpy(k.prefix, MARK_PREFIX, sizeof(k.prefix));
-    memcpy(k.hash, hash, HASH_LEN);
-    return k;
-}
 
 static struct bytes sum_key(const uint8_t *owner, struct sum_key *ret)
 {
@@ -70,15 +60,13 @@ static int decode_mark(struct bytes value, struct mark *ret)
 
 static int get_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], struct mark *ret)
 {
-    const struct mark_key key = mark_key(hash);
     struct bytes value;
-    TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), &value));
+    TRY(store_get(t, STORE_DOCUMENTS, HASH_KEY(MARK_PREFIX, hash), &value));
     return decode_mark(value, ret);
 }
 
 static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
 {
-    const struct mark_key key = mark_key(hash);
     CLEANUP(buf_done) struct buf value;
     buf_init(&value, 256);
     buf_u64be(&value, m->since_ms);
@@ -89,7 +77,7 @@ static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const str
 
     if (!buf_ok(&value))
         return ERR_NOMEM;
-    return store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), buf_view(&value), false, err);
+    return store_put(t, STORE_DOCUMENTS, HASH_KEY(MARK_PREFIX, hash), buf_view(&value), false, err);
 }
 
 int removals_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
@@ -133,8 +121,7 @@ static int add_mark(struct store_txn *t, const struct document *envelope, uint64
 
 static int drop_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const struct mark *m, struct err *err)
 {
-    const struct mark_key key = mark_key(hash);
-    TRY(store_delete(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key)));
+    TRY(store_delete(t, STORE_DOCUMENTS, HASH_KEY(MARK_PREFIX, hash)));
     return removals_count(t, m->owner, 0, m->len, err);
 }
 
@@ -314,7 +301,7 @@ static bool on_mark(void *arg, struct bytes key, struct bytes value)
     struct portion *p = arg;
     struct removal_pass *pass = p->pass;
     struct mark m;
-    if (key.len != sizeof(struct mark_key) || memcmp(key.p, MARK_PREFIX, strlen(MARK_PREFIX)) != 0)
+    if (key.len != strlen(MARK_PREFIX) + HASH_LEN || memcmp(key.p, MARK_PREFIX, strlen(MARK_PREFIX)) != 0)
         return false;
 
     memcpy(pass->after, key.p + strlen(MARK_PREFIX), HASH_LEN);
@@ -350,10 +337,9 @@ static int delete_marked(struct store_txn *t, const uint8_t hash[HASH_LEN], stru
 
 int removals_delete_due(struct store_txn *t, struct removal_pass *pass, struct err *err)
 {
-    const struct mark_key from = mark_key(pass->after);
     pass->deleted_count = 0;
     pass->is_done = true;
-    TRY(store_scan(t, STORE_DOCUMENTS, BYTES_OF_VALUE(from), on_mark, &(struct portion){.pass = pass}));
+    TRY(store_scan(t, STORE_DOCUMENTS, HASH_KEY(MARK_PREFIX, pass->after), on_mark, &(struct portion){.pass = pass}));
 
     for (size_t i = 0; i < pass->deleted_count; i++)
         TRY(delete_marked(t, pass->deleted[i], err));

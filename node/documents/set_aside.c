@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "node/documents/envelope_store.h"
+#include "node/documents/hash_key.h"
 #include "node/documents/removals.h"
 #include <string.h>
 
@@ -17,22 +18,11 @@ struct aside_key {
 struct aside_value {
     uint8_t type, hash[HASH_LEN];
 };
-struct aside_note_key {
-    uint8_t prefix[sizeof(NOTE_PREFIX) - 1], hash[HASH_LEN];
-};
 
 static struct aside_key row_key(const struct set_aside_position *at)
 {
     struct aside_key k = {.at = *at};
     memcpy(k.prefix, ROW_PREFIX, sizeof(k.prefix));
-    return k;
-}
-
-static struct aside_note_key note_key(const uint8_t hash[HASH_LEN])
-{
-    struct aside_note_key k;
-    memcpy(k.prefix, NOTE_PREFIX, sizeof(k.prefix));
-    memcpy(k.hash, hash, HASH_LEN);
     return k;
 }
 
@@ -79,8 +69,7 @@ int set_aside_next(struct store_txn *t, struct set_aside_cursor *c)
 
 int set_aside_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
-    const struct aside_note_key key = note_key(hash);
-    return store_get(t, STORE_FEED, BYTES_OF_VALUE(key), ret);
+    return store_get(t, STORE_FEED, HASH_KEY(NOTE_PREFIX, hash), ret);
 }
 
 bool set_aside_has_generation(struct store_txn *t, const struct document *envelope)
@@ -105,9 +94,8 @@ int set_aside_add(struct store_txn *t, const struct document *d, struct err *err
     memcpy(value.hash, d->hash, HASH_LEN);
 
     const struct aside_key key = row_key(&at);
-    const struct aside_note_key by_hash = note_key(d->hash);
     TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(key), BYTES_OF_VALUE(value), false, err));
-    TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(by_hash), d->note, false, err));
+    TRY(store_put(t, STORE_FEED, HASH_KEY(NOTE_PREFIX, d->hash), d->note, false, err));
     TRY(count(t, at.owner, d->note.len, 0, err));
     if (d->type == DOCUMENT_RECORD)
         return 0;
@@ -122,13 +110,12 @@ int set_aside_add(struct store_txn *t, const struct document *d, struct err *err
 static int delete_row(struct store_txn *t, const struct set_aside_cursor *c, struct err *err)
 {
     const struct aside_key key = row_key(&c->at);
-    const struct aside_note_key by_hash = note_key(c->row.hash);
     struct bytes note;
     TRY(set_aside_note(t, c->row.hash, &note));
 
     TRY(count(t, c->row.owner, 0, note.len, err));
     TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(key)));
-    TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(by_hash)));
+    TRY(store_delete(t, STORE_FEED, HASH_KEY(NOTE_PREFIX, c->row.hash)));
     return c->row.type == DOCUMENT_ENVELOPE ? feed_store_delete(t, c->row.hash) : 0;
 }
 

@@ -5,6 +5,7 @@
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
+#include "node/documents/hash_key.h"
 #include "node/documents/record_store.h"
 #include "node/documents/roster_history.h"
 #include <inttypes.h>
@@ -34,29 +35,14 @@ static bool on_key(void *arg, struct bytes key, struct bytes value)
     return s->note.len == 0;
 }
 
-struct past_root_key {
-    char prefix[sizeof(PAST_ROOT_PREFIX) - 1];
-    uint8_t hash[HASH_LEN];
-};
-
-static struct past_root_key past_root_key(const uint8_t hash[HASH_LEN])
-{
-    struct past_root_key key;
-    memcpy(key.prefix, PAST_ROOT_PREFIX, sizeof(key.prefix));
-    memcpy(key.hash, hash, HASH_LEN);
-    return key;
-}
-
 int stored_notes_put_past_root(struct store_txn *t, const struct document *root, struct err *err)
 {
-    const struct past_root_key key = past_root_key(root->hash);
-    TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), root->note, false, err));
+    TRY(store_put(t, STORE_DOCUMENTS, HASH_KEY(PAST_ROOT_PREFIX, root->hash), root->note, false, err));
     return feed_store_add_document(t, root, err);
 }
 
 static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
-    const struct past_root_key past = past_root_key(hash);
     struct feed_row row;
     char key[64];
     TRY(feed_store_find(t, hash, &row));
@@ -64,7 +50,7 @@ static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct b
         return ERR_NOT_FOUND;
 
     (void)snprintf(key, sizeof(key), STORED_ROOT_PREFIX "%020" PRIu64, row.version);
-    int rc = store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(past), ret);
+    int rc = store_get(t, STORE_DOCUMENTS, HASH_KEY(PAST_ROOT_PREFIX, hash), ret);
     return rc == ERR_NOT_FOUND ? store_get(t, STORE_DOCUMENTS, bytes_str(key), ret) : rc;
 }
 
@@ -76,29 +62,14 @@ static int find_by_key(struct store_txn *t, const char *prefix, struct bytes suf
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
 }
 
-struct policy_name_key { /* in STORE_FEED */
-    char prefix[sizeof(POLICY_NAME_PREFIX) - 1];
-    uint8_t hash[HASH_LEN];
-};
-
-static struct policy_name_key policy_name_key(const uint8_t hash[HASH_LEN])
-{
-    struct policy_name_key key;
-    memcpy(key.prefix, POLICY_NAME_PREFIX, sizeof(key.prefix));
-    memcpy(key.hash, hash, HASH_LEN);
-    return key;
-}
-
 int stored_notes_index_policy(struct store_txn *t, const struct document *policy, struct err *err)
 {
-    const struct policy_name_key key = policy_name_key(policy->hash);
-    return store_put(t, STORE_FEED, BYTES_OF_VALUE(key), bytes_str(policy->name), false, err);
+    return store_put(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, policy->hash), bytes_str(policy->name), false, err);
 }
 
 int stored_notes_unindex_policy(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    const struct policy_name_key key = policy_name_key(hash);
-    const int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(key));
+    const int rc = store_delete(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash));
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -108,10 +79,9 @@ static int find_policy(struct store_txn *t, const uint8_t hash[HASH_LEN], struct
     struct feed_row row;
     TRY(feed_store_find(t, hash, &row));
 
-    const struct policy_name_key key = policy_name_key(hash);
     char prefix[sizeof(STORED_POLICY_PREFIX) + sizeof(name_text)] = STORED_POLICY_PREFIX;
     struct bytes name;
-    if (store_get(t, STORE_FEED, BYTES_OF_VALUE(key), &name) == 0 && name_ok(name))
+    if (store_get(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash), &name) == 0 && name_ok(name))
         (void)snprintf(prefix, sizeof(prefix), STORED_POLICY_PREFIX "%.*s/", PRINTF_BYTES(name));
 
     char hex[2 * HASH_LEN + 1];
