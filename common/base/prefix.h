@@ -1,4 +1,5 @@
-/* prefix: tests how a text begins, or what it contains. Not for secrets, because the time depends on the content. */
+/* prefix: tests how a text begins or ends, or what it contains. Not for secrets, because the time depends on the
+ * content. */
 #ifndef ENFILADE_BASE_PREFIX_H
 #define ENFILADE_BASE_PREFIX_H
 
@@ -20,6 +21,11 @@ static inline bool bytes_take_prefix(struct bytes *text, const char *prefix)
     size_t len = strlen(prefix);
     *text = BYTES(text->p + len, text->len - len);
     return true;
+}
+
+static inline bool bytes_end_with(struct bytes text, struct bytes suffix)
+{
+    return text.len >= suffix.len && bytes_equal(BYTES(text.p + text.len - suffix.len, suffix.len), suffix);
 }
 
 static inline bool str_starts_with(const char *text, const char *prefix)

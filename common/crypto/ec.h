@@ -30,8 +30,6 @@ void ec_point_spki_hash(const uint8_t point[EC_POINT_LEN], uint8_t ret_hash[32])
 
 #define EC_SIGNATURE_LEN 64     /* ECDSA as r ‖ s */
 #define EC_SIGNATURE_DER_MAX 72 /* the same as an ECDSA-Sig-Value (RFC 3279) */
-/* Its length; 0: out of memory. */
-size_t ec_signature_der(const uint8_t sig[EC_SIGNATURE_LEN], uint8_t ret[EC_SIGNATURE_DER_MAX]);
 /* ERR_SIGNATURE; ERR_FORMAT for a bad point. */
 MUST_CHECK int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest[32],
                          const uint8_t sig[EC_SIGNATURE_LEN]);

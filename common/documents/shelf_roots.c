@@ -87,3 +87,13 @@ void shelf_roots_prune(struct shelf *s)
     while (roots->count == roots->max || count_bytes(roots) > SHELF_ROOTS_BYTES_MAX)
         shelf_row_remove(roots, 1);
 }
+
+bool shelf_verifies_under_any_root(const struct shelf *s, struct bytes note)
+{
+    for (size_t i = 0; i < s->roots.count; i++) {
+        CLEANUP_POINTER(document_unref) struct document *d = NULL;
+        if (document_open(note, (struct document_trust){.root = s->roots.at[i]}, "", &d, NULL) == 0)
+            return true;
+    }
+    return false;
+}

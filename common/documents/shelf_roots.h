@@ -35,6 +35,8 @@ bool shelf_roots_are_pruned(const struct shelf *s);
 void shelf_roots_each_of_tail(const struct shelf *s, void (*visit)(void *arg, struct document *d), void *arg);
 /* Returns the root that must verify a root of this version, or NULL if the shelf has no root. */
 const struct document *shelf_root_before(const struct shelf *s, uint64_t version);
+/* Returns whether the note's signatures were enough under one of the shelf's roots, however old that is. */
+bool shelf_verifies_under_any_root(const struct shelf *s, struct bytes note);
 /* Drops the roots that are no longer needed, and makes room for one more. The shelf calls it after each new root. */
 void shelf_roots_prune(struct shelf *s);
 

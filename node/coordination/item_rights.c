@@ -31,11 +31,6 @@ static bool has_right(const struct caller *who, unsigned rights)
     return who->has_key && (who->rights & rights) != 0;
 }
 
-static bool ends_with(struct bytes text, struct bytes suffix)
-{
-    return text.len >= suffix.len && bytes_equal(BYTES(text.p + text.len - suffix.len, suffix.len), suffix);
-}
-
 static bool is_topic(struct bytes topic)
 {
     uint8_t previous = '/';
@@ -77,7 +72,7 @@ int item_rights_check_put(const struct caller *who, enum item_pool pool, struct 
 
     if (bytes_start_with(topic, REQUEST_PREFIX))
         return 0;
-    if (bytes_start_with(topic, "change/") && ends_with(topic, bytes_str(RESULT_SUFFIX)))
+    if (bytes_start_with(topic, "change/") && bytes_end_with(topic, bytes_str(RESULT_SUFFIX)))
         return pool >= ITEM_POOL_ROLES ? 0 : ERR_IDENTITY;
     if (bytes_start_with(topic, "change/"))
         return has_right(who, LOGIN_PUBLISH | LOGIN_INVITED) ? 0 : ERR_IDENTITY;

@@ -8,6 +8,7 @@
 #include "common/base/prefix.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "node/documents/entry_details.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
@@ -634,31 +635,12 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
     return 0;
 }
 
-struct judging {
-    struct bytes note;
-    bool was_right;
-};
-
-static void judge_by(void *arg, struct document *root)
-{
-    struct judging *j = arg;
-    struct document_trust trust = {.root = root};
-    struct document *d = NULL;
-
-    if (root->type != DOCUMENT_ROOT || j->was_right || document_open(j->note, trust, "store", &d, NULL) != 0)
-        return;
-    j->was_right = true;
-    document_unref(d);
-}
-
 /* Returns true if a stored document is refused for an ordinary reason: it was replaced, its signers have lost their
  * role, its owner has left the policy, or its signer has left the team. */
 static bool is_outlived(const struct node *n, const struct note_item *item, int rc)
 {
-    struct judging j = {.note = item->text};
-    if (rc == ERR_THRESHOLD)
-        shelf_each(n->shelf, judge_by, &j);
-    return rc == ERR_STALE || rc == ERR_REVOKED || j.was_right ||
+    const bool was_valid = rc == ERR_THRESHOLD && shelf_verifies_under_any_root(n->shelf, item->text);
+    return rc == ERR_STALE || rc == ERR_REVOKED || was_valid ||
            (item->claim.type == DOCUMENT_ENVELOPE && (rc == ERR_SIGNATURE || rc == ERR_DOCUMENTS));
 }
 

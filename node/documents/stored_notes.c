@@ -20,17 +20,12 @@ struct search {
     struct bytes suffix, note;
 };
 
-static bool ends_with(struct bytes key, struct bytes suffix)
-{
-    return key.len >= suffix.len && memcmp(key.p + key.len - suffix.len, suffix.p, suffix.len) == 0;
-}
-
 static bool on_key(void *arg, struct bytes key, struct bytes value)
 {
     struct search *s = arg;
     if (!bytes_start_with(key, s->prefix))
         return false;
-    if (ends_with(key, s->suffix))
+    if (bytes_end_with(key, s->suffix))
         s->note = value;
     return s->note.len == 0;
 }
@@ -132,7 +127,7 @@ bool stored_notes_is_damaged(struct bytes key, struct bytes value)
     uint8_t hash[HASH_LEN];
     if (bytes_start_with(key, "part/")) {
         sha256(value, hash);
-        return !ends_with(key, BYTES_OF(hash));
+        return !bytes_end_with(key, BYTES_OF(hash));
     }
 
     const uint8_t *slash = memchr(key.p, '/', key.len);
@@ -143,12 +138,12 @@ bool stored_notes_is_damaged(struct bytes key, struct bytes value)
     if (note_hash(value, hash, NULL) != 0)
         return true;
     if (is_past)
-        return !ends_with(key, BYTES_OF(hash));
+        return !bytes_end_with(key, BYTES_OF(hash));
 
     char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(hash), hex);
     const bool names_hash = type == DOCUMENT_ENVELOPE || type == DOCUMENT_POLICY || type == DOCUMENT_REMOVAL;
-    return names_hash && !ends_with(key, bytes_str(hex));
+    return names_hash && !bytes_end_with(key, bytes_str(hex));
 }
 
 /* ---- a store that an older release has written to */

@@ -8,6 +8,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/change_stamp.h"
@@ -214,21 +215,6 @@ static int offer_timeless(struct depot *d, struct bytes note, const char *source
     return offer(d, note, source, at, save, err);
 }
 
-struct judging {
-    struct bytes note;
-    bool right;
-};
-
-static void judge_by(void *arg, struct document *root)
-{
-    struct judging *j = arg;
-    struct document_trust trust = {.root = root};
-    CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    if (j->right || root->type != DOCUMENT_ROOT || document_open(j->note, trust, "", &d, NULL) != 0)
-        return;
-    j->right = true;
-}
-
 /* An envelope counts as undamaged unless it has a wrong signature of an owner that the policy lists now. */
 static bool is_whole(const struct document *policy, struct bytes envelope)
 {
@@ -247,20 +233,19 @@ static bool is_whole(const struct document *policy, struct bytes envelope)
  * Such a document must not prevent the use of the others. One that is damaged, or was never valid, is an error. */
 static bool is_outlived(const struct depot *d, const struct folder_file *f, bool state, int rc)
 {
-    struct judging j = {.note = buf_view(&f->note)};
+    const struct bytes note = buf_view(&f->note);
     const bool depends_on_team = document_type_info(f->claim.type)->is_of_secret || f->claim.type == DOCUMENT_REMOVAL;
     if (depends_on_team && (rc == ERR_DOCUMENTS || rc == ERR_REVOKED))
         return true;
     if (f->claim.type == DOCUMENT_ENVELOPE)
-        return rc == ERR_SIGNATURE &&
-               is_whole(shelf_find(d->shelf, DOCUMENT_POLICY, bytes_str(f->claim.policy)), j.note);
+        return rc == ERR_SIGNATURE && is_whole(shelf_find(d->shelf, DOCUMENT_POLICY, bytes_str(f->claim.policy)), note);
     if (f->claim.type == DOCUMENT_ROOT || rc != ERR_THRESHOLD)
         return false;
 
-    if (!state) /* this client has accepted everything in the state directory before */
-        shelf_each(d->shelf, judge_by, &j);
+    if (state) /* this client has accepted everything in the state directory before */
+        return true;
     const bool may_lack_its_root = shelf_root(d->shelf)->version > SHELF_ROOTS_UNPAGED;
-    return state || j.right || may_lack_its_root;
+    return may_lack_its_root || shelf_verifies_under_any_root(d->shelf, note);
 }
 
 /* An expired roster in a workload's image still says where to ask for the next one, as it does in the state folder.
