@@ -7,6 +7,7 @@
 #include "common/base/macros.h"
 #include "common/base/openssl_exit.h"
 #include "common/base/option_repeats.h"
+#include "common/base/word_list.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/help.h"
 #include "orchestrator/cli/warnings.h"
@@ -62,10 +63,7 @@ static int count_before_dashes(int argc, char **argv)
 static bool is_for_emergencies(const struct command_row *row)
 {
     static const char *const paths[] = {"revoke", "halt", "secret restore", "node backup", "document status", "renew"};
-    for (size_t i = 0; i < COUNT_OF(paths); i++)
-        if (str_equal(row->path, paths[i]))
-            return true;
-    return row->topic == TOPIC_RECOVERY;
+    return row->topic == TOPIC_RECOVERY || word_list_has(paths, COUNT_OF(paths), row->path);
 }
 
 /* A service must still start if a unit or a wrapper overrides one of its options. */

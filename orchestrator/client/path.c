@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -22,6 +23,12 @@ struct path path_in(const char *directory, const char *name)
     if (len < 0 || len >= PATH_MAX || directory[0] == '\0' || name[0] == '\0')
         p.text[0] = '\0';
     return p;
+}
+
+struct path path_in_sysfs(const char *name)
+{
+    const char *given = getenv("ENFILADE_SYSFS");
+    return path_in(given != NULL ? given : "/sys", name);
 }
 
 bool path_exists(const char *directory, const char *name)

@@ -10,6 +10,7 @@ struct path {
 };
 
 struct path path_in(const char *directory, const char *name); /* an absolute name is returned unchanged */
+struct path path_in_sysfs(const char *name);                  /* in /sys, or in $ENFILADE_SYSFS if that is set */
 bool path_exists(const char *directory, const char *name);
 bool path_is_file(const char *path); /* a regular file, not a pipe or a terminal */
 bool path_is_directory(const char *path);

@@ -6,6 +6,7 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/client/empty_stage.h"
 
@@ -50,13 +51,9 @@ static struct document without_replaced_nodes(const struct document *roster, str
     rest.roster.nodes = alloc_in(memory, all->count + 1, sizeof(*all->nodes));
     rest.roster.count = 0;
 
-    for (size_t i = 0; i < all->count; i++) {
-        bool is_replaced = false;
-        for (size_t k = 0; k < all->successor_count; k++)
-            is_replaced |= str_equal(all->successors[k].replaced, all->nodes[i].name);
-        if (!is_replaced)
+    for (size_t i = 0; i < all->count; i++)
+        if (!policy_fit_is_being_replaced(all, all->nodes[i].name))
             rest.roster.nodes[rest.roster.count++] = all->nodes[i];
-    }
     return rest;
 }
 

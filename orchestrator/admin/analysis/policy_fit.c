@@ -84,7 +84,7 @@ unsigned policy_fit_count_nodes(const struct document *policy)
 
 /* ---- has the network shrunk? */
 
-static bool is_being_replaced(const struct roster *roster, const char *node)
+bool policy_fit_is_being_replaced(const struct roster *roster, const char *node)
 {
     for (size_t i = 0; i < roster->successor_count; i++)
         if (str_equal(roster->successors[i].replaced, node))
@@ -94,7 +94,7 @@ static bool is_being_replaced(const struct roster *roster, const char *node)
 
 static bool is_unsettled(const struct roster *roster, const struct document *status, const char *node)
 {
-    return is_being_replaced(roster, node) || status_revokes(status, REVOKED_NODE, bytes_str(node)) ||
+    return policy_fit_is_being_replaced(roster, node) || status_revokes(status, REVOKED_NODE, bytes_str(node)) ||
            status_halts(status, bytes_str(node), BYTES_NONE);
 }
 

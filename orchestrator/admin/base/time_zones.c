@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/word_list.h"
 #include "common/documents/lifetime.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/base/policy_location.h"
@@ -155,9 +156,8 @@ static int on_leaf(void *arg, const struct policy_location *at, struct err *err)
     if (at->factor->type != &time_factor || t->zone_name[0] == '\0')
         return 0;
 
-    for (size_t i = 0; i < zone_scan->count; i++)
-        if (str_equal(zone_scan->seen[i], t->zone_name))
-            return 0;
+    if (word_list_has(zone_scan->seen, zone_scan->count, t->zone_name))
+        return 0;
     if (zone_scan->count == ZONES_MAX)
         return policy_location_fail(at, "time.zone", err, "a policy names at most %d zones", ZONES_MAX);
     zone_scan->seen[zone_scan->count++] = t->zone_name;

@@ -1,5 +1,6 @@
 /* fork_guard: opens one TCP connection to the gossip port, which listens even while a node waits for its mirrors. */
 #include "orchestrator/admin/join/fork_guard.h"
+#include "common/base/word_list.h"
 #include "common/net/address.h"
 #include <netdb.h>
 #include <string.h>
@@ -43,17 +44,9 @@ static bool answers(const struct roster_node *n)
     return is_open;
 }
 
-static bool is_declared_down(const struct node_command *o, const char *name)
-{
-    for (size_t i = 0; i < o->down.count; i++)
-        if (str_equal(o->down.at[i], name))
-            return true;
-    return false;
-}
-
 int fork_guard_check_down(const struct node_command *o, const struct roster_node *n, struct err *err)
 {
-    if (is_declared_down(o, n->name) || !answers(n))
+    if (word_list_has(o->down.at, o->down.count, n->name) || !answers(n))
         return 0;
     return err_set(err, ERR_BUSY,
                    "%s still answers at %s, and two copies would fork its log: stop it there. If only a proxy answers, "
@@ -83,7 +76,8 @@ int fork_guard_check_mirrors(const struct node_command *o, const struct document
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         for (size_t k = 0; k < count; k++)
-            if (str_equal(mirrors[k].name, n->mirror.name) && !is_declared_down(o, n->name) && !answers(n))
+            if (str_equal(mirrors[k].name, n->mirror.name) && !word_list_has(o->down.at, o->down.count, n->name) &&
+                !answers(n))
                 return err_set(err, ERR_UNAVAILABLE,
                                "mirror %s does not answer at %s, and may hold the newest entries of %s: start it. If "
                                "its disk is lost too, add --down %s",

@@ -1,5 +1,6 @@
 /* key_names: tries the keys of all roots, because a signer may have left since. */
 #include "orchestrator/admin/ledger/key_names.h"
+#include "common/base/word_list.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -46,9 +47,8 @@ static bool has_signed(struct signed_thing thing, const struct note_key *key)
 
 static void add_if_signed(struct signed_thing thing, const struct note_key *key, struct signers *to)
 {
-    for (size_t i = 0; i < to->count; i++)
-        if (str_equal(to->names[i], key->name))
-            return;
+    if (word_list_has(to->names, to->count, key->name))
+        return;
     if (to->count < NOTE_SIGNATURES_MAX && has_signed(thing, key))
         to->names[to->count++] = key->name;
 }

@@ -251,21 +251,12 @@ static bool has_enough_for_any(const struct walk_history *c, const struct walk_r
     return g.has_enough;
 }
 
-static bool is_member(const struct envelope *e, const char *node)
-{
-    for (const struct envelope_stage *stage = e->stages; stage < e->stages + e->stage_count; stage++)
-        for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
-            if (str_equal(m->node, node))
-                return true;
-    return false;
-}
-
 /* Earlier generations may have had other members. */
 static bool may_be_newest(const struct walk_history *c, const struct walk_record *p)
 {
     const struct envelope *e = &p->envelope->envelope;
     for (size_t i = 0; i < p->event_count; i++)
-        if (p->events[i]->type == ENTRY_GRANT && !is_member(e, walk_history_node(c, p->events[i])))
+        if (p->events[i]->type == ENTRY_GRANT && !envelope_has_member(e, walk_history_node(c, p->events[i])))
             return false;
     return e->generation == 1 || p->envelope->issued_ms <= p->events[0]->time_ms;
 }

@@ -158,12 +158,6 @@ static int gather(const struct device_options *g, const struct attest_order *ord
 
 /* ---- what the kernel knows about the boot; this is never sent to nodes */
 
-static struct path in_sysfs(const char *name)
-{
-    const char *given = getenv("ENFILADE_SYSFS");
-    return path_in(given != NULL ? given : "/sys", name);
-}
-
 static bool read_sysfs(struct path path, size_t max, struct buf *ret)
 {
     struct err why = {0};
@@ -177,7 +171,7 @@ bool device_evidence_log_path(const char *format, struct path *ret)
 {
     bool is_tdx = str_equal(format, "tdx");
     const bool is_tpm = str_equal(format, "tpm2") || str_equal(format, "azure") || str_equal(format, "nitrotpm");
-    *ret = in_sysfs(is_tdx ? "firmware/acpi/tables/data/CCEL" : "kernel/security/tpm0/binary_bios_measurements");
+    *ret = path_in_sysfs(is_tdx ? "firmware/acpi/tables/data/CCEL" : "kernel/security/tpm0/binary_bios_measurements");
     return is_tdx || is_tpm;
 }
 
@@ -196,7 +190,7 @@ static int add_platform(const char *format, const char *folder, struct err *err)
         return 0;
 
     CLEANUP(buf_done) struct buf vendor = {0};
-    if (!read_sysfs(in_sysfs("class/dmi/id/sys_vendor"), 4096, &vendor))
+    if (!read_sysfs(path_in_sysfs("class/dmi/id/sys_vendor"), 4096, &vendor))
         return 0;
     return platform_record(buf_view(&vendor), folder, err);
 }

@@ -31,24 +31,18 @@ int join_defaults_name(const char *argument, name_text ret, struct err *err)
     return 0;
 }
 
-static struct path in_sysfs(const char *name)
-{
-    const char *sysfs = getenv("ENFILADE_SYSFS");
-    return path_in(sysfs != NULL ? sysfs : "/sys", name);
-}
-
 const char *join_defaults_tcti(void)
 {
     const char *given = getenv("ENFILADE_TCTI");
     if (given != NULL && given[0] != '\0')
         return given;
-    return path_is_directory(in_sysfs("class/tpmrm/tpmrm0").text) ? TPM_DEVICE_DEFAULT : NULL;
+    return path_is_directory(path_in_sysfs("class/tpmrm/tpmrm0").text) ? TPM_DEVICE_DEFAULT : NULL;
 }
 
 /* The variable has four bytes of attributes before its value. */
 static bool has_secure_boot(void)
 {
-    const struct path path = in_sysfs("firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c");
+    const struct path path = path_in_sysfs("firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c");
 
     CLEANUP(buf_done) struct buf value;
     return file_read(path.text, 5, &value, &(struct err){0}) == 0 && value.len == 5 && value.p[4] == 1;
@@ -57,7 +51,7 @@ static bool has_secure_boot(void)
 static bool has_log_with_program_in_pcr2(void)
 {
     CLEANUP(boot_log_close) struct boot_log b = {0};
-    const struct path path = in_sysfs("kernel/security/tpm0/binary_bios_measurements");
+    const struct path path = path_in_sysfs("kernel/security/tpm0/binary_bios_measurements");
     return boot_log_open(&b, path.text, HASH_LEN, false, &(struct err){0}) == 0 && event_log_boot_pcr(&b.log) == 2;
 }
 

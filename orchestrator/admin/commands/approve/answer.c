@@ -124,7 +124,7 @@ static void print_text(const struct inbox_item *m, const struct approval *a, con
         (void)puts("Its workload is no longer waiting, so your answer counts only if it returns.");
     else if (is_complete && a->kind == APPROVAL_NO)
         (void)puts("It had all its approvals already, so your refusal may have come too late.");
-    else if (is_complete && !inbox_tally_has(&e->tally, m->me))
+    else if (is_complete && !inbox_tally_has(&e->tally, m->me->key.name))
         (void)puts("It had all its approvals already, so yours was not needed.");
 }
 

@@ -164,7 +164,7 @@ static int do_yes(struct approve_run *d, struct err *err)
 {
     struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
-    if (m->obstacle != NULL && (m->tally.no != NULL || !inbox_tally_has(&m->tally, m->me)))
+    if (m->obstacle != NULL && (m->tally.no != NULL || !inbox_tally_has(&m->tally, m->me->key.name)))
         return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s; your answer had no effect",
                        m->id, m->obstacle);
     return confirm_and_submit(d, m, true, err);

@@ -349,10 +349,10 @@ static void add_to_standing(struct inbox_item *m, const struct document *status,
         m->tally.yes[m->tally.count++] = a;
 }
 
-bool inbox_tally_has(const struct approval_tally *tally, const struct approver *who)
+bool inbox_tally_has(const struct approval_tally *tally, const char *name)
 {
     for (size_t i = 0; i < tally->count; i++)
-        if (str_equal(tally->yes[i]->signer.name, who->key.name))
+        if (str_equal(tally->yes[i]->signer.name, name))
             return true;
     return false;
 }
@@ -366,7 +366,7 @@ static const char *find_obstacle(const struct inbox_item *m, const struct docume
     if (inbox_item_is_standing(m) && status_revokes(status, REVOKED_STANDING, BYTES_OF(m->c.asked.hash)))
         return "the status document revokes it";
 
-    if (inbox_tally_has(&m->tally, m->me))
+    if (inbox_tally_has(&m->tally, m->me->key.name))
         return "you have approved it";
     if (m->tally.count >= m->c.terms->count)
         return "it has all its approvals";

@@ -77,7 +77,7 @@ void inbox_add_ended(struct inbox *d, const struct board_client *r, const char *
 void inbox_done(struct inbox *d);
 const struct inbox_item *inbox_find_same(const struct inbox *d, const struct inbox_item *m); /* or NULL */
 struct approval_tally inbox_tally(const struct inbox *d, const struct board_client *r, const struct inbox_item *m);
-bool inbox_tally_has(const struct approval_tally *tally, const struct approver *who);
+bool inbox_tally_has(const struct approval_tally *tally, const char *name);
 /* Finds the item whose id has this prefix. Errors: ERR_NOT_FOUND, and ERR_USAGE if several match. */
 MUST_CHECK int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err);
 /* Copies the envelope's name only if the root gives that name to its owner, because any owner can seal under any name.

@@ -84,20 +84,12 @@ static bool has_changed(const struct inbox_item *displayed, const struct inbox_i
     return inbox_item_has_other_report(displayed, m) || m->refusal_count > displayed->refusal_count;
 }
 
-static bool has_signer(const struct approval_tally *tally, const struct approval *a)
-{
-    for (size_t i = 0; i < tally->count; i++)
-        if (str_equal(tally->yes[i]->signer.name, a->signer.name))
-            return true;
-    return false;
-}
-
 /* Like the audit, the ending of a request that was not granted also names the approvals that no longer count. */
 static void add_lapsed_approvals(struct followed *f, struct ending *e)
 {
     struct approval_tally all = e->tally;
     for (size_t i = 0; i < f->approval_count && all.count < APPROVALS_COUNT_MAX; i++)
-        if (!has_signer(&all, &f->approvals[i]))
+        if (!inbox_tally_has(&all, f->approvals[i].signer.name))
             all.yes[all.count++] = &f->approvals[i];
 
     struct approval *copies = all.count > 0 ? alloc_zeroed(all.count, sizeof(*copies)) : NULL;

@@ -1,6 +1,7 @@
 /* old_policies: reads the other policies only if a halted one claims a prefix. */
 #include "orchestrator/admin/commands/emergency/old_policies.h"
 #include "common/base/cleanup.h"
+#include "common/base/word_list.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/client/remote/remote_policies.h"
@@ -35,10 +36,7 @@ static const struct root_owner *find_prefix(const struct prefix_policies *open, 
 
 static bool is_halted(const struct renew_changes *halted, const struct document *policy)
 {
-    for (size_t i = 0; i < halted->halt_policy_count; i++)
-        if (str_equal(halted->halt_policies[i], policy->name))
-            return true;
-    return halted->halt_network;
+    return halted->halt_network || word_list_has(halted->halt_policies, halted->halt_policy_count, policy->name);
 }
 
 void old_policies_each(const struct shelf *s, const struct renew_changes *halted,

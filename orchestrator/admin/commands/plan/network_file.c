@@ -77,6 +77,14 @@ const struct file_holder *network_file_holder(const struct network_file *f, cons
     return NULL;
 }
 
+bool network_file_has_node(const struct network_file *f, const char *name)
+{
+    for (size_t i = 0; i < f->nodes_count; i++)
+        if (str_equal(f->nodes[i].name, name))
+            return true;
+    return false;
+}
+
 const struct note_key *network_file_key(const struct network_file *f, const char *holder)
 {
     const struct file_holder *h = network_file_holder(f, holder);

@@ -88,7 +88,8 @@ struct network_file { /* all names are valid and distinct, and every holder that
 MUST_CHECK int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err);
 void network_file_free(struct network_file *f);                                                /* NULL is fine */
 const struct file_holder *network_file_holder(const struct network_file *f, const char *name); /* NULL if unknown */
-const struct note_key *network_file_key(const struct network_file *f, const char *holder);     /* NULL if unknown */
+bool network_file_has_node(const struct network_file *f, const char *name);
+const struct note_key *network_file_key(const struct network_file *f, const char *holder); /* NULL if unknown */
 /* Returns the position of the first name in sorted_workloads that is not before this one, or their count. */
 size_t network_file_seek_workload(const struct network_file *f, const char *name);
 bool network_file_has_workload(const struct network_file *f, const char *name);

@@ -3,6 +3,7 @@
 #include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/change/change_signatures.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -93,8 +94,16 @@ const char *plan_target_policy(const char *target)
 
 bool plan_removes_node(const struct planning *p, const char *name)
 {
-    for (size_t i = 0; i < p->file->nodes_count; i++)
-        if (str_equal(p->file->nodes[i].name, name))
-            return false;
-    return roster_find(plan_current(p, DOCUMENT_ROSTER), bytes_str(name)) != NULL;
+    return !network_file_has_node(p->file, name) &&
+           roster_find(plan_current(p, DOCUMENT_ROSTER), bytes_str(name)) != NULL;
+}
+
+bool plan_is_member(const struct root *root, const struct root_owner *o, enum team_role role, const uint8_t *key)
+{
+    const struct note_key *members[TEAM_MEMBERS_MAX];
+    const size_t count = team_members(root, o, role, members);
+    for (size_t i = 0; i < count; i++)
+        if (change_keys_include(members[i], 1, key))
+            return true;
+    return false;
 }

@@ -12,6 +12,7 @@ const struct note_key *plan_root_find(const struct root *root, const uint8_t key
 bool plan_is_halted(const struct planning *p, const char *kind, const char *name); /* kind: "node" or "policy" */
 /* Does the plan remove the node with this name? A host's status key has the name of its node. */
 bool plan_removes_node(const struct planning *p, const char *name);
+bool plan_is_member(const struct root *root, const struct root_owner *o, enum team_role role, const uint8_t *key);
 /* Is this entry of the status a policy that has no draft? */
 bool plan_drops_policy(const struct planning *p, const struct status_entry *e);
 

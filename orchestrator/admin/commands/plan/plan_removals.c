@@ -15,14 +15,6 @@
 
 /* ---- what stays */
 
-static bool has_member(const struct file_member *members, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (str_equal(members[i].name, name))
-            return true;
-    return false;
-}
-
 struct member_name { /* such as "shop/frank" */
     char text[SECRET_NAME_MAX + NOTE_NAME_MAX + 1];
 };
@@ -64,7 +56,7 @@ static bool is_kept(const struct planning *p, const struct file_removal *r)
             return !status_revokes(p->status, REVOKED_DEVICE, bytes_str(r->name));
         return network_file_has_workload(f, r->name);
     case REMOVAL_NODE:
-        return has_member(f->nodes, f->nodes_count, r->name);
+        return network_file_has_node(f, r->name);
     case REMOVAL_POLICY:
         return p->policies != NULL ? plan_find_policy(p, r->name) != NULL : !plan_is_halted(p, "policy", r->name);
     case REMOVAL_OWNER:

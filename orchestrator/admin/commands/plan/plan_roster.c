@@ -68,14 +68,6 @@ static int fetch_entry(struct planning *p, const struct file_member *wanted, str
     return 0;
 }
 
-static bool is_wanted(const struct network_file *f, const char *name)
-{
-    for (size_t i = 0; i < f->nodes_count; i++)
-        if (str_equal(f->nodes[i].name, name))
-            return true;
-    return false;
-}
-
 static int check_entry(const struct building *b, const struct roster_node *n, struct err *err)
 {
     const struct loader *live = b->plan->live;
@@ -176,7 +168,7 @@ static int remove_nodes(struct building *b, bool those_last, struct err *err)
 {
     const struct roster *current = &plan_current(b->plan, DOCUMENT_ROSTER)->roster;
     for (const struct roster_node *n = current->nodes; n < current->nodes + current->count; n++)
-        if (!is_wanted(b->plan->file, n->name) && is_removed_last(b, n) == those_last)
+        if (!network_file_has_node(b->plan->file, n->name) && is_removed_last(b, n) == those_last)
             TRY(add_edit(b, n->name, NULL, err));
     return 0;
 }
@@ -192,7 +184,8 @@ static uint64_t find_floor(const struct planning *p)
         return 0;
 
     for (const struct roster_node *n = current->roster.nodes; n < current->roster.nodes + current->roster.count; n++)
-        if (!is_wanted(p->file, n->name) && (is_any_waiting || change_repair_is_incoming(&current->roster, n->name)))
+        if (!network_file_has_node(p->file, n->name) &&
+            (is_any_waiting || change_repair_is_incoming(&current->roster, n->name)))
             return max_u64(known, current->version + CHANGE_PHASES_MAX);
     return 0;
 }
@@ -205,7 +198,7 @@ static bool needs_repair_phase(const struct building *b)
     for (size_t i = 0; i < b->next.roster.count; i++) {
         const struct roster_node *n = &b->next.roster.nodes[i];
         adds = adds || ((n->roles & NODE_HSM) != 0 && roster_find(last, bytes_str(n->name)) == NULL);
-        removes = removes || ((n->roles & NODE_HSM) != 0 && !is_wanted(p->file, n->name));
+        removes = removes || ((n->roles & NODE_HSM) != 0 && !network_file_has_node(p->file, n->name));
     }
     return adds && removes && change_repair_is_allowed(p->live->shelf);
 }

@@ -5,23 +5,14 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/change/change_signatures.h"
-
-static bool is_holder(const struct root *root, const struct root_owner *o, const uint8_t *key)
-{
-    const struct note_key *holders[TEAM_MEMBERS_MAX];
-    const size_t count = team_members(root, o, TEAM_HOLDER, holders);
-    for (size_t i = 0; i < count; i++)
-        if (change_keys_include(holders[i], 1, key))
-            return true;
-    return false;
-}
+#include "orchestrator/admin/commands/plan/plan_lookup.h"
 
 static bool has_all_holders_of(const struct root *root, const struct root_owner *o, const struct root_owner *other)
 {
     const struct note_key *holders[TEAM_MEMBERS_MAX];
     const size_t count = team_members(root, other, TEAM_HOLDER, holders);
     for (size_t i = 0; i < count; i++)
-        if (!is_holder(root, o, holders[i]->public))
+        if (!plan_is_member(root, o, TEAM_HOLDER, holders[i]->public))
             return false;
     return true;
 }
@@ -32,7 +23,7 @@ bool plan_signers_include(const struct planning *p, json_t *prefixes, const stru
     const struct role_keys *role = &root->role[ROLE_POLICY];
     size_t other_count = 0;
     for (size_t i = 0; i < role->count; i++)
-        other_count += !is_holder(root, o, role->keys[i].public);
+        other_count += !plan_is_member(root, o, TEAM_HOLDER, role->keys[i].public);
 
     bool is_implied = other_count < role->threshold;
     for (EACH_MEMBER(i, prefixes)) {

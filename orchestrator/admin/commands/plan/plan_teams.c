@@ -24,16 +24,6 @@ struct building {
     struct err *err;
 };
 
-static bool is_member(const struct root *root, const struct root_owner *o, enum team_role role, const uint8_t *key)
-{
-    const struct note_key *members[TEAM_MEMBERS_MAX];
-    const size_t count = team_members(root, o, role, members);
-    for (size_t i = 0; i < count; i++)
-        if (change_keys_include(members[i], 1, key))
-            return true;
-    return false;
-}
-
 static bool lists_key(const struct network_file *f, char *const *names, size_t count, const uint8_t *key)
 {
     for (size_t i = 0; i < count; i++)
@@ -78,7 +68,7 @@ static const struct note_key *find_kept_key(const struct building *b, const stru
 {
     const struct root_owner *old = root_find_prefix(b->before, wanted->parsed_prefix);
     for (size_t i = 0; old != NULL && i < wanted->member_count; i++)
-        if (is_member(b->before, old, TEAM_HOLDER, network_file_key(b->plan->file, wanted->members[i])->public) ||
+        if (plan_is_member(b->before, old, TEAM_HOLDER, network_file_key(b->plan->file, wanted->members[i])->public) ||
             moves_to_hardware(b, old, wanted->members[i]))
             return &old->key;
     return NULL;
@@ -164,10 +154,10 @@ static int grant(struct building *b, const struct root_owner *o, enum team_role 
 {
     const struct note_key *key = network_file_key(b->plan->file, name);
     const char *path = b->plan->options->path;
-    if (is_member(b->next, o, role, key->public))
+    if (plan_is_member(b->next, o, role, key->public))
         return 0;
 
-    if (role == TEAM_WRITER && is_member(b->next, o, TEAM_HOLDER, key->public))
+    if (role == TEAM_WRITER && plan_is_member(b->next, o, TEAM_HOLDER, key->public))
         return err_set(b->err, ERR_CONFIG, "%s: %s is a holder of '%s', and needs a new key to become a writer", path,
                        name, o->prefix);
     for (size_t i = 0; i < b->next->team_line_count; i++) {
