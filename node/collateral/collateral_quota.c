@@ -95,8 +95,5 @@ int collateral_quota_save(struct store *store, const struct collateral_quota *q,
     if (rc == 0)
         rc = write_usage(t, BYTES(key, PREFIX_LEN), q->all, err);
 
-    if (rc == 0)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
+    return store_finish(t, rc, true, err);
 }

@@ -80,10 +80,7 @@ int collateral_store_write(struct store *store, const struct collateral_set *bef
     TRY(store_begin(store, true, &t, err));
     int rc = write_changes(t, before, next, err);
 
-    if (rc == 0)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
+    return store_finish(t, rc, true, err);
 }
 
 static int read_item(struct bytes key, struct bytes record, struct collateral_item **ret)

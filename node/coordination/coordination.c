@@ -132,10 +132,7 @@ static void run(struct worker_job *job)
         j->rc = 0;
     }
 
-    if (j->rc == 0 && writes)
-        j->rc = store_commit(t, &j->err);
-    else
-        store_abort(t);
+    j->rc = store_finish(t, j->rc, writes, &j->err);
 
     struct join_index *joins = &j->node->coordination->joins;
     if (j->rc != 0 && j->request->type != MESSAGE_RESERVE)

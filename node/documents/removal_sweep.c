@@ -15,10 +15,7 @@ static void delete_portion(struct worker_job *job)
     int rc = store_begin(s->node->store, true, &t, &s->err);
     if (rc == 0)
         rc = removals_delete_due(t, &s->pass, &s->err);
-    if (rc == 0 && s->pass.deleted_count > 0)
-        rc = store_commit(t, &s->err);
-    else
-        store_abort(t);
+    rc = store_finish(t, rc, s->pass.deleted_count > 0, &s->err);
 
     if (rc != 0 && s->err.code == 0)
         (void)err_plain(&s->err, rc);

@@ -197,10 +197,7 @@ static int add_rows(struct store *s, struct bytes rows, struct err *err)
         rc = feed_store_add(t, &row, err);
     }
 
-    if (rc == 0)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
+    return store_finish(t, rc, true, err);
 }
 
 int stored_notes_complete_feed(struct store *s, struct err *err)

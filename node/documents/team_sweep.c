@@ -37,10 +37,7 @@ static void run_portion(struct worker_job *job)
     if (rc == 0)
         rc = team_pass_step(t, &s->pass, &s->err);
 
-    if (rc == 0 && s->pass.moved_count > moved_before)
-        rc = store_commit(t, &s->err);
-    else
-        store_abort(t);
+    rc = store_finish(t, rc, s->pass.moved_count > moved_before, &s->err);
     if (rc != 0 && s->err.code == 0)
         (void)err_plain(&s->err, rc);
 }

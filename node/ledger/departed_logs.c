@@ -116,10 +116,7 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
     round->is_over = c.author[0] == '\0';
     if (!round->is_over)
         rc = update_departure(t, roster, now_ms, &c, err);
-    if (rc == 0)
-        rc = store_commit(t, err);
-    else
-        store_abort(t);
+    rc = store_finish(t, rc, true, err);
 
     if (rc == 0 && c.prune_to > 0)
         rc = mirror_prune(s, bytes_str(c.author), c.prune_to, err);

@@ -44,10 +44,7 @@ int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err
         return err_set(err, ERR_FORMAT, "the proof of a fork names no valid author");
     TRY(store_begin(s, true, &t, err));
     int rc = put(t, bytes_str(name), fork, &is_new, err);
-    if (rc == 0 && is_new)
-        rc = store_commit(t, err);
-    else
-        store_abort(t);
+    rc = store_finish(t, rc, is_new, err);
     if (rc == 0)
         *ret_new = is_new;
     return rc;

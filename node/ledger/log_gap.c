@@ -61,8 +61,5 @@ int log_gap_begin(struct store *s, uint64_t index, uint64_t time_ms, struct err 
     else if (last < index)
         rc = err_set(err, ERR_CONFIG, "the store is older than the restore: run `enfilade network restore` again");
 
-    if (rc == 0)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
+    return store_finish(t, rc, true, err);
 }

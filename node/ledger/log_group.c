@@ -62,10 +62,7 @@ static int write_isolated(struct node_log *l, struct item *item, struct store_tx
     const struct entry_order order = l->tree.order;
     TRY(store_begin_nested(group, &txn, &item->err));
     int rc = write_bytes(l, item, txn);
-    if (rc == 0)
-        rc = store_commit(txn, &item->err);
-    else
-        store_abort(txn);
+    rc = store_finish(txn, rc, true, &item->err);
     if (rc != 0) {
         l->tree.range = before;
         l->tree.order = order;
@@ -114,10 +111,7 @@ static int attempt_group(struct node_log *l, struct attempt *a, struct err *err)
     const struct entry_order order = l->tree.order;
     TRY(store_begin(l->store, true, &txn, err));
     int rc = write_all(l, txn, a, err);
-    if (rc == 0 && !a->needs_retry && (a->written > 0 || l->job.save))
-        rc = store_commit(txn, err);
-    else
-        store_abort(txn);
+    rc = store_finish(txn, rc, !a->needs_retry && (a->written > 0 || l->job.save), err);
     if (rc != 0 || a->needs_retry) {
         l->tree.range = before;
         l->tree.order = order;

@@ -130,10 +130,7 @@ static int write_back(struct node_log *l, struct err *err)
     TRY(check_segment(l, err));
     TRY(store_begin(l->store, true, &txn, err));
     int rc = restore_all(l, txn, err);
-    if (rc == 0)
-        rc = store_commit(txn, err);
-    else
-        store_abort(txn);
+    rc = store_finish(txn, rc, true, err);
     if (rc != 0) {
         l->tree.range = range;
         l->tree.verified = verified;

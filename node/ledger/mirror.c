@@ -356,10 +356,7 @@ static void fill_state(const struct mirror_record *r, struct mirror_state *ret)
 static int finish(struct work *w, bool write, struct mirror_state *ret_state)
 {
     int rc = write ? record_put(w->log.txn, w->log.author, &w->record, w->err) : 0;
-    if (write && rc == 0)
-        rc = store_commit(w->log.txn, w->err);
-    else
-        store_abort(w->log.txn);
+    rc = store_finish(w->log.txn, rc, write, w->err);
     if (write && rc == 0)
         fill_state(&w->record, ret_state);
     return rc;
@@ -405,10 +402,7 @@ static int store_alone(struct store *s, struct mirror_storing *o)
         return 0;
     TRY(store_begin(s, holds, &w.log.txn, w.err));
     int rc = write_segment(&w, o, holds);
-    if (rc == 0 && w.changed)
-        return store_commit(w.log.txn, w.err);
-    store_abort(w.log.txn);
-    return rc;
+    return store_finish(w.log.txn, rc, w.changed, w.err);
 }
 
 /* False: nothing was stored. A nested transaction for each would cost nearly as much as its commit. */

@@ -47,10 +47,7 @@ int own_checkpoints_put_witnessed(struct store *s, struct bytes note, struct err
     struct store_txn *t = NULL;
     TRY(store_begin(s, true, &t, err));
     int rc = store_put(t, STORE_META, WITNESSED, note, false, err);
-    if (rc == 0)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
+    return store_finish(t, rc, true, err);
 }
 
 int own_checkpoints_prove(struct store *s, uint64_t size, struct submission *ret, struct err *err)

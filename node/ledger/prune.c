@@ -95,11 +95,7 @@ int mirror_prune(struct store *s, struct bytes author, uint64_t minimum, struct 
         return err_set(err, ERR_NOT_FOUND, "no such author");
     TRY(store_begin(s, true, &t, err));
     int rc = write_record(t, author, &minimum, err);
-    if (rc == 0)
-        rc = store_commit(t, err);
-    else
-        store_abort(t);
-    TRY(rc);
+    TRY(store_finish(t, rc, true, err));
     TRY(names_erase(s, author, minimum, err));
     return remove_below(s, author, minimum, err);
 }

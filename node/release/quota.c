@@ -193,10 +193,7 @@ int quota_record_places(struct store *s, const struct shelf *shelf, uint64_t now
     if (store_count(p.txn, STORE_QUOTAS, &count) == 0 && count > 0)
         shelf_each(shelf, place_policy, &p);
 
-    if (p.rc == 0 && count > 0)
-        return store_commit(p.txn, err);
-    store_abort(p.txn);
-    return p.rc;
+    return store_finish(p.txn, p.rc, count > 0, err);
 }
 
 /* ---- counting */

@@ -78,14 +78,6 @@ static bool has_failed(struct mesh_job *j)
     return true;
 }
 
-static int commit_or_abort(struct store_txn *t, int rc, bool has_written, struct err *err)
-{
-    if (rc == 0 && has_written)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
-}
-
 /* The store monitor measures too seldom for a flood of large rows. The result is in j->to. */
 static void measure_store(struct mesh_job *j)
 {
@@ -137,7 +129,7 @@ static void settle_run(struct mesh_job *j)
 {
     struct store_txn *t = NULL;
     if (store_begin(j->mesh->node->store, true, &t, &j->err) == 0)
-        j->err.code = commit_or_abort(t, names_window_settle(t, &j->mesh->names_fetch->window, &j->err), true, &j->err);
+        j->err.code = store_finish(t, names_window_settle(t, &j->mesh->names_fetch->window, &j->err), true, &j->err);
 }
 
 static void on_settled(struct mesh_job *j)
@@ -166,7 +158,7 @@ static void take_run(struct mesh_job *j)
     int rc = names_window_take(log.txn, &f->window, &f->delivery, &j->err);
     if (rc == 0)
         rc = names_write_position(&log, &f->seen.names, &j->err);
-    j->err.code = commit_or_abort(log.txn, rc, f->delivery.stored_bytes > 0, &j->err);
+    j->err.code = store_finish(log.txn, rc, f->delivery.stored_bytes > 0, &j->err);
     if (j->err.code == 0 && f->delivery.stored_bytes >= FULL_ANSWER_BYTES)
         measure_store(j);
 }
@@ -306,7 +298,7 @@ static int save_position(struct store *s, const struct names_fetch *f, struct er
 {
     struct held_log log = {.author = f->window.author};
     TRY(store_begin(s, true, &log.txn, err));
-    return commit_or_abort(log.txn, names_write_position(&log, &f->seen.names, err), true, err);
+    return store_finish(log.txn, names_write_position(&log, &f->seen.names, err), true, err);
 }
 
 static void examine_run(struct mesh_job *j)

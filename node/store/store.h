@@ -71,6 +71,17 @@ MUST_CHECK int store_commit(struct store_txn *t, struct err *err); /* frees t, a
 /* After a failed commit, tries one that changes nothing, to learn whether the disk works again. Otherwise returns 0. */
 MUST_CHECK int store_check_writes(struct store *s, struct err *err);
 void store_abort(struct store_txn *t); /* NULL is fine */
+
+/* Ends a transaction whose work had the result `rc`: commits it if that is 0 and it has written something, and
+ * otherwise aborts it. Returns the commit's result, or else `rc`. */
+MUST_CHECK static inline int store_finish(struct store_txn *t, int rc, bool has_written, struct err *err)
+{
+    if (rc == 0 && has_written)
+        return store_commit(t, err);
+    store_abort(t);
+    return rc;
+}
+
 /* A transaction inside t that can be given up alone; until it ends, t is not touched. A storage error in it kills t
  * too. */
 MUST_CHECK int store_begin_nested(struct store_txn *t, struct store_txn **ret, struct err *err);

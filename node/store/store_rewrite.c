@@ -50,10 +50,7 @@ static int copy_rows(struct store *from, struct store *to, struct err *err)
             c.rc = err_set(err, rc, "the store cannot be read to its end");
     }
     store_abort(read);
-    if (c.rc == 0)
-        return store_commit(c.t, err);
-    store_abort(c.t);
-    return c.rc;
+    return store_finish(c.t, c.rc, true, err);
 }
 
 static int check_space(const char *folder, const char *file, struct err *err)

@@ -79,10 +79,7 @@ static void run_write(struct worker_job *job)
     for (size_t i = 0; i < w->count && w->rc == 0; i++)
         w->rc = reservation_learn(t, &w->rows[i], &w->err);
 
-    if (w->rc == 0)
-        w->rc = store_commit(t, &w->err);
-    else
-        store_abort(t);
+    w->rc = store_finish(t, w->rc, true, &w->err);
 }
 
 static void on_written(struct worker_job *job, bool cancelled)
