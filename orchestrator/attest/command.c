@@ -1,4 +1,5 @@
 /* command: the attester that runs `PROGRAM ARG... FORMAT DIR`, with the value to bind on stdin. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/attest/child.h"
 #include "orchestrator/attest/evidence_dir.h"
@@ -54,10 +55,9 @@ static int collect(const char *folder, const char *format, struct buf *out, stru
 static int check_size(const char *folder, const char *format, struct err *err)
 {
     struct err why = {0};
-    struct buf so_far;
+    CLEANUP(buf_done) struct buf so_far;
     buf_init(&so_far, ATTEST_BYTES_MAX);
     int rc = evidence_dir_read(folder, format, &so_far, &why);
-    buf_done(&so_far);
     if (rc == ERR_TOO_LONG)
         return err_set(err, ERR_CONFIG, "its output: %s", why.text);
     return 0;

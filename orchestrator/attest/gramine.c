@@ -2,6 +2,7 @@
  *
  * Closing `user_report_data` stores the value for the whole process, and opening `quote` makes a quote with it. Source:
  * Gramine, libos/src/fs/dev/attestation.c. */
+#include "common/base/cleanup.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -26,11 +27,10 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 /* `auto` skips an enclave without DCAP, because the error is ERR_NOT_FOUND. */
 static int check_type(int folder, const char *path, struct err *err)
 {
-    struct buf type;
+    CLEANUP(buf_done) struct buf type;
     buf_init(&type, TYPE_MAX);
     int error = evidence_dir_read_file(folder, "attestation_type", &type);
     bool is_dcap = bytes_is(buf_view(&type), "dcap");
-    buf_done(&type);
 
     if (error != 0)
         return err_set(err, ERR_NOT_FOUND, "%s/attestation_type: %s: start the program with gramine-sgx", path,
@@ -94,7 +94,7 @@ static int gramine_make(void *attester, const struct attest_job *job, struct buf
 {
     for (unsigned tries = 0; tries < TRIES; tries++) {
         struct piece p = {.format = bytes_str("sgx")};
-        struct buf quote;
+        CLEANUP(buf_done) struct buf quote;
         buf_init(&quote, EVIDENCE_MAX / 2);
 
         pthread_mutex_lock(&lock);
@@ -104,7 +104,6 @@ static int gramine_make(void *attester, const struct attest_job *job, struct buf
         piece_add(&p, "quote.bin", buf_view(&quote));
         if (rc == 0)
             rc = piece_pack(&p, out, err);
-        buf_done(&quote);
         if (rc != ERR_BUSY)
             return rc;
     }

@@ -3,6 +3,7 @@
  * The request is written into an NV index, and the command replaces it with the answer. The kernel's resource manager
  * does not pass this command on, so it goes to /dev/tpm0. Only one process can have that device open, and we therefore
  * reconnect for each document. Sources: aws/NitroTPM-Tools and lockboot/vaportpm. */
+#include "common/base/cleanup.h"
 #include "orchestrator/attest/nsm_message.h"
 #include "orchestrator/attest/time_limit.h"
 #include "orchestrator/attest/tpm_inside.h"
@@ -71,7 +72,7 @@ static TSS2_RC send_nsm_request(struct tpm *t)
 {
     uint8_t response[TPM2_MAX_RESPONSE_SIZE];
     size_t len = sizeof(response);
-    struct buf command;
+    CLEANUP(buf_done) struct buf command;
     buf_init(&command, 64);
     buf_u16be(&command, TPM2_ST_SESSIONS);
     buf_u32be(&command, HEADER_LEN + 3 * 4 + PASSWORD_SESSION_LEN);
@@ -83,7 +84,6 @@ static TSS2_RC send_nsm_request(struct tpm *t)
     buf_put(&command, BYTES("\0\0\0\0\0", 5)); /* no nonce, no attributes, an empty password */
 
     TSS2_RC rc = buf_ok(&command) ? Tss2_Tcti_Transmit(t->tcti, command.len, command.p) : TSS2_TCTI_RC_MEMORY;
-    buf_done(&command);
 
     if (rc == TSS2_RC_SUCCESS)
         rc = Tss2_Tcti_Receive(t->tcti, &len, response, TSS2_TCTI_TIMEOUT_BLOCK);

@@ -178,12 +178,11 @@ static int examine(struct command *c, struct err *err)
 
 static int put(const struct command *c, const char *name, struct err *err)
 {
-    struct buf output;
+    CLEANUP(buf_done) struct buf output;
     buf_init(&output, OUTPUT_MAX);
     int rc = run(c, put_words(c, name), secret_borrow(c->value), &output, err);
     if (rc == 0 && !c->json && output.len > 0)
         (void)fwrite(output.p, 1, output.len, stdout);
-    buf_done(&output);
 
     if (rc <= EXIT_INTEGRITY)
         return rc;

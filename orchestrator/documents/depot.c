@@ -199,7 +199,7 @@ static int keep_chain(struct depot *d, const struct folder_file *f, struct err *
  * shelf_fresh checks its age. Only a document that is not valid now is parsed for its dates. */
 static int offer_timeless(struct depot *d, struct bytes note, const char *source, bool save, struct err *err)
 {
-    struct document *doc = NULL;
+    CLEANUP_POINTER(document_unref) struct document *doc = NULL;
     struct bytes text;
     uint64_t now = now_ms();
     int rc = offer(d, note, source, now, save, err);
@@ -209,7 +209,6 @@ static int offer_timeless(struct depot *d, struct bytes note, const char *source
     uint64_t at = now < doc->expires_ms ? now : doc->expires_ms - 1;
     if (at < doc->issued_ms)
         at = doc->issued_ms;
-    document_unref(doc);
     if (err != NULL)
         *err = (struct err){0};
     return offer(d, note, source, at, save, err);

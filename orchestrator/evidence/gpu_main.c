@@ -1,4 +1,5 @@
 /* gpu_main: the program enfilade-gpu-evidence, an attester that gets its evidence from NVIDIA's nvattest. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/macros.h"
@@ -37,14 +38,13 @@ static int run_program(const char *const *argv, struct buf *out, int *ret_status
 static int collect(struct verification *q, const char *program, const char *device, const char *nonce,
                    struct nvattest_devices *to)
 {
-    struct buf out;
+    CLEANUP(buf_done) struct buf out;
     int status = 0;
     buf_init(&out, NVATTEST_OUTPUT_MAX);
     int rc = run_program(LIST_OF(program, "collect-evidence", "--device", device, "--nonce", nonce, "--format", "json"),
                          &out, &status, q->err);
     if (rc == 0)
         rc = nvattest_output_read(q, buf_view(&out), to);
-    buf_done(&out);
 
     if (status != 0 && (rc == 0 || rc == ERR_FORMAT))
         rc = err_set(q->err, ERR_UNAVAILABLE, "it failed with %s %d", WIFEXITED(status) ? "exit code" : "signal",

@@ -1,5 +1,6 @@
 /* http_client: the only file that calls libcurl. */
 #include "orchestrator/evidence/http_client.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include <curl/curl.h>
 #include <string.h>
@@ -85,7 +86,7 @@ static bool is_refusal_cut_off(CURL *curl, CURLcode code)
 
 int http_client_send(struct verification *q, const struct http_client_request *r, struct http_client_answer *ret)
 {
-    struct buf body;
+    CLEANUP(buf_done) struct buf body;
     buf_init(&body, r->body_max);
     CURL *curl = curl_easy_init();
     CURLcode code = CURLE_FAILED_INIT;
@@ -99,7 +100,6 @@ int http_client_send(struct verification *q, const struct http_client_request *r
         read_head(q, curl, r->header, ret);
     }
 
-    buf_done(&body);
     curl_easy_cleanup(curl); /* now, because it holds descriptors, and a run may make thousands of requests */
 
     if (code == CURLE_WRITE_ERROR)

@@ -466,9 +466,8 @@ static int check_openable(const struct seal_order *o, const struct document *env
     for (size_t i = 0; i < envelope->envelope.sharing_count; i++) {
         const struct chain_request wish = {
             .operation = o->operation, .now_ms = o->issued_ms, .template = envelope->envelope.sharings[i].template};
-        struct buf text;
+        CLEANUP(buf_done) struct buf text;
         int rc = chain_choose(&w, &wish, &text, err);
-        buf_done(&text);
         if (rc != 0)
             return err_wrap(err, rc, "no chain would open this envelope");
     }

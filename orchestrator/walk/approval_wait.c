@@ -284,7 +284,7 @@ static bool has_begun(const struct approval_wait *p)
 static void notify_progress(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
 {
     char until[CLOCK_TEXT_LEN + 1];
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     if (p->order.approval_options.notices == NULL)
         return;
 
@@ -298,7 +298,6 @@ static void notify_progress(const struct approval_wait *p, const struct approval
         .severity = ENF_NOTE, .what = NOTICES_APPROVALS, .name = id, .text = buf_cstr(&text)};
     if (notice.text != NULL)
         notices_add(p->order.approval_options.notices, &notice);
-    buf_done(&text);
 }
 
 static void set_timeout_error(const struct approval_wait *p, const struct approval_tally *tally, const char *id,

@@ -240,13 +240,12 @@ static int keep_link(const struct harvest_order *o, const struct msg_link *link,
 /* A node dates a new link by its own clock. If that is far from ours, the error should name the clocks. */
 static int explain_clock_skew(const struct links_expect *x, const struct msg_link *link, int rc, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     char theirs[CLOCK_TEXT_LEN + 1], ours[CLOCK_TEXT_LEN + 1];
     if (rc != ERR_LINK || link_parse(link->body, &m, NULL) != 0)
         return rc;
 
     uint64_t at = m->link_body.issued_ms, until = m->link_body.not_after_ms;
-    message_free(m);
     if (at <= x->now_ms + x->skew_ms && until + x->skew_ms >= x->now_ms)
         return rc;
 

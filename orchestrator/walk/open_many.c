@@ -3,6 +3,7 @@
  * A shared walk handles only the usual case. Whatever is unusual about one secret makes it walk alone, so that
  * open_unseal is the one place that explains a secret's failure. */
 #include "orchestrator/walk/open_many.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/base/loop.h"
@@ -220,13 +221,12 @@ static bool check_chain(struct call *c, const struct group *g)
     const struct shelf *shelf = depot_shelf(c->e->depot);
     const struct chain_world w = {
         .policy = g->papers.policy, .roster = shelf_roster(shelf), .status = shelf_status(shelf)};
-    struct document *chain = NULL;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     size_t refused = 0;
 
     int rc = walk_group_chain(g->papers.chain, &g->secrets, &chain, NULL);
     if (rc == 0)
         rc = chain_check_all(&w, g->secrets.envelopes, chain, now_ms(), &refused, NULL);
-    document_unref(chain);
 
     if (rc != 0)
         c->items[g->index[refused > 0 ? refused - 1 : 0]].is_alone = true;

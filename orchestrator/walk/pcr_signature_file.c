@@ -1,5 +1,6 @@
 /* pcr_signature_file: finds the file, and leaves its meaning to the nodes. */
 #include "orchestrator/walk/pcr_signature_file.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/yaml.h"
 #include "common/evidence/pcr_signature.h"
@@ -14,14 +15,13 @@ static struct bytes without_padding(struct bytes file)
 
 int pcr_signature_file_read(const char *path, struct buf *ret, struct err *err)
 {
-    struct buf file = {.p = NULL};
+    CLEANUP(buf_done) struct buf file = {.p = NULL};
     struct err why = {.code = 0};
     *ret = (struct buf){.p = NULL};
 
     int rc = file_read(path, PCR_SIGNATURE_FILE_MAX, &file, &why);
     if (rc == 0 && normalize_text(without_padding(buf_view(&file)), ret, NULL, &why) != 0)
         rc = err_wrap(&why, why.code, "%s", path);
-    buf_done(&file);
 
     if (rc == ERR_TOO_LONG || rc == ERR_FORMAT)
         rc = ERR_CONFIG;

@@ -2,6 +2,7 @@
 #include "orchestrator/walk/walk_group.h"
 #include "common/admission/batch.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
@@ -74,7 +75,7 @@ int walk_group_chain(const struct document *chain, const struct walk_secrets *se
 {
     uint8_t hashes[CHAIN_ENVELOPES_MAX][HASH_LEN];
     struct document listed = *chain;
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
 
     for (size_t i = 1; i < secrets->count; i++)
         memcpy(hashes[i - 1], secrets->envelopes[i]->hash, HASH_LEN);
@@ -82,7 +83,5 @@ int walk_group_chain(const struct document *chain, const struct walk_secrets *se
     listed.chain.other_count = secrets->count - 1;
 
     TRY(document_write(&listed, &text, err));
-    int rc = document_parse(buf_view(&text), "chain", ret, err);
-    buf_done(&text);
-    return rc;
+    return document_parse(buf_view(&text), "chain", ret, err);
 }

@@ -1,5 +1,6 @@
 /* access_findings: tries each person, and then each combination of people in the order of their size. */
 #include "orchestrator/admin/analysis/access_findings.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include <string.h>
 
@@ -33,12 +34,11 @@ void access_findings_add(struct access_findings *f, const struct access_finding 
 static void add(struct access_findings *f, const char *who, const struct access_way *way, const struct access *a)
 {
     struct access_finding added = {.way = way, .fix = access_ways_fix(way, a->is_old), .policy_count = 1};
-    struct buf printable;
+    CLEANUP(buf_done) struct buf printable;
     buf_init(&printable, 4 * sizeof(added.who));
     buf_printable(&printable, bytes_str(who));
     const char *text = buf_cstr(&printable);
     WORDS_COPY(added.who, text != NULL ? text : "?");
-    buf_done(&printable);
 
     WORDS_COPY(added.first_policy, a->policy->name);
     WORDS_COPY(added.last_policy, a->policy->name);

@@ -58,12 +58,11 @@ static bool add_past_roster(void *arg, struct bytes note)
 {
     const struct fetching *f = arg;
     const size_t known_len = f->history->keys.len;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct bytes text;
     if (note_text(note, &text, NULL) == 0 && document_parse(text, "a past roster", &d, NULL) == 0 &&
         d->type == DOCUMENT_ROSTER)
         access_history_add(f->history, &d->roster);
-    document_unref(d);
 
     if (f->history->keys.len > known_len && !f->past->is_authentic(f->past->source, note))
         f->history->keys.len = known_len;

@@ -253,7 +253,7 @@ static void describe_removed(const struct pcr_factors *before, const struct pcr_
                              void (*say)(void *arg, const char *sentence), void *arg)
 {
     struct access_names losers = {.count = 0};
-    json_t *seen = json_object();
+    json_auto_t *seen = json_object();
     for (const struct pcr_factor *old = before->at; old < before->at + before->count; old++)
         for (size_t i = 0; i < json_array_size(old->names); i++) {
             const char *workload = json_string_value(json_array_get(old->names, i));
@@ -262,7 +262,6 @@ static void describe_removed(const struct pcr_factors *before, const struct pcr_
             (void)json_object_set_new(seen, workload, json_true());
             access_names_add(&losers, workload);
         }
-    json_decref(seen);
 
     struct description text = access_names_describe(&losers);
     description_add(&text, " ",

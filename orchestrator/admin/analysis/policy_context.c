@@ -79,14 +79,13 @@ static int add_values(struct filling *d, const struct policy_context *s, const c
 /* A text that nodes could parse unchanged is not a draft, even if its comments contain placeholders. */
 static bool is_draft(const char *text)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file = {0};
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
     char said[USER_TEXT_NOTICE_MAX];
     if (text == NULL || (strstr(text, "@network@") == NULL && strstr(text, "@issued@") == NULL))
         return false;
 
     int rc = user_text_parse(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
-    buf_done(&file);
     return rc != 0;
 }
 
@@ -283,18 +282,17 @@ static void keep(void *arg, struct document *d)
 
 static int add_config(struct policy_context *s, struct err *err)
 {
-    struct loader shelf;
+    CLEANUP(loader_close) struct loader shelf = {0};
     const char *path = cli_config(s->config);
     TRY(loader_open(&(struct loader_source){.config = path, .accepts_minority = true}, &shelf, err));
-    int rc = is_wanted(s, shelf.config->network) ? 0 : of_other_network(s, path, shelf.config->network, err);
-    if (rc == 0)
-        rc = envelope_index_add(&s->envelopes, &shelf, ENVELOPE_INDEX_SHELF, err);
-    if (rc == 0)
-        shelf_each(shelf.shelf, keep, s);
-    if (rc == 0 && s->wants_history)
+    if (!is_wanted(s, shelf.config->network))
+        return of_other_network(s, path, shelf.config->network, err);
+
+    TRY(envelope_index_add(&s->envelopes, &shelf, ENVELOPE_INDEX_SHELF, err));
+    shelf_each(shelf.shelf, keep, s);
+    if (s->wants_history)
         access_history_fetch(shelf.remote, &s->history);
-    loader_close(&shelf);
-    return rc;
+    return 0;
 }
 
 static int add_file(struct policy_context *s, const struct folder_file *file, struct err *err)

@@ -59,7 +59,7 @@ static int read_text(struct bytes text, struct policy_draft *d, struct err *err)
 
 int policy_draft_read(struct bytes file, const char *source, struct policy_draft *ret, struct err *err)
 {
-    struct buf plain;
+    CLEANUP(buf_done) struct buf plain;
     struct bytes signed_text;
     *ret = (struct policy_draft){.lifetime_ms = LIFETIME_ENDLESS};
     int rc = normalize_text(file, &plain, NULL, err);
@@ -68,7 +68,6 @@ int policy_draft_read(struct bytes file, const char *source, struct policy_draft
             diagnose_has_signatures(buf_view(&plain)) && note_text(buf_view(&plain), &signed_text, NULL) == 0;
         rc = read_text(is_note ? signed_text : buf_view(&plain), ret, err);
     }
-    buf_done(&plain);
 
     if (rc == ERR_NOT_FOUND)
         return err_set(err, ERR_CONFIG, "%s is not a policy; its first line must be `enfilade: policy/v1`", source);

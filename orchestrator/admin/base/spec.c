@@ -1,5 +1,6 @@
 /* spec: the file that describes a network to be made. */
 #include "orchestrator/admin/base/spec.h"
+#include "common/base/cleanup.h"
 #include "common/walk/derive.h"
 #include <stdio.h>
 #include <string.h>
@@ -136,7 +137,7 @@ static int convert(const char *path, const struct raw *raw, struct spec *s, stru
 
 int spec_load(const char *path, struct spec *ret, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     void *raw = NULL;
     buf_init(&text, SPEC_MAX);
     memset(ret, 0, sizeof(*ret));
@@ -151,7 +152,6 @@ int spec_load(const char *path, struct spec *ret, struct err *err)
             err_wrap(err, rc, "%s", path);
         yaml_release(&schema, raw);
     }
-    buf_done(&text);
     if (rc != 0 && err != NULL)
         err->code = ERR_CONFIG;
     return rc != 0 ? ERR_CONFIG : 0;

@@ -31,11 +31,10 @@ struct span time_zones_span(const struct document *policy)
 static int find_file(const char *name, char ret_tz[PATH_MAX], struct err *err)
 {
     const char *given = getenv("TZDIR"), *directory = given != NULL && given[0] == '/' ? given : "/usr/share/zoneinfo";
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     (void)snprintf(ret_tz, PATH_MAX, ":%s/%s", directory, name);
 
     bool is_zone = file_read(ret_tz + 1, 1u << 20, &file, NULL) == 0 && file.len > 4 && memcmp(file.p, "TZif", 4) == 0;
-    buf_done(&file);
 
     if (is_zone)
         return 0;
@@ -198,7 +197,7 @@ static struct bytes find_block(struct bytes text)
 
 int time_zones_write(struct buf *text, const char *source, const struct span *when, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct buf out;
     TRY(document_parse(buf_view(text), source, &d, err));
 
@@ -209,7 +208,6 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     struct zone_scan scan = {.when = when != NULL ? *when : time_zones_span(d), .out = &out};
     int rc = policy_location_each_leaf(d, source, on_leaf, &scan, err);
     buf_put(&out, BYTES(block.p + block.len, d->text.len - before - block.len));
-    document_unref(d);
 
     if (rc == 0 && !buf_ok(&out))
         rc = err_set(err, ERR_CONFIG, "%s: the policy is too long once its zones are added", source);

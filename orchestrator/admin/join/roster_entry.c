@@ -98,11 +98,9 @@ int roster_entry_read(const char *path, const char *network, struct roster_entry
 
 int roster_entry_write(struct roster_entry *l, const char *network, const char *path, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(join_request_of_node(&l->node, network, &text, err));
-    int rc = file_write(path, buf_view(&text), 0644, err);
-    buf_done(&text);
-    return rc;
+    return file_write(path, buf_view(&text), 0644, err);
 }
 
 const struct roster_node *roster_entry_current(const struct shelf *s, const char *name)

@@ -94,11 +94,10 @@ static bool read_signature(const struct agent *a, struct bytes blob, struct sign
  * of `type`. */
 static int ask(struct agent *a, struct bytes question, uint8_t type, struct cursor *ret)
 {
-    struct buf frame;
+    CLEANUP(buf_done) struct buf frame;
     buf_init(&frame, 4 + REQUEST_MAX);
     put_string(&frame, question);
     bool is_sent = buf_ok(&frame) && send(a->socket, frame.p, frame.len, MSG_NOSIGNAL) == (ssize_t)frame.len;
-    buf_done(&frame);
     if (!is_sent)
         return ERR_IO;
 
@@ -118,7 +117,7 @@ static int ask(struct agent *a, struct bytes question, uint8_t type, struct curs
 static int agent_sign(void *holder, struct bytes text, struct signature *ret, struct err *err)
 {
     struct agent *a = holder;
-    struct buf question;
+    CLEANUP(buf_done) struct buf question;
     struct cursor answer;
     struct bytes signature;
 
@@ -129,7 +128,6 @@ static int agent_sign(void *holder, struct bytes text, struct signature *ret, st
     buf_u32be(&question, 0); /* flags */
 
     int rc = buf_ok(&question) ? ask(a, buf_view(&question), SIGN_RESPONSE, &answer) : ERR_TOO_LONG;
-    buf_done(&question);
 
     if (rc == ERR_TOO_LONG)
         return err_set(err, ERR_CONFIG,

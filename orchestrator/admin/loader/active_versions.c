@@ -54,7 +54,7 @@ static int try_note(void *arg, const char *path, struct bytes note, const struct
 static void search_directory(struct search *q, const char *directory)
 {
     char path[PATH_MAX];
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     if (q->found != NULL || directory == NULL || directory[0] == '\0')
         return;
     if (!copy_path(directory, q->entry->hash, path))
@@ -62,7 +62,6 @@ static void search_directory(struct search *q, const char *directory)
 
     if (file_read(path, NOTE_MAX, &note, NULL) == 0)
         (void)try_note(q, path, buf_view(&note), NULL);
-    buf_done(&note);
 
     /* All policies of a cache are on the shelf, and a status may name hundreds that do not exist. */
     const bool is_cached_policy = q->loader->remote != NULL && q->entry->type == DOCUMENT_POLICY;

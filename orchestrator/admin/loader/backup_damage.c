@@ -73,10 +73,9 @@ static void add_damaged(struct search *s, const char *path, const char *name)
     (void)snprintf(e.path, sizeof(e.path), "%s%s", s->subdirectory->prefix, name);
     WORDS_COPY(e.type, s->subdirectory->type);
 
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     if (s->subdirectory->has_notes && file_read(path, NOTE_MAX, &note, NULL) == 0)
         backup_entry_describe(&e, buf_view(&note));
-    buf_done(&note);
     buf_put(&s->damaged, BYTES_OF_VALUE(e));
 }
 

@@ -1,5 +1,6 @@
 /* document_files: chooses file names, and writes parts and baselines before the document that needs them. */
 #include "orchestrator/admin/publish/document_files.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/client/path.h"
@@ -26,7 +27,7 @@ int document_files_save_parts(struct parts *p, const char *path, struct err *err
 int document_files_copy_parts(const struct shelf *s, struct bytes note, const char *from, const char *path,
                               struct err *err)
 {
-    struct parts *p = NULL;
+    CLEANUP_POINTER(parts_unref) struct parts *p = NULL;
     struct err why = {0};
     TRY(parts_from_text(note, path, &p, err));
     if (s != NULL)
@@ -35,7 +36,6 @@ int document_files_copy_parts(const struct shelf *s, struct bytes note, const ch
         parts_search_near(p, from);
 
     int rc = document_files_save_parts(p, path, &why);
-    parts_unref(p);
 
     if (rc == ERR_DOCUMENTS)
         fprintf(stderr, "enfilade: warning: %s\n", why.text);
@@ -47,7 +47,7 @@ int document_files_copy_parts(const struct shelf *s, struct bytes note, const ch
 int document_files_keep_baseline(const struct shelf *s, enum document_type type, const char *directory, struct err *err)
 {
     const struct document *baseline = shelf_baseline(s, type);
-    struct buf there;
+    CLEANUP(buf_done) struct buf there = {0};
     char path[PATH_MAX];
     if (baseline == NULL || baseline == shelf_find(s, type, BYTES_NONE))
         return 0;
@@ -57,7 +57,6 @@ int document_files_keep_baseline(const struct shelf *s, enum document_type type,
         return err_set(err, ERR_TOO_LONG, "%s: path too long", directory);
 
     bool is_saved = file_read(path, NOTE_MAX, &there, NULL) == 0 && bytes_equal(buf_view(&there), baseline->note);
-    buf_done(&there);
     if (is_saved)
         return 0;
 

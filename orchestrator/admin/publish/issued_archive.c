@@ -45,12 +45,11 @@ static void add(struct reading *r, struct record one, uint64_t expires_ms)
 static int add_certificate(struct reading *r, const char *path, struct bytes pem)
 {
     struct record one = {.is_valid = 0};
-    struct buf der;
+    CLEANUP(buf_done) struct buf der;
     uint64_t from_ms, to_ms = 0;
     bool is_read = identity_cert_from_pem(pem, &der, NULL) == 0 &&
                    identity_cert_key_hash(buf_view(&der), one.key) == 0 &&
                    certificate_times(buf_view(&der), &from_ms, &to_ms) == 0;
-    buf_done(&der);
 
     if (!is_read)
         return err_set(r->err, ERR_CONFIG, "%s: a certificate cannot be read; repair or remove it", path);

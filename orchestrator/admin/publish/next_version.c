@@ -128,11 +128,10 @@ static void put_line(struct bytes line, const struct change *changes, size_t cou
 
 static int check_text(struct bytes text, const struct document *wanted, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(document_parse(text, "the next version", &d, err));
     bool is_as_wanted =
         d->version == wanted->version && d->issued_ms == wanted->issued_ms && d->expires_ms == wanted->expires_ms;
-    document_unref(d);
     if (!is_as_wanted)
         return err_set(err, ERR_FORMAT,
                        "version, issued and expires are not on separate lines: write the next version by hand");

@@ -215,7 +215,7 @@ static int send_loaded(const struct loader_source *source, const struct folder *
     if (files->count == 0)
         return err_set(err, ERR_USAGE, "there is no document to publish in what you named");
 
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
     TRY(loader_open(source, &documents, err));
 
     struct publication_note *notes = alloc_zeroed(files->count, sizeof(*notes));
@@ -224,7 +224,6 @@ static int send_loaded(const struct loader_source *source, const struct folder *
 
     int rc = publication_send(&documents, notes, files->count, options, err);
     free(notes);
-    loader_close(&documents);
     return rc;
 }
 
@@ -240,10 +239,8 @@ int publication_send_files(const char *config, const char *key, const char *cons
     const struct loader_source named = {
         .mode = LOADER_UNVERIFIED, .paths = paths, .path_count = count, .keeps_envelopes = true};
 
-    struct loader files;
+    CLEANUP(loader_close) struct loader files = {0};
     TRY(loader_open(&named, &files, err));
     folder_sort(&files.files);
-    int rc = send_loaded(&source, &files.files, options, err);
-    loader_close(&files);
-    return rc;
+    return send_loaded(&source, &files.files, options, err);
 }

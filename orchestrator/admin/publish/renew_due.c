@@ -43,7 +43,7 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
 {
     struct loader *l = r->documents;
     const struct document *next = NULL;
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing = {0};
     struct err why = {0};
 
     TRY(issuing_sign(l, r->ring, text, &missing, err));
@@ -51,7 +51,6 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
         err_set(&why, ERR_UNAVAILABLE, "renewing it needs the signature of %.*s: run %s", PRINTF_BYTES(missing),
                 l->remote != NULL && old->type <= DOCUMENT_POLICY ? "`enfilade plan --renew`"
                                                                   : "`enfilade document renew` with that key");
-    buf_done(&missing);
 
     if (l->network == NULL) /* nodes may have filled the directory */
         TRY(next_version_check_consent(l->shelf, old, buf_view(text), err));
@@ -86,7 +85,7 @@ static void count_due(void *arg, struct document *d)
 
 static int renew_one(struct renewal *r, const struct document *d, uint64_t now, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     struct err warning = {0};
     if (renew_envelopes_skip_expired(d, now))
         return 0;
@@ -100,7 +99,6 @@ static int renew_one(struct renewal *r, const struct document *d, uint64_t now, 
 
     if (rc == 0)
         rc = sign_and_publish(r, d, &text, err);
-    buf_done(&text);
     return rc;
 }
 
@@ -195,7 +193,7 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
 {
     const struct renew_changes changes = {.is_renewal = true};
     struct document *last = shelf_status(r->documents->shelf);
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     if (last == NULL)
         return err_set(err, ERR_STATUS, "%s has no status to renew: `enfilade document status` signs the first one",
                        r->documents->directory);
@@ -209,7 +207,6 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
     if (status_is_due(r->documents->shelf, last, now_ms()) || names_other_documents(last, buf_view(&text)) ||
         nodes_disagree)
         rc = renew_status_now(r, last, &text, span_ms, err);
-    buf_done(&text);
     document_unref(last);
 
     if (rc != 0 && remote != NULL) /* the documents may not be loaded any more */

@@ -120,10 +120,9 @@ static int choose_name(struct enrollee *e, struct err *err)
 {
     const char *given = e->options->name;
     char certified[CERTIFICATE_NAME_MAX + 1] = "";
-    struct buf der = {0};
+    CLEANUP(buf_done) struct buf der = {0};
     if (identity_cert_load(e->certificate.text, &der, NULL) != 0 || certificate_name(buf_view(&der), certified) != 0)
         certified[0] = '\0';
-    buf_done(&der);
 
     if (given == NULL && certified[0] == '\0')
         return join_defaults_name("--name", e->workload.keys.id, err);

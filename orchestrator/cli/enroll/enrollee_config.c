@@ -31,10 +31,9 @@ static int save_root(const struct enrollee *e, const struct document *root, stru
     *ret = path_in(e->documents.text, name);
     TRY(file_make_folder(e->documents.text, 0755, err));
 
-    struct buf saved;
+    CLEANUP(buf_done) struct buf saved;
     const bool is_saved =
         file_read(ret->text, NOTE_MAX, &saved, NULL) == 0 && bytes_equal(buf_view(&saved), root->note);
-    buf_done(&saved);
     if (is_saved)
         return 0;
     return file_write(ret->text, root->note, 0644, err);

@@ -165,7 +165,7 @@ static bool is_empty_variable(const struct field *line)
 static int read_line(const struct context *c, const struct field *line, const char *path)
 {
     struct binding *b = NULL;
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     variable_name variable;
     if (!parse_name(c, bytes_str(line->key), variable))
         return err_set(c->err, ERR_USAGE, "%s", c->only_writes ? VARIABLE_NAME_FILE_RULE : VARIABLE_NAME_RULE);
@@ -178,7 +178,6 @@ static int read_line(const struct context *c, const struct field *line, const ch
     buf_init(&text, (size_t)SECRET_MAX);
     bool is_valid = field_write(line, append, &text, NULL) == 0 && buf_ok(&text) &&
                     secret_template_reference(buf_view(&text), &reference, NULL) == 0;
-    buf_done(&text);
     if (!is_valid)
         return err_set(c->err, ERR_USAGE,
                        "write %s=NAME, or NAME#FIELD for a field, where NAME is a secret's name and not its value "

@@ -60,7 +60,7 @@ int remote_code(uint64_t wire_code)
 int remote_connection_set_error(struct remote_node *n, const struct msg_posted *posted)
 {
     int code = remote_code(posted->code);
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     if (code == 0)
         return 0;
     if (bytes_contain(posted->text, STATUS_TOO_OLD))
@@ -70,7 +70,6 @@ int remote_connection_set_error(struct remote_node *n, const struct msg_posted *
     buf_printable(&text, BYTES(posted->text.p, posted->text.len < NODE_TEXT_MAX ? posted->text.len : NODE_TEXT_MAX));
     const char *words = text.len > 0 ? buf_cstr(&text) : NULL;
     (void)err_set(&n->err, code, "%s", words != NULL ? words : err_advice_text(code));
-    buf_done(&text);
     return code;
 }
 

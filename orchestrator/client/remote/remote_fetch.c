@@ -218,7 +218,7 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
     for (size_t taken = 1; taken > 0;) {
         const uint8_t *missing[FETCH_WANTS_MAX];
         struct request q = {.question = {.type = MESSAGE_GET_DOCUMENTS}};
-        struct message *answer = NULL;
+        CLEANUP_POINTER(message_free) struct message *answer = NULL;
         const size_t count = list_missing(r, d->parts, missing);
         if (count == 0)
             return;
@@ -230,7 +230,6 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
         taken = 0;
         if (remote_ask(r, n, &q.question, MESSAGE_DOCUMENTS, &answer, NULL) == 0)
             taken = take_parts(d->parts, answer);
-        message_free(answer);
 
         if (r->private->is_quiet || loop_now_ms(r->private->loop) < progress_ms)
             continue;

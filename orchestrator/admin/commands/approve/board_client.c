@@ -321,7 +321,7 @@ void board_client_fetch_parts(struct board_node *s, const struct depot_parts *ne
 
 size_t board_client_post(struct board_client *r, const struct approval *a, struct board_node *const *to, size_t count)
 {
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     size_t taken = 0;
     buf_init(&note, APPROVAL_MAX);
     approval_note(a, &note);
@@ -332,7 +332,6 @@ size_t board_client_post(struct board_client *r, const struct approval *a, struc
             to[i]->why = (struct err){0};
             ask(to[i], &m, MESSAGE_POSTED);
         }
-    buf_done(&note);
 
     await_answers(r, true);
     for (size_t i = 0; i < count; i++)

@@ -65,13 +65,12 @@ static void add_envelopes(const struct shelf *shelf, const struct document *chai
 static void fetch_parts(struct board_node *s, const struct msg_request *request)
 {
     struct depot_parts needs = {.needs_device = true};
-    struct document *chain = NULL;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
         return;
 
     if (chain->type == DOCUMENT_CHAIN)
         add_envelopes(depot_shelf(s->client->depot), chain, &needs);
-    document_unref(chain);
 
     memcpy(needs.device_key, request->device_key.p, HASH_LEN);
     board_client_fetch_parts(s, &needs);

@@ -1,5 +1,6 @@
 /* display: prints one request or standing approval as text or JSON. */
 #include "orchestrator/admin/commands/approve/display.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
 #include "orchestrator/cli/cli.h"
@@ -67,12 +68,11 @@ static void print_untrusted(const char *name, struct bytes text)
 {
     for (struct bytes left = text; left.len > 0; name = "") {
         size_t len = line_len(left);
-        struct buf line;
+        CLEANUP(buf_done) struct buf line;
         buf_init(&line, sizeof(unicode_line_text));
         unicode_line_isolate(BYTES(left.p, len), &line);
         label(name);
         (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : "...");
-        buf_done(&line);
         left = BYTES(left.p + len, left.len - len);
     }
 }

@@ -1,6 +1,7 @@
 /* standing: finds the secret and the stage, checks the options against the policy, and divides the uses among the
  * members. */
 #include "orchestrator/admin/commands/approve/standing.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/word_list.h"
 #include "common/documents/devices.h"
@@ -173,7 +174,7 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     const struct document *envelope = NULL;
     const struct envelope_stage *stage = NULL;
     struct approval *a = &ret->c.asked;
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(find_envelope(w, r, &envelope, err));
     *ret = (struct inbox_item){
         .policy = shelf_policy_in_force(depot_shelf(r->depot), bytes_str(envelope->envelope.policy_name)),
@@ -201,7 +202,6 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     buf_init(&text, APPROVAL_MAX);
     approval_text(a, &text);
     sha256(buf_view(&text), a->subject);
-    buf_done(&text);
     approval_short_id(a, ret->id);
 
     ret->c.need = stage->need;

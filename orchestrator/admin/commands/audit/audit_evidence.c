@@ -1,4 +1,5 @@
 /* audit_evidence: enfilade audit evidence: proofs that a node showed two logs, verified and said in words. */
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/ledger/fork.h"
 #include "orchestrator/admin/base/admin.h"
@@ -126,13 +127,9 @@ static int tell(struct telling *t, struct bytes fork, const char *source, struct
 static int tell_files(struct telling *t, struct err *err)
 {
     for (size_t i = 0; i < t->given->words.count; i++) {
-        struct buf b;
-        buf_init(&b, FORK_MAX);
-        int rc = file_read(t->given->words.at[i], FORK_MAX, &b, err);
-        if (rc == 0)
-            rc = tell(t, buf_view(&b), t->given->words.at[i], err);
-        buf_done(&b);
-        TRY(rc);
+        CLEANUP(buf_done) struct buf b;
+        TRY(file_read(t->given->words.at[i], FORK_MAX, &b, err));
+        TRY(tell(t, buf_view(&b), t->given->words.at[i], err));
     }
     return 0;
 }

@@ -249,7 +249,7 @@ static int check_report(const struct audit_trust *t, const char *path, struct by
 /* Nobody signed `extra`; if it is not the entry, the proof fails. */
 static int read_entry(const struct audit_given *g, struct bytes extra, struct buf *ret, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     *ret = (struct buf){0};
     if (g->entry != NULL)
         return file_read(g->entry, RECEIPT_ANY_MAX, ret, err);
@@ -257,9 +257,7 @@ static int read_entry(const struct audit_given *g, struct bytes extra, struct bu
         return err_set(err, ERR_USAGE, "audit receipt: a receipt needs the bytes of its entry: --entry FILE");
     buf_init(&text, RECEIPT_ANY_MAX);
     buf_put(&text, extra);
-    int rc = text_base64(buf_cstr(&text), "extra", RECEIPT_ANY_MAX, ret, err);
-    buf_done(&text);
-    return rc;
+    return text_base64(buf_cstr(&text), "extra", RECEIPT_ANY_MAX, ret, err);
 }
 
 /* Whatever is wrong with the receipt is the answer; an error is only what keeps it from being judged: no entry, no key.
@@ -267,7 +265,7 @@ static int read_entry(const struct audit_given *g, struct bytes extra, struct bu
 static int check_files(const struct audit_trust *t, const struct audit_given *g, struct bytes receipt, struct json *j,
                        int *ret_exit, struct err *err)
 {
-    struct buf entry;
+    CLEANUP(buf_done) struct buf entry;
     const struct audit_log *log = NULL;
     struct seen s = {.index = 0};
     struct err why = {0};
@@ -281,7 +279,6 @@ static int check_files(const struct audit_trust *t, const struct audit_given *g,
         fault = audit_trust_find(t, c.origin, &log, err);
     if (fault == 0 && rc == 0)
         rc = check(log, buf_view(&entry), receipt, &s, &why);
-    buf_done(&entry);
     TRY(fault);
     if (rc != 0)
         *ret_exit = EXIT_INTEGRITY;
@@ -293,7 +290,7 @@ static int receipt_work(const struct audit_given *g, struct loader *shelf, struc
                         struct err *err)
 {
     struct audit_trust t;
-    struct buf file;
+    CLEANUP(buf_done) struct buf file = {0};
     TRY(audit_trust_in_force(g, shelf, &t, err));
     int rc = file_read(g->words.at[0], REPORT_MAX, &file, err);
     struct bytes bytes = buf_view(&file);
@@ -301,7 +298,6 @@ static int receipt_work(const struct audit_given *g, struct loader *shelf, struc
         rc = check_report(&t, g->words.at[0], bytes, j, ret_exit, err);
     else if (rc == 0)
         rc = check_files(&t, g, bytes, j, ret_exit, err);
-    buf_done(&file);
     audit_trust_done(&t);
     return rc;
 }

@@ -75,7 +75,7 @@ struct showing {
 static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *err)
 {
     struct showing *s = arg;
-    struct message *e = NULL;
+    CLEANUP_POINTER(message_free) struct message *e = NULL;
     TRY(entry_parse(entry, &e, err));
 
     if (s->needs_heads)
@@ -86,7 +86,6 @@ static int show_one(void *arg, uint64_t index, struct bytes entry, struct err *e
         put_entry(s->json, &e->entry);
     else
         print_entry(&e->entry);
-    message_free(e);
 
     s->next = index + 1;
     s->left--;

@@ -1,5 +1,6 @@
 /* audit_verify: `enfilade audit verify`, which recomputes exported logs, or the nodes' own logs and then their copies.
  */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/documents/restore_floor.h"
@@ -152,7 +153,7 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
 {
     const struct audit_log *log = NULL;
     struct tiles_report *r = calloc(1, sizeof(*r));
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     struct bytes network, node;
     struct err err = {0};
     char name[NOTE_NAME_MAX + 1];
@@ -167,7 +168,6 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
         rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
     if (rc == 0 && log->demanded)
         rc = quorum_verify(&log->quorum, buf_view(&note), &cosigned, &err);
-    buf_done(&note);
     if (rc != 0 && err.code == 0)
         err_plain(&err, rc);
 
@@ -194,9 +194,8 @@ static bool verify_long(struct verifying *v, const struct client_node *n, const 
     if (author == NULL || !node_access_exists(n) || !verify_state_is_enabled(&v->verified) || v->verified.rereads_all)
         return false;
 
-    struct message *status = node_access_get(n, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
+    CLEANUP_POINTER(message_free) struct message *status = node_access_get(n, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
     bool is_long = status != NULL && status->status.tree_size >= VERIFY_STATE_LONG;
-    message_free(status);
 
     if (!is_long || !verify_running(v, n, author, &report))
         return false;

@@ -196,7 +196,7 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
                         struct tiles_place *ret_place)
 {
     char log_name[2 * NAME_LEN + 1], copy_name[2 * NAME_LEN + 1];
-    struct buf file;
+    CLEANUP(buf_done) struct buf file = {0};
     struct err err = {0};
     const uint64_t now_ms = cli_now_s_ms();
     *r = (struct verify_resume){.verified = v, .since_ms = now_ms};
@@ -214,7 +214,6 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
     bool is_recent = r->since_ms <= now_ms && now_ms - r->since_ms <= VERIFY_STATE_DAYS * DAY_MS;
     if (!has_place || !is_recent)
         *ret_place = (struct tiles_place){.said = 0};
-    buf_done(&file);
 }
 
 /* ---- reading one copy */

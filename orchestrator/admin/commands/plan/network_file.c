@@ -1,5 +1,6 @@
 /* network_file: the file's schema, and the checks that need no network. */
 #include "orchestrator/admin/commands/plan/network_file.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
@@ -495,7 +496,7 @@ static int check(struct network_file *f, struct err *err)
 int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err)
 {
     struct network_file *f = NULL;
-    struct buf plain;
+    CLEANUP(buf_done) struct buf plain = {0};
     TRY(yaml_load(text, source, &schema, (void **)&f, err));
 
     int rc = normalize_text(text, &plain, NULL, err);
@@ -505,7 +506,6 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
         rc = ERR_CONFIG;
         err->code = rc;
     }
-    buf_done(&plain);
 
     if (rc != 0) {
         network_file_free(f);

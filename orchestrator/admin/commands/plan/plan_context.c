@@ -1,4 +1,5 @@
 /* plan_context: the helpers that the parts of a plan share. */
+#include "common/base/cleanup.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
@@ -56,7 +57,7 @@ uint64_t plan_lifetime(const struct planning *p, const struct document *d)
 int plan_next_version(const struct planning *p, const struct document *before, struct document d, struct document **ret,
                       struct err *err)
 {
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     struct arena memory = {0};
 
     d.type = before->type;
@@ -77,7 +78,6 @@ int plan_next_version(const struct planning *p, const struct document *before, s
     if (rc == 0)
         rc = document_parse(buf_view(&text), "the next version", ret, err);
 
-    buf_done(&text);
     arena_done(&memory);
     if (rc == ERR_TOO_LONG)
         rc = ERR_FULL;

@@ -222,13 +222,12 @@ static int read_other_policy(struct planning *p, const char *path, struct bytes 
                              struct err *err)
 {
     struct policy_draft d;
-    struct document *copy = NULL;
+    CLEANUP_POINTER(document_unref) struct document *copy = NULL;
     struct err why = {.code = 0};
     const struct planned_policy *used =
         policy_draft_read(text, path, &d, &why) == 0 ? plan_find_policy(p, d.name) : NULL;
     const bool is_copy = used != NULL && policy_draft_document(&d, path, 1, p->now_ms, &copy, &why) == 0 &&
                          policy_draft_is_same(copy, used->document);
-    document_unref(copy);
     policy_draft_done(&d);
 
     if (used == NULL && kind == FILE_JSON_POLICY)

@@ -143,7 +143,7 @@ int new_defaults_load(const char *config, const char *network, const char *owner
                       struct new_defaults *ret, struct err *err)
 {
     const struct loader_source source = {.config = cli_config(config), .accepts_minority = true};
-    struct loader l;
+    CLEANUP(loader_close) struct loader l = {0};
     *ret = (struct new_defaults){.is_connected = false};
     if (!loader_is_connected(source.config, network)) {
         if (config != NULL)
@@ -155,7 +155,6 @@ int new_defaults_load(const char *config, const char *network, const char *owner
     int rc = loader_open(&source, &l, err);
     if (rc == 0)
         rc = read_network(&l, owners, ret, err);
-    loader_close(&l);
 
     if (rc != 0 && !may_be_offline && network != NULL && owners != NULL)
         return err_wrap(err, rc, "without the network, give --needs and --evidence");

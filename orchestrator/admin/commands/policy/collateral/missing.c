@@ -1,4 +1,5 @@
 /* missing: lists the samples of evidence for which one node lacked collateral. */
+#include "common/base/cleanup.h"
 #include "common/collateral/collateral_missing.h"
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include <stdio.h>
@@ -6,7 +7,7 @@
 static int take_sample(const struct collateral_job *job, const struct msg_piece *m, struct err *err)
 {
     struct piece sample;
-    struct buf name;
+    CLEANUP(buf_done) struct buf name = {0};
     TRY(piece_view(m, &sample, err));
     buf_init(&name, 4 * COLLATERAL_MISSING_BYTES_MAX);
     buf_printable(&name, piece_part(&sample, COLLATERAL_MISSING_PART));
@@ -15,7 +16,6 @@ static int take_sample(const struct collateral_job *job, const struct msg_piece 
         json_bytes(job->json, NULL, buf_view(&name));
     else
         printf("%s: %s\n", job->node, buf_cstr(&name) != NULL ? buf_cstr(&name) : "?");
-    buf_done(&name);
     return piece_pack(&sample, job->samples, err);
 }
 

@@ -61,10 +61,8 @@ int expectation_parse(struct expectation *w, struct bytes factor, const char *so
 
 static int read_policy(struct expectation *w, const char *path, struct err *err)
 {
-    struct buf file;
-    int rc = cli_read_typed(path, &file, &w->policy, err);
-    buf_done(&file);
-    TRY(rc);
+    CLEANUP(buf_done) struct buf file;
+    TRY(cli_read_typed(path, &file, &w->policy, err));
     if (w->policy->type != DOCUMENT_POLICY)
         return err_set(err, ERR_CONFIG, "%s is not a policy", path);
 
@@ -112,7 +110,7 @@ int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct
 
 int expectation_format(const char *name, const struct evidence_format **ret, struct err *err)
 {
-    struct buf names;
+    CLEANUP(buf_done) struct buf names = {0};
     *ret = evidence_find(bytes_str(name));
     if (*ret != NULL || name == NULL)
         return 0;
@@ -120,7 +118,6 @@ int expectation_format(const char *name, const struct evidence_format **ret, str
     buf_init(&names, 1024);
     evidence_names(&names);
     (void)err_set(err, ERR_USAGE, "--format: '%s' is not one of %.*s", name, PRINTF_BYTES(names));
-    buf_done(&names);
     return ERR_USAGE;
 }
 

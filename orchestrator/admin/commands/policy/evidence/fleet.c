@@ -182,7 +182,7 @@ static bool add_phases(const struct fleet *f, size_t sample, const char *own, js
  * there can extend PCR 11 to those values. */
 static int merge_phases(const struct fleet *f, const char *key, json_t *to)
 {
-    json_t *values = f->needed_in == 0 ? all_values(f, key, "11") : json_array();
+    json_auto_t *values = f->needed_in == 0 ? all_values(f, key, "11") : json_array();
     const char *unknown = NULL;
     for (size_t i = 0; i < f->count; i++)
         if (!add_phases(f, i, json_string_value(value_at(f, i, key, "11")), values))
@@ -193,7 +193,6 @@ static int merge_phases(const struct fleet *f, const char *key, json_t *to)
         buf_str(f->notes, "  # PCR 11 lists the sample's own phase and the initramfs: choose with --needed-in\n");
     if (fits)
         (void)json_object_set(to, "11", values);
-    json_decref(values);
 
     if (f->needed_in != 0 && unknown != NULL)
         return err_set(f->err, ERR_USAGE,

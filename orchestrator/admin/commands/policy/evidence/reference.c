@@ -171,7 +171,7 @@ static void write_hints(const struct request *r, const struct claims *c, struct 
 static int of_piece(struct request *r, struct factor_text *t, struct err *err)
 {
     json_t *values = NULL;
-    struct buf notes;
+    CLEANUP(buf_done) struct buf notes;
     buf_init(&notes, SUGGEST_MAX);
     for (const struct sample *s = r->samples; s < r->samples + r->sample_count; s++)
         if (s->pieces[t->piece].unverified.code != 0)
@@ -183,7 +183,6 @@ static int of_piece(struct request *r, struct factor_text *t, struct err *err)
         rc = write_factor(r, t, values, err);
     buf_put(&t->text, buf_view(&notes));
     t->text.failed |= !buf_ok(&notes);
-    buf_done(&notes);
 
     for (size_t i = 0; i < r->sample_count; i++)
         write_hints(r, &r->samples[i].pieces[t->piece].claims, t);

@@ -56,11 +56,10 @@ static void warn_of_unused_items(struct verify_command *t)
 
 static int read_items(struct verify_command *t)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     int rc = file_read(t->collateral, ITEMS_MAX, &file, t->err);
     if (rc == 0)
         rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, t->err);
-    buf_done(&file);
 
     if (rc == 0)
         warn_of_unused_items(t);

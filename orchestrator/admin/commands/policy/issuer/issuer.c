@@ -48,14 +48,13 @@ static int read_options(struct publication *p, struct err *err)
 
 static int read_keys(struct publication *p, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     int rc = file_read(p->jwks, JWKS_MAX, &file, err);
     if (rc == 0) {
         rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped);
         if (rc != 0)
             (void)err_wrap(err, rc, "%s", p->jwks);
     }
-    buf_done(&file);
 
     if (rc == 0)
         for (size_t i = 0; i < p->skipped.count; i++)
