@@ -111,8 +111,6 @@ int renew_due_documents(struct renewal *r, struct err *err)
     /* The first pass counts, and the second takes references, because publishing changes the shelf. */
     next_version_each_due(r->documents->shelf, now, count_due, &due);
     due = (struct due){.max = due.count, .at = alloc_zeroed(due.count + 1, sizeof(*due.at))};
-    if (due.at == NULL)
-        return err_nomem(err);
     next_version_each_due(r->documents->shelf, now, count_due, &due);
 
     int rc = 0;
