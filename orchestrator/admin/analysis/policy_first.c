@@ -6,7 +6,6 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
-#include "orchestrator/admin/analysis/policy_fit.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/client/empty_stage.h"
 
@@ -43,6 +42,14 @@ static bool is_written_for(const struct document *policy, const struct root_owne
     return json_equal(expected, actual) || mutant("EMPTY_POLICY");
 }
 
+bool policy_first_is_being_replaced(const struct roster *roster, const char *node)
+{
+    for (size_t i = 0; i < roster->successor_count; i++)
+        if (str_equal(roster->successors[i].replaced, node))
+            return true;
+    return false;
+}
+
 /* Returns a shallow copy of the roster, without the nodes that have a successor in it. */
 static struct document without_replaced_nodes(const struct document *roster, struct arena *memory)
 {
@@ -52,7 +59,7 @@ static struct document without_replaced_nodes(const struct document *roster, str
     rest.roster.count = 0;
 
     for (size_t i = 0; i < all->count; i++)
-        if (!policy_fit_is_being_replaced(all, all->nodes[i].name))
+        if (!policy_first_is_being_replaced(all, all->nodes[i].name))
             rest.roster.nodes[rest.roster.count++] = all->nodes[i];
     return rest;
 }

@@ -24,4 +24,6 @@ bool policy_first_is_empty(const struct document *policy, const struct root *roo
 
 bool policy_first_is_for_keys(const struct policy *policy); /* Is signing its only operation? */
 
+bool policy_first_is_being_replaced(const struct roster *roster, const char *node); /* it has a successor */
+
 #endif

@@ -84,17 +84,9 @@ unsigned policy_fit_count_nodes(const struct document *policy)
 
 /* ---- has the network shrunk? */
 
-bool policy_fit_is_being_replaced(const struct roster *roster, const char *node)
-{
-    for (size_t i = 0; i < roster->successor_count; i++)
-        if (str_equal(roster->successors[i].replaced, node))
-            return true;
-    return false;
-}
-
 static bool is_unsettled(const struct roster *roster, const struct document *status, const char *node)
 {
-    return policy_fit_is_being_replaced(roster, node) || status_revokes(status, REVOKED_NODE, bytes_str(node)) ||
+    return policy_first_is_being_replaced(roster, node) || status_revokes(status, REVOKED_NODE, bytes_str(node)) ||
            status_halts(status, bytes_str(node), BYTES_NONE);
 }
 

@@ -12,7 +12,6 @@ bool policy_fit_is_weaker(const struct document *policy, const struct document *
 /* Returns the node failures that a value tolerates if it is put now, or -1 if the policy needs more nodes. A node that
  * is being replaced does not count. */
 int policy_fit_tolerance(const struct document *policy, const struct document *roster, const struct document *status);
-bool policy_fit_is_being_replaced(const struct roster *roster, const char *node);
 /* Is a node being replaced, revoked or halted? The nodes that serve are then not those that a policy should fit. */
 bool policy_fit_is_unsettled(const struct document *roster, const struct document *status);
 /* Has the network shrunk, so that the policy's new values have no spare node, or cannot be put, unlike those of `best`?
