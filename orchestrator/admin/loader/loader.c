@@ -6,6 +6,7 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/key/hardware_key.h"
@@ -632,29 +633,16 @@ int loader_list(const struct loader *l, enum document_type type, struct folder *
     return read_type(l->directory, type, ret, err);
 }
 
-struct root_search {
-    struct bytes note;
-    const char *source;
-    struct document *verified;
-    struct err reason;
-};
-
-static void try_root(void *arg, struct document *root)
-{
-    struct root_search *v = arg;
-    if (root->type == DOCUMENT_ROOT && v->verified == NULL)
-        v->reason.code =
-            document_open(v->note, (struct document_trust){.root = root}, v->source, &v->verified, &v->reason);
-}
-
 int loader_verify(const struct loader *l, struct bytes note, const char *source, struct document **ret, struct err *err)
 {
-    struct root_search v = {note, source, .reason = {.code = ERR_DOCUMENTS, .text = "the root document is missing"}};
-    shelf_each(l->shelf, try_root, &v);
-    if (v.verified == NULL)
-        return err_set(err, v.reason.code, "%s", v.reason.text);
-    *ret = v.verified;
-    return 0;
+    struct err reason = {.code = ERR_DOCUMENTS, .text = "the root document is missing"};
+    for (size_t i = 0; i < shelf_roots_count(l->shelf); i++) {
+        const struct document_trust trust = {.root = shelf_roots_at(l->shelf, i)};
+        reason.code = document_open(note, trust, source, ret, &reason);
+        if (reason.code == 0)
+            return 0;
+    }
+    return err_set(err, reason.code, "%s", reason.text);
 }
 
 int loader_parse(const struct folder_file *file, struct document **ret, struct err *err)

@@ -2,6 +2,7 @@
 #include "orchestrator/client/join/join_link.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/documents/shelf_roots.h"
 #include <string.h>
 #include <unistd.h>
 
@@ -9,18 +10,12 @@
 #define LATER_PAUSE_S 5u
 #define REPOST_MS HOUR_MS
 
-static void find_regular(void *arg, struct document *d)
-{
-    const struct document **found = arg;
-    if (*found == NULL && d->type == DOCUMENT_ROOT && !d->root.is_founding)
-        *found = d;
-}
-
 const struct document *join_link_first_regular_root(const struct shelf *s)
 {
-    const struct document *found = NULL;
-    shelf_each(s, find_regular, &found);
-    return found;
+    for (size_t i = 0; i < shelf_roots_count(s); i++)
+        if (!shelf_roots_at(s, i)->root.is_founding)
+            return shelf_roots_at(s, i);
+    return NULL;
 }
 
 /* Nodes that were admitted by the first change do not know the founding root, and refuse its hash. After a failure the

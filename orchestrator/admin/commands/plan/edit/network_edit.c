@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/edit/network_edit.h"
 #include "common/base/cleanup.h"
 #include "common/documents/revoked.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -122,18 +123,13 @@ static void search_key(void *search, const struct root_owner *owner, const struc
     s->is_found |= str_equal(change_key_name(s->network, key), s->name);
 }
 
-static void search_root(void *search, struct document *d)
-{
-    if (d->type == DOCUMENT_ROOT)
-        plan_root_each_key(&d->root, search_key, search);
-}
-
 bool network_edit_has_left(const struct shelf *s, const char *name)
 {
     const struct document *status = shelf_last_status(s);
     struct search now = {status->network, name, false}, ever = now;
     plan_root_each_key(&shelf_root(s)->root, search_key, &now);
-    shelf_each(s, search_root, &ever);
+    for (size_t i = 0; i < shelf_roots_count(s); i++)
+        plan_root_each_key(&shelf_roots_at(s, i)->root, search_key, &ever);
 
     const bool is_listed = roster_find(shelf_roster(s), bytes_str(name)) != NULL;
     if (now.is_found || is_listed)
