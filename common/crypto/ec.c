@@ -5,7 +5,6 @@
 #include "common/base/abort_unless.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
-#include "common/crypto/sign_scheme.h"
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -138,10 +137,27 @@ int ec_ecdh(const struct ec_key *key, struct bytes point, struct secret **ret_z)
     return 0;
 }
 
+/* Returns its length, or 0 without memory. */
+static size_t ec_signature_der(const uint8_t sig[EC_SIGNATURE_LEN], uint8_t ret[EC_SIGNATURE_DER_MAX])
+{
+    const int half = EC_SIGNATURE_LEN / 2;
+    ECDSA_SIG *pair = ECDSA_SIG_new();
+    BIGNUM *r = BN_bin2bn(sig, half, NULL), *s = BN_bin2bn(sig + half, half, NULL);
+    int len = 0;
+    if (pair != NULL && ECDSA_SIG_set0(pair, r, s) == 1) {
+        r = s = NULL;
+        len = i2d_ECDSA_SIG(pair, &ret);
+    }
+    BN_free(r);
+    BN_free(s);
+    ECDSA_SIG_free(pair);
+    return len > 0 ? (size_t)len : 0;
+}
+
 int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest[32], const uint8_t sig[EC_SIGNATURE_LEN])
 {
-    uint8_t der[SIGN_DER_MAX];
-    size_t len = sign_scheme_ecdsa_der(BYTES(sig, EC_SIGNATURE_LEN), der);
+    uint8_t der[EC_SIGNATURE_DER_MAX];
+    size_t len = ec_signature_der(sig, der);
     TRY(ec_point_check(BYTES(point, EC_POINT_LEN)));
     EVP_PKEY *key = curve_key(BYTES(point, EC_POINT_LEN));
     if (key == NULL)
