@@ -137,7 +137,8 @@ int ec_ecdh(const struct ec_key *key, struct bytes point, struct secret **ret_z)
     return 0;
 }
 
-size_t ec_signature_der(const uint8_t sig[EC_SIGNATURE_LEN], uint8_t ret[EC_SIGNATURE_DER_MAX])
+/* Returns its length, or 0 without memory. */
+static size_t ec_signature_der(const uint8_t sig[EC_SIGNATURE_LEN], uint8_t ret[EC_SIGNATURE_DER_MAX])
 {
     const int half = EC_SIGNATURE_LEN / 2;
     ECDSA_SIG *pair = ECDSA_SIG_new();

@@ -74,11 +74,6 @@ void note_key_id_as(const struct note_key *key, uint8_t type, uint8_t ret_id[KEY
     memcpy(ret_id, hash, KEY_ID_LEN);
 }
 
-void note_key_id(const struct note_key *key, uint8_t ret_id[4])
-{
-    note_key_id_as(key, NOTE_TYPE_ED25519, ret_id);
-}
-
 int note_key_make(const char *name, const uint8_t public[ED25519_PUBLIC_LEN], struct note_key *ret_key)
 {
     struct bytes view = bytes_str(name);
@@ -290,6 +285,14 @@ int note_each(struct bytes note, note_visit visit, void *arg, struct bytes *ret_
 int note_text(struct bytes note, struct bytes *ret_text, struct err *err)
 {
     return note_verify(note, NULL, 0, NULL, ret_text, err);
+}
+
+int note_hash(struct bytes note, uint8_t ret[HASH_LEN], struct err *err)
+{
+    struct bytes text;
+    TRY(note_text(note, &text, err));
+    sha256(text, ret);
+    return 0;
 }
 
 int note_verify(struct bytes note, const struct note_key *keys, size_t count, bool *ret_signed, struct bytes *ret_text,

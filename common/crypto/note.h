@@ -11,6 +11,7 @@
 #define ENFILADE_CRYPTO_NOTE_H
 
 #include "common/base/bytes.h"
+#include "common/crypto/hash.h"
 #include "common/crypto/signature.h"
 
 #define NOTE_MAX (1024u * 1024u + 16u * 1024u)
@@ -30,7 +31,6 @@ struct note_key { /* a verification key */
 MUST_CHECK int note_key_parse(const char *vkey, struct note_key *ret_key, struct err *err); /* ERR_FORMAT */
 MUST_CHECK int note_key_make(const char *name, const uint8_t public[ED25519_PUBLIC_LEN], struct note_key *ret_key);
 void note_key_text(const struct note_key *key, struct buf *out);
-void note_key_id(const struct note_key *key, uint8_t ret_id[4]);
 /* The same for keys that sign in another way: type is one of NOTE_TYPE_*. */
 MUST_CHECK int note_key_parse_as(const char *vkey, uint8_t type, struct note_key *ret_key, struct err *err);
 void note_key_text_as(const struct note_key *key, uint8_t type, struct buf *out);
@@ -38,6 +38,8 @@ void note_key_id_as(const struct note_key *key, uint8_t type, uint8_t ret_id[4])
 
 /* The text part, borrowed from `note`, without checking any signature. ERR_FORMAT, ERR_TOO_LONG. */
 MUST_CHECK int note_text(struct bytes note, struct bytes *ret_text, struct err *err);
+/* The SHA-256 of that text, which is the hash of the document in the note. The errors are the same. */
+MUST_CHECK int note_hash(struct bytes note, uint8_t ret[HASH_LEN], struct err *err);
 
 /* Verify against keys[0..count). ret_signed[i] says whether keys[i] signed; ret_text as above.
  * Succeeds also when nobody known signed: the caller counts with note_count. ERR_FORMAT, ERR_SIGNATURE (a known key's

@@ -5,6 +5,7 @@
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
+#include "node/documents/hash_key.h"
 #include "node/documents/record_store.h"
 #include "node/documents/roster_history.h"
 #include <inttypes.h>
@@ -19,44 +20,24 @@ struct search {
     struct bytes suffix, note;
 };
 
-static bool ends_with(struct bytes key, struct bytes suffix)
-{
-    return key.len >= suffix.len && memcmp(key.p + key.len - suffix.len, suffix.p, suffix.len) == 0;
-}
-
 static bool on_key(void *arg, struct bytes key, struct bytes value)
 {
     struct search *s = arg;
     if (!bytes_start_with(key, s->prefix))
         return false;
-    if (ends_with(key, s->suffix))
+    if (bytes_end_with(key, s->suffix))
         s->note = value;
     return s->note.len == 0;
 }
 
-struct past_root_key {
-    char prefix[sizeof(PAST_ROOT_PREFIX) - 1];
-    uint8_t hash[HASH_LEN];
-};
-
-static struct past_root_key past_root_key(const uint8_t hash[HASH_LEN])
-{
-    struct past_root_key key;
-    memcpy(key.prefix, PAST_ROOT_PREFIX, sizeof(key.prefix));
-    memcpy(key.hash, hash, HASH_LEN);
-    return key;
-}
-
 int stored_notes_put_past_root(struct store_txn *t, const struct document *root, struct err *err)
 {
-    const struct past_root_key key = past_root_key(root->hash);
-    TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), root->note, false, err));
+    TRY(store_put(t, STORE_DOCUMENTS, HASH_KEY(PAST_ROOT_PREFIX, root->hash), root->note, false, err));
     return feed_store_add_document(t, root, err);
 }
 
 static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
-    const struct past_root_key past = past_root_key(hash);
     struct feed_row row;
     char key[64];
     TRY(feed_store_find(t, hash, &row));
@@ -64,7 +45,7 @@ static int find_root(struct store_txn *t, const uint8_t hash[HASH_LEN], struct b
         return ERR_NOT_FOUND;
 
     (void)snprintf(key, sizeof(key), STORED_ROOT_PREFIX "%020" PRIu64, row.version);
-    int rc = store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(past), ret);
+    int rc = store_get(t, STORE_DOCUMENTS, HASH_KEY(PAST_ROOT_PREFIX, hash), ret);
     return rc == ERR_NOT_FOUND ? store_get(t, STORE_DOCUMENTS, bytes_str(key), ret) : rc;
 }
 
@@ -76,29 +57,14 @@ static int find_by_key(struct store_txn *t, const char *prefix, struct bytes suf
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
 }
 
-struct policy_name_key { /* in STORE_FEED */
-    char prefix[sizeof(POLICY_NAME_PREFIX) - 1];
-    uint8_t hash[HASH_LEN];
-};
-
-static struct policy_name_key policy_name_key(const uint8_t hash[HASH_LEN])
-{
-    struct policy_name_key key;
-    memcpy(key.prefix, POLICY_NAME_PREFIX, sizeof(key.prefix));
-    memcpy(key.hash, hash, HASH_LEN);
-    return key;
-}
-
 int stored_notes_index_policy(struct store_txn *t, const struct document *policy, struct err *err)
 {
-    const struct policy_name_key key = policy_name_key(policy->hash);
-    return store_put(t, STORE_FEED, BYTES_OF_VALUE(key), bytes_str(policy->name), false, err);
+    return store_put(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, policy->hash), bytes_str(policy->name), false, err);
 }
 
 int stored_notes_unindex_policy(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    const struct policy_name_key key = policy_name_key(hash);
-    const int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(key));
+    const int rc = store_delete(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash));
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -108,10 +74,9 @@ static int find_policy(struct store_txn *t, const uint8_t hash[HASH_LEN], struct
     struct feed_row row;
     TRY(feed_store_find(t, hash, &row));
 
-    const struct policy_name_key key = policy_name_key(hash);
     char prefix[sizeof(STORED_POLICY_PREFIX) + sizeof(name_text)] = STORED_POLICY_PREFIX;
     struct bytes name;
-    if (store_get(t, STORE_FEED, BYTES_OF_VALUE(key), &name) == 0 && name_ok(name))
+    if (store_get(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash), &name) == 0 && name_ok(name))
         (void)snprintf(prefix, sizeof(prefix), STORED_POLICY_PREFIX "%.*s/", PRINTF_BYTES(name));
 
     char hex[2 * HASH_LEN + 1];
@@ -149,20 +114,12 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
 
 /* ---- damage */
 
-static int hash_note(struct bytes note, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    TRY(note_text(note, &text, NULL));
-    sha256(text, ret);
-    return 0;
-}
-
 int stored_notes_find_intact(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN],
                              struct bytes *ret)
 {
     uint8_t actual[HASH_LEN];
     TRY(stored_notes_find(t, type, hash, ret));
-    return hash_note(*ret, actual) == 0 && hash_equal(actual, hash) ? 0 : ERR_INTEGRITY;
+    return note_hash(*ret, actual, NULL) == 0 && hash_equal(actual, hash) ? 0 : ERR_INTEGRITY;
 }
 
 bool stored_notes_is_damaged(struct bytes key, struct bytes value)
@@ -170,7 +127,7 @@ bool stored_notes_is_damaged(struct bytes key, struct bytes value)
     uint8_t hash[HASH_LEN];
     if (bytes_start_with(key, "part/")) {
         sha256(value, hash);
-        return !ends_with(key, BYTES_OF(hash));
+        return !bytes_end_with(key, BYTES_OF(hash));
     }
 
     const uint8_t *slash = memchr(key.p, '/', key.len);
@@ -178,15 +135,15 @@ bool stored_notes_is_damaged(struct bytes key, struct bytes value)
     const bool is_past = bytes_start_with(key, PAST_ROOT_PREFIX) || bytes_start_with(key, ROSTER_HISTORY_PREFIX);
     if (type == DOCUMENT_NONE && !is_past)
         return false;
-    if (hash_note(value, hash) != 0)
+    if (note_hash(value, hash, NULL) != 0)
         return true;
     if (is_past)
-        return !ends_with(key, BYTES_OF(hash));
+        return !bytes_end_with(key, BYTES_OF(hash));
 
     char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(hash), hex);
     const bool names_hash = type == DOCUMENT_ENVELOPE || type == DOCUMENT_POLICY || type == DOCUMENT_REMOVAL;
-    return names_hash && !ends_with(key, bytes_str(hex));
+    return names_hash && !bytes_end_with(key, bytes_str(hex));
 }
 
 /* ---- a store that an older release has written to */
@@ -202,13 +159,11 @@ static bool on_note(void *arg, struct bytes key, struct bytes value)
     struct unlisted *u = arg;
     struct feed_row row = {.type = DOCUMENT_NONE}, listed;
     struct document_claim claim;
-    struct bytes text;
     if (!bytes_start_with(key, u->prefix))
         return false;
 
-    if (note_text(value, &text, NULL) != 0)
+    if (note_hash(value, row.hash, NULL) != 0)
         return true;
-    sha256(text, row.hash);
     if (feed_store_find(u->txn, row.hash, &listed) != ERR_NOT_FOUND || document_peek(value, &claim, NULL) != 0)
         return true;
 
@@ -242,10 +197,7 @@ static int add_rows(struct store *s, struct bytes rows, struct err *err)
         rc = feed_store_add(t, &row, err);
     }
 
-    if (rc == 0)
-        return store_commit(t, err);
-    store_abort(t);
-    return rc;
+    return store_finish(t, rc, true, err);
 }
 
 int stored_notes_complete_feed(struct store *s, struct err *err)

@@ -1,11 +1,13 @@
 /* dispatch: finds the command that the arguments name, parses its options and runs it. */
 #include "orchestrator/cli/dispatch.h"
 #include "common/base/abort_unless.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/locked_heap.h"
 #include "common/base/macros.h"
 #include "common/base/openssl_exit.h"
 #include "common/base/option_repeats.h"
+#include "common/base/word_list.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/help.h"
 #include "orchestrator/cli/warnings.h"
@@ -61,10 +63,7 @@ static int count_before_dashes(int argc, char **argv)
 static bool is_for_emergencies(const struct command_row *row)
 {
     static const char *const paths[] = {"revoke", "halt", "secret restore", "node backup", "document status", "renew"};
-    for (size_t i = 0; i < COUNT_OF(paths); i++)
-        if (str_equal(row->path, paths[i]))
-            return true;
-    return row->topic == TOPIC_RECOVERY;
+    return row->topic == TOPIC_RECOVERY || word_list_has(paths, COUNT_OF(paths), row->path);
 }
 
 /* A service must still start if a unit or a wrapper overrides one of its options. */
@@ -203,7 +202,7 @@ int dispatch_finish(int result, const struct err *err)
 
 static int run_command(const struct command_row *row, const struct command *command, int argc, char **argv)
 {
-    struct parsed p;
+    CLEANUP(parsed_done) struct parsed p;
     struct err err = {0};
 
     int result = parse(row, command, argc, argv, &p, &err);
@@ -217,7 +216,6 @@ static int run_command(const struct command_row *row, const struct command *comm
     else if (result == 0)
         result = check_and_run(row, command, &p, &err);
 
-    parsed_done(&p);
     return dispatch_finish(result, &err);
 }
 
@@ -226,7 +224,7 @@ static int run_command(const struct command_row *row, const struct command *comm
  * with `words`, the function removes these from argv and returns true. */
 static bool take_words(const struct command *command, const char *words, int *argc, char **argv)
 {
-    struct parsed p;
+    CLEANUP(parsed_done) struct parsed p;
     struct err ignored = {0};
     size_t count = 0;
     (void)parse(NULL, command, *argc, argv, &p, &ignored); /* the command itself reports wrong options */
@@ -251,7 +249,6 @@ static bool take_words(const struct command *command, const char *words, int *ar
         argv[kept] = NULL;
         *argc = kept;
     }
-    parsed_done(&p);
     return matches;
 }
 

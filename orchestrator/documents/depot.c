@@ -1,5 +1,6 @@
 /* depot: folders and offered documents in, one shelf of documents out. */
 #include "orchestrator/documents/depot.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/documents/folder.h"
@@ -7,6 +8,7 @@
 #include "common/documents/restore_floor.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/change_stamp.h"
@@ -49,11 +51,10 @@ static bool was_clock_reset(const struct depot *d)
 
 static void see_refused(struct depot *d, struct bytes note, const char *source)
 {
-    struct document *doc = NULL;
+    CLEANUP_POINTER(document_unref) struct document *doc = NULL;
     struct bytes text;
     if (note_text(note, &text, NULL) == 0 && document_parse(text, source, &doc, NULL) == 0)
         see_time(d, doc);
-    document_unref(doc);
 }
 
 static int load_deferred(void *arg, const struct folder_file *f, bool state, struct err *err);
@@ -198,7 +199,7 @@ static int keep_chain(struct depot *d, const struct folder_file *f, struct err *
  * shelf_fresh checks its age. Only a document that is not valid now is parsed for its dates. */
 static int offer_timeless(struct depot *d, struct bytes note, const char *source, bool save, struct err *err)
 {
-    struct document *doc = NULL;
+    CLEANUP_POINTER(document_unref) struct document *doc = NULL;
     struct bytes text;
     uint64_t now = now_ms();
     int rc = offer(d, note, source, now, save, err);
@@ -208,26 +209,9 @@ static int offer_timeless(struct depot *d, struct bytes note, const char *source
     uint64_t at = now < doc->expires_ms ? now : doc->expires_ms - 1;
     if (at < doc->issued_ms)
         at = doc->issued_ms;
-    document_unref(doc);
     if (err != NULL)
         *err = (struct err){0};
     return offer(d, note, source, at, save, err);
-}
-
-struct judging {
-    struct bytes note;
-    bool right;
-};
-
-static void judge_by(void *arg, struct document *root)
-{
-    struct judging *j = arg;
-    struct document_trust trust = {.root = root};
-    struct document *d = NULL;
-    if (j->right || root->type != DOCUMENT_ROOT || document_open(j->note, trust, "", &d, NULL) != 0)
-        return;
-    j->right = true;
-    document_unref(d);
 }
 
 /* An envelope counts as undamaged unless it has a wrong signature of an owner that the policy lists now. */
@@ -248,27 +232,26 @@ static bool is_whole(const struct document *policy, struct bytes envelope)
  * Such a document must not prevent the use of the others. One that is damaged, or was never valid, is an error. */
 static bool is_outlived(const struct depot *d, const struct folder_file *f, bool state, int rc)
 {
-    struct judging j = {.note = buf_view(&f->note)};
+    const struct bytes note = buf_view(&f->note);
     const bool depends_on_team = document_type_info(f->claim.type)->is_of_secret || f->claim.type == DOCUMENT_REMOVAL;
     if (depends_on_team && (rc == ERR_DOCUMENTS || rc == ERR_REVOKED))
         return true;
     if (f->claim.type == DOCUMENT_ENVELOPE)
-        return rc == ERR_SIGNATURE &&
-               is_whole(shelf_find(d->shelf, DOCUMENT_POLICY, bytes_str(f->claim.policy)), j.note);
+        return rc == ERR_SIGNATURE && is_whole(shelf_find(d->shelf, DOCUMENT_POLICY, bytes_str(f->claim.policy)), note);
     if (f->claim.type == DOCUMENT_ROOT || rc != ERR_THRESHOLD)
         return false;
 
-    if (!state) /* this client has accepted everything in the state directory before */
-        shelf_each(d->shelf, judge_by, &j);
+    if (state) /* this client has accepted everything in the state directory before */
+        return true;
     const bool may_lack_its_root = shelf_root(d->shelf)->version > SHELF_ROOTS_UNPAGED;
-    return state || j.right || may_lack_its_root;
+    return may_lack_its_root || shelf_verifies_under_any_root(d->shelf, note);
 }
 
 /* An expired roster in a workload's image still says where to ask for the next one, as it does in the state folder.
  * shelf_fresh lets no walk start from it. */
 static bool is_last_known_roster(const struct depot *d, const struct folder_file *f)
 {
-    struct document *doc = NULL;
+    CLEANUP_POINTER(document_unref) struct document *doc = NULL;
     struct bytes text;
     const struct document *held = shelf_roster(d->shelf);
     if (d->pool == NULL || f->claim.type != DOCUMENT_ROSTER || (held != NULL && held->expires_ms > now_ms()))
@@ -276,9 +259,7 @@ static bool is_last_known_roster(const struct depot *d, const struct folder_file
     if (note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
         return false;
 
-    bool has_expired = doc->expires_ms <= now_ms();
-    document_unref(doc);
-    return has_expired;
+    return doc->expires_ms <= now_ms();
 }
 
 static int load_one(struct depot *d, const struct folder_file *f, bool state, struct err *err)
@@ -362,6 +343,7 @@ static bool is_on_shelf(void *shelf, const char *path, struct bytes note)
 /* state: our own folder, whose documents count whatever their age is. */
 static int load_folder(struct depot *d, const char *path, bool state, struct err *err)
 {
+    CLEANUP(folder_done)
     struct folder folder = {.omits_text = d->postpones_inventory ? is_long_inventory : NULL,
                             .omits_file = d->pool != NULL ? is_on_shelf : NULL,
                             .arg = d->shelf,
@@ -374,7 +356,6 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
         document_unref(d->chains[--d->chain_count]);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
         rc = load_one(d, folder.at[i], state, err);
-    folder_done(&folder);
     return rc;
 }
 
@@ -569,12 +550,11 @@ static bool is_no_long_inventory(struct bytes text)
 /* Errors are ignored, because a missing inventory is fetched from the nodes. */
 static void load_long_inventories(struct depot *d, const char *path, bool state)
 {
-    struct folder folder = {.omits_text = is_no_long_inventory};
+    CLEANUP(folder_done) struct folder folder = {.omits_text = is_no_long_inventory};
     (void)!folder_read(path, &folder, NULL);
     for (size_t i = 0; i < folder.count; i++)
         if (folder.at[i]->claim.type == DOCUMENT_INVENTORY)
             (void)load_one(d, folder.at[i], state, NULL);
-    folder_done(&folder);
 }
 
 void depot_read_inventory(struct depot *d)

@@ -42,6 +42,14 @@ static bool is_written_for(const struct document *policy, const struct root_owne
     return json_equal(expected, actual) || mutant("EMPTY_POLICY");
 }
 
+bool policy_first_is_being_replaced(const struct roster *roster, const char *node)
+{
+    for (size_t i = 0; i < roster->successor_count; i++)
+        if (str_equal(roster->successors[i].replaced, node))
+            return true;
+    return false;
+}
+
 /* Returns a shallow copy of the roster, without the nodes that have a successor in it. */
 static struct document without_replaced_nodes(const struct document *roster, struct arena *memory)
 {
@@ -50,13 +58,9 @@ static struct document without_replaced_nodes(const struct document *roster, str
     rest.roster.nodes = alloc_in(memory, all->count + 1, sizeof(*all->nodes));
     rest.roster.count = 0;
 
-    for (size_t i = 0; i < all->count; i++) {
-        bool is_replaced = false;
-        for (size_t k = 0; k < all->successor_count; k++)
-            is_replaced |= str_equal(all->successors[k].replaced, all->nodes[i].name);
-        if (!is_replaced)
+    for (size_t i = 0; i < all->count; i++)
+        if (!policy_first_is_being_replaced(all, all->nodes[i].name))
             rest.roster.nodes[rest.roster.count++] = all->nodes[i];
-    }
     return rest;
 }
 

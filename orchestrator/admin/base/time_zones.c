@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/word_list.h"
 #include "common/documents/lifetime.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/base/policy_location.h"
@@ -30,11 +31,10 @@ struct span time_zones_span(const struct document *policy)
 static int find_file(const char *name, char ret_tz[PATH_MAX], struct err *err)
 {
     const char *given = getenv("TZDIR"), *directory = given != NULL && given[0] == '/' ? given : "/usr/share/zoneinfo";
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     (void)snprintf(ret_tz, PATH_MAX, ":%s/%s", directory, name);
 
     bool is_zone = file_read(ret_tz + 1, 1u << 20, &file, NULL) == 0 && file.len > 4 && memcmp(file.p, "TZif", 4) == 0;
-    buf_done(&file);
 
     if (is_zone)
         return 0;
@@ -155,9 +155,8 @@ static int on_leaf(void *arg, const struct policy_location *at, struct err *err)
     if (at->factor->type != &time_factor || t->zone_name[0] == '\0')
         return 0;
 
-    for (size_t i = 0; i < zone_scan->count; i++)
-        if (str_equal(zone_scan->seen[i], t->zone_name))
-            return 0;
+    if (word_list_has(zone_scan->seen, zone_scan->count, t->zone_name))
+        return 0;
     if (zone_scan->count == ZONES_MAX)
         return policy_location_fail(at, "time.zone", err, "a policy names at most %d zones", ZONES_MAX);
     zone_scan->seen[zone_scan->count++] = t->zone_name;
@@ -198,7 +197,7 @@ static struct bytes find_block(struct bytes text)
 
 int time_zones_write(struct buf *text, const char *source, const struct span *when, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct buf out;
     TRY(document_parse(buf_view(text), source, &d, err));
 
@@ -209,7 +208,6 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     struct zone_scan scan = {.when = when != NULL ? *when : time_zones_span(d), .out = &out};
     int rc = policy_location_each_leaf(d, source, on_leaf, &scan, err);
     buf_put(&out, BYTES(block.p + block.len, d->text.len - before - block.len));
-    document_unref(d);
 
     if (rc == 0 && !buf_ok(&out))
         rc = err_set(err, ERR_CONFIG, "%s: the policy is too long once its zones are added", source);

@@ -38,20 +38,10 @@ static bool has_hash(struct document *const *all, size_t count, struct bytes has
     return false;
 }
 
-bool history_hash_note(struct bytes note, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    if (note_text(note, &text, NULL) != 0)
-        return false;
-
-    sha256(text, ret);
-    return true;
-}
-
 static bool has_note(struct document *const *all, size_t count, struct bytes note)
 {
     uint8_t hash[HASH_LEN];
-    return history_hash_note(note, hash) && has_hash(all, count, BYTES_OF(hash));
+    return note_hash(note, hash, NULL) == 0 && has_hash(all, count, BYTES_OF(hash));
 }
 
 static void take_on_shelf(struct history *h, struct bytes note, const char *source)
@@ -166,10 +156,9 @@ static void fetch(struct history *h, size_t node, struct msg_document_want *want
     if (count == 0 || h->nodes[node].held == NULL)
         return;
 
-    struct message *answer = node_access_documents(n, wants, count);
+    CLEANUP_POINTER(message_free) struct message *answer = node_access_documents(n, wants, count);
     for (size_t i = 0; answer != NULL && i < answer->documents.notes.count; i++)
         take(h, answer->documents.notes.at[i].text, n->node);
-    message_free(answer);
 }
 
 static void fetch_newest(struct history *h, size_t node, enum document_type type, take_note take)
@@ -427,7 +416,7 @@ static void fetch_secrets(struct history *h, size_t node)
 /* Also reads expired and replaced inventories, because they name devices that have since been removed. */
 static void read_inventories(struct history *h)
 {
-    struct folder folder = {0};
+    CLEANUP(folder_done) struct folder folder = {0};
     struct document *held = shelf_inventory(h->shelf->shelf);
     if (held != NULL && h->inventory_count < HISTORY_INVENTORIES_MAX &&
         !has_hash(h->inventories, h->inventory_count, BYTES_OF(held->hash)))
@@ -436,7 +425,6 @@ static void read_inventories(struct history *h)
     if (loader_list(h->shelf, DOCUMENT_INVENTORY, &folder, NULL) == 0)
         for (size_t i = folder.count; i-- > 0;)
             take_inventory(h, buf_view(&folder.at[i]->note), folder.at[i]->path);
-    folder_done(&folder);
 }
 
 static void check_inventory(struct history *h, size_t node)
@@ -478,7 +466,7 @@ struct bytes history_fetch_note(const struct history *h, const struct client_nod
             m != NULL && m->documents.notes.count > 0 ? m->documents.notes.at[0].text : BYTES_NONE;
 
         uint8_t found[HASH_LEN];
-        if (note.len > 0 && history_hash_note(note, found) && hash_equal(found, hash)) {
+        if (note.len > 0 && note_hash(note, found, NULL) == 0 && hash_equal(found, hash)) {
             *ret_answer = m;
             return note;
         }

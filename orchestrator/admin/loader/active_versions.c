@@ -1,5 +1,6 @@
 /* active_versions: stores and finds copies of documents in files that are named by their hash. */
 #include "orchestrator/admin/loader/active_versions.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
 #include "orchestrator/client/remote/remote_policies.h"
@@ -35,13 +36,11 @@ static int try_note(void *arg, const char *path, struct bytes note, const struct
 {
     struct search *q = arg;
     struct document *d = NULL;
-    struct bytes text;
     uint8_t hash[HASH_LEN];
     (void)path;
-    if (unread != NULL || note_text(note, &text, NULL) != 0)
+    if (unread != NULL || note_hash(note, hash, NULL) != 0)
         return 0;
 
-    sha256(text, hash);
     if (!hash_equal(hash, q->entry->hash) || loader_verify(q->loader, note, COPIES, &d, NULL) != 0)
         return 0;
 
@@ -55,7 +54,7 @@ static int try_note(void *arg, const char *path, struct bytes note, const struct
 static void search_directory(struct search *q, const char *directory)
 {
     char path[PATH_MAX];
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     if (q->found != NULL || directory == NULL || directory[0] == '\0')
         return;
     if (!copy_path(directory, q->entry->hash, path))
@@ -63,7 +62,6 @@ static void search_directory(struct search *q, const char *directory)
 
     if (file_read(path, NOTE_MAX, &note, NULL) == 0)
         (void)try_note(q, path, buf_view(&note), NULL);
-    buf_done(&note);
 
     /* All policies of a cache are on the shelf, and a status may name hundreds that do not exist. */
     const bool is_cached_policy = q->loader->remote != NULL && q->entry->type == DOCUMENT_POLICY;
@@ -93,10 +91,9 @@ struct document *active_versions_find(const struct loader *l, const struct statu
 
 static void write_if_changed(const char *path, struct bytes note)
 {
-    struct buf there;
+    CLEANUP(buf_done) struct buf there;
     if (file_read(path, NOTE_MAX, &there, NULL) != 0 || !bytes_equal(buf_view(&there), note))
         (void)!file_write(path, note, 0644, NULL);
-    buf_done(&there);
 }
 
 static bool names_hash(const struct document *status, const uint8_t hash[HASH_LEN])
@@ -171,9 +168,8 @@ static bool has_other_file(const char *directory, const char *path, const struct
 static bool verifies_under_newest_root(const struct shelf *s, const struct document *d)
 {
     const struct document_trust trust = {.root = shelf_root(s)};
-    struct document *verified = NULL;
+    CLEANUP_POINTER(document_unref) struct document *verified = NULL;
     int rc = document_open(d->note, trust, COPIES, &verified, NULL);
-    document_unref(verified);
     return rc == 0;
 }
 
@@ -192,12 +188,12 @@ void active_versions_serve(const struct loader *l, const char *directory)
             snprintf(path, sizeof(path), "%s/policy-%s.in-force.note", directory, e->name) >= PATH_MAX)
             continue;
 
+        CLEANUP_POINTER(document_unref)
         struct document *d = newest->version > e->version ? active_versions_find(l, e) : NULL;
         bool is_needed = d != NULL && verifies_under_newest_root(s, d);
         if (is_needed)
             write_if_changed(path, d->note);
         else if (has_other_file(directory, path, newest))
             (void)remove(path);
-        document_unref(d);
     }
 }

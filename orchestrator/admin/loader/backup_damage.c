@@ -1,5 +1,6 @@
 /* backup_damage: compares each backup with its own list, and then looks for what it lacks in the others. */
 #include "orchestrator/admin/loader/backup_damage.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
@@ -47,11 +48,6 @@ struct search {
     struct buf damaged;     /* a struct backup_entry for each file that does not match its name */
 };
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 static void sort(struct buf *array, size_t size, int (*compare)(const void *a, const void *b))
 {
     if (array->len > 0)
@@ -60,7 +56,7 @@ static void sort(struct buf *array, size_t size, int (*compare)(const void *a, c
 
 static bool has_hash(const struct buf *sorted, const uint8_t hash[HASH_LEN])
 {
-    return sorted->len > 0 && bsearch(hash, sorted->p, sorted->len / HASH_LEN, HASH_LEN, compare_hashes) != NULL;
+    return sorted->len > 0 && bsearch(hash, sorted->p, sorted->len / HASH_LEN, HASH_LEN, hash_compare) != NULL;
 }
 
 static bool has_file(const struct buf *sorted, const struct backup_entry *e)
@@ -77,10 +73,9 @@ static void add_damaged(struct search *s, const char *path, const char *name)
     (void)snprintf(e.path, sizeof(e.path), "%s%s", s->subdirectory->prefix, name);
     WORDS_COPY(e.type, s->subdirectory->type);
 
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     if (s->subdirectory->has_notes && file_read(path, NOTE_MAX, &note, NULL) == 0)
         backup_entry_describe(&e, buf_view(&note));
-    buf_done(&note);
     buf_put(&s->damaged, BYTES_OF_VALUE(e));
 }
 
@@ -99,15 +94,13 @@ static int add_link(struct search *s, const char *path, struct err *err)
 
 static void notice_written_level(struct search *s, const char *path)
 {
-    struct buf note;
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf note;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     const bool is_status = file_read(path, NOTE_MAX, &note, NULL) == 0 &&
                            loader_has_type(buf_view(&note), DOCUMENT_STATUS) &&
                            document_parse_note(buf_view(&note), path, &d, NULL) == 0;
     if (is_status && d->status.written_level > s->written_level)
         s->written_level = d->status.written_level;
-    document_unref(d);
-    buf_done(&note);
 }
 
 static int read_file(void *arg, const char *path, const char *name, struct err *err)
@@ -154,7 +147,7 @@ static int read_files(struct search *s, const char *backup, struct err *err)
         TRY(backup_directory_each_file(path_in(backup, name).text, read_file, s, err));
     }
 
-    sort(&s->intact, HASH_LEN, compare_hashes);
+    sort(&s->intact, HASH_LEN, hash_compare);
     buf_put(&s->result->intact, buf_view(&s->intact));
     return 0;
 }
@@ -215,7 +208,7 @@ static void check_without_list(struct search *s, const char *backup, const char 
 
 static void add_set_aside(struct backup_damage *d, const char *backup)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     (void)!file_read(path_in(backup, BACKUP_SET_ASIDE).text, SET_ASIDE_MAX, &text, NULL);
 
     struct cursor rest = {buf_view(&text)};
@@ -227,7 +220,6 @@ static void add_set_aside(struct backup_damage *d, const char *backup)
         if (!bytes_contain(buf_view(&d->set_aside), line))
             buf_str(&d->set_aside, line);
     }
-    buf_done(&text);
 }
 
 static int check_backup(void *arg, const char *backup, const char *name, struct err *err)
@@ -244,7 +236,7 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
         buf_printf(&s->result->notices, "the last run that wrote %s failed, so it may lack newer values\n", shown);
     add_set_aside(s->result, backup);
 
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     struct backup_list list;
     if (file_read(path_in(backup, BACKUP_LIST).text, BACKUP_LIST_MAX, &text, NULL) != 0 ||
         backup_list_parse(buf_view(&text), &list) != 0)
@@ -253,7 +245,6 @@ static int check_backup(void *arg, const char *backup, const char *name, struct 
         add_list_fault(s->result, shown, "outdated");
     else
         compare_with_list(s, list, shown, failed_ms > 0);
-    buf_done(&text);
     return 0;
 }
 
@@ -282,7 +273,7 @@ static void add_file_fault(struct backup_damage *d, const struct backup_entry *e
 
 static void keep_files_without_copy(struct backup_damage *d)
 {
-    sort(&d->intact, HASH_LEN, compare_hashes);
+    sort(&d->intact, HASH_LEN, hash_compare);
     sort(&d->lost, sizeof(struct backup_entry), compare_entries);
 
     struct backup_entry *entries = (void *)d->lost.p;

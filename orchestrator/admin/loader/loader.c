@@ -6,6 +6,7 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/key/hardware_key.h"
@@ -50,15 +51,6 @@ static int read_type(const char *directory, enum document_type type, struct fold
     files->omits_file = NULL;
     files->arg = NULL;
     return rc;
-}
-
-static bool hash_text(const struct folder_file *file, uint8_t ret[HASH_LEN])
-{
-    struct bytes text;
-    if (note_text(buf_view(&file->note), &text, NULL) != 0)
-        return false;
-    sha256(text, ret);
-    return true;
 }
 
 static int new_shelf(struct loader *l, const char *network, const uint8_t *root_hash, struct err *err)
@@ -180,7 +172,7 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     }
 
     /* Two different documents have the same version. The hash lets the user tell them apart. */
-    (void)hash_text(file, hash);
+    (void)!note_hash(buf_view(&file->note), hash, NULL);
     hex_encode(BYTES_OF(hash), hex);
     return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text, hex);
 }
@@ -204,7 +196,8 @@ static int restore_pinned_root(struct loader *l, const uint8_t root_hash[HASH_LE
         const struct folder_file *file = l->files.at[i];
         enum shelf_outcome outcome;
         uint8_t hash[HASH_LEN];
-        if (file->claim.type != DOCUMENT_ROOT || !hash_text(file, hash) || !hash_equal(hash, root_hash))
+        if (file->claim.type != DOCUMENT_ROOT || note_hash(buf_view(&file->note), hash, NULL) != 0 ||
+            !hash_equal(hash, root_hash))
             continue;
         TRY(new_shelf(l, file->claim.network, root_hash, err));
         return shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &l->pinned_root, err);
@@ -640,29 +633,16 @@ int loader_list(const struct loader *l, enum document_type type, struct folder *
     return read_type(l->directory, type, ret, err);
 }
 
-struct root_search {
-    struct bytes note;
-    const char *source;
-    struct document *verified;
-    struct err reason;
-};
-
-static void try_root(void *arg, struct document *root)
-{
-    struct root_search *v = arg;
-    if (root->type == DOCUMENT_ROOT && v->verified == NULL)
-        v->reason.code =
-            document_open(v->note, (struct document_trust){.root = root}, v->source, &v->verified, &v->reason);
-}
-
 int loader_verify(const struct loader *l, struct bytes note, const char *source, struct document **ret, struct err *err)
 {
-    struct root_search v = {note, source, .reason = {.code = ERR_DOCUMENTS, .text = "the root document is missing"}};
-    shelf_each(l->shelf, try_root, &v);
-    if (v.verified == NULL)
-        return err_set(err, v.reason.code, "%s", v.reason.text);
-    *ret = v.verified;
-    return 0;
+    struct err reason = {.code = ERR_DOCUMENTS, .text = "the root document is missing"};
+    for (size_t i = 0; i < shelf_roots_count(l->shelf); i++) {
+        const struct document_trust trust = {.root = shelf_roots_at(l->shelf, i)};
+        reason.code = document_open(note, trust, source, ret, &reason);
+        if (reason.code == 0)
+            return 0;
+    }
+    return err_set(err, reason.code, "%s", reason.text);
 }
 
 int loader_parse(const struct folder_file *file, struct document **ret, struct err *err)

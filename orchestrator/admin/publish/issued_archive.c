@@ -45,12 +45,11 @@ static void add(struct reading *r, struct record one, uint64_t expires_ms)
 static int add_certificate(struct reading *r, const char *path, struct bytes pem)
 {
     struct record one = {.is_valid = 0};
-    struct buf der;
+    CLEANUP(buf_done) struct buf der;
     uint64_t from_ms, to_ms = 0;
     bool is_read = identity_cert_from_pem(pem, &der, NULL) == 0 &&
                    identity_cert_key_hash(buf_view(&der), one.key) == 0 &&
                    certificate_times(buf_view(&der), &from_ms, &to_ms) == 0;
-    buf_done(&der);
 
     if (!is_read)
         return err_set(r->err, ERR_CONFIG, "%s: a certificate cannot be read; repair or remove it", path);
@@ -77,7 +76,7 @@ static int add_certificates(struct reading *r, const char *path, struct bytes te
 static int add_envelope(struct reading *r, const char *path, struct bytes note)
 {
     struct record one = {.is_valid = 0};
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct bytes text;
     int rc = note_text(note, &text, r->err);
     if (rc != 0)
@@ -90,7 +89,6 @@ static int add_envelope(struct reading *r, const char *path, struct bytes note)
         u64be_put(d->version, one.generation);
         add(r, one, d->expires_ms);
     }
-    document_unref(d);
     return 0;
 }
 

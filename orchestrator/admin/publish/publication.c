@@ -1,5 +1,6 @@
 /* publication: offers the notes to the loader's shelf as a node would, checks for an outage, and publishes. */
 #include "orchestrator/admin/publish/publication.h"
+#include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_parts.h"
@@ -35,13 +36,11 @@ static int verify_envelope(const struct shelf *s, const struct publication_note 
 {
     const struct document_trust trust = {.root = shelf_root(s),
                                          .policy = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim->policy))};
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (trust.policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "%s: the network has no policy %s; publish it first, or in the same command",
                        n->source, claim->policy);
-    int rc = document_open(n->note, trust, n->source, &d, err);
-    document_unref(d);
-    return rc;
+    return document_open(n->note, trust, n->source, &d, err);
 }
 
 int publication_offer(struct shelf *s, const struct publication_note *n, const struct document **ret_held,
@@ -216,7 +215,7 @@ static int send_loaded(const struct loader_source *source, const struct folder *
     if (files->count == 0)
         return err_set(err, ERR_USAGE, "there is no document to publish in what you named");
 
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
     TRY(loader_open(source, &documents, err));
 
     struct publication_note *notes = alloc_zeroed(files->count, sizeof(*notes));
@@ -225,7 +224,6 @@ static int send_loaded(const struct loader_source *source, const struct folder *
 
     int rc = publication_send(&documents, notes, files->count, options, err);
     free(notes);
-    loader_close(&documents);
     return rc;
 }
 
@@ -241,10 +239,8 @@ int publication_send_files(const char *config, const char *key, const char *cons
     const struct loader_source named = {
         .mode = LOADER_UNVERIFIED, .paths = paths, .path_count = count, .keeps_envelopes = true};
 
-    struct loader files;
+    CLEANUP(loader_close) struct loader files = {0};
     TRY(loader_open(&named, &files, err));
     folder_sort(&files.files);
-    int rc = send_loaded(&source, &files.files, options, err);
-    loader_close(&files);
-    return rc;
+    return send_loaded(&source, &files.files, options, err);
 }

@@ -1,5 +1,6 @@
 /* renew_due: builds, signs and publishes the next version of each document that is due. */
 #include "orchestrator/admin/publish/renew_due.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/expiry.h"
@@ -42,7 +43,7 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
 {
     struct loader *l = r->documents;
     const struct document *next = NULL;
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing = {0};
     struct err why = {0};
 
     TRY(issuing_sign(l, r->ring, text, &missing, err));
@@ -50,7 +51,6 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
         err_set(&why, ERR_UNAVAILABLE, "renewing it needs the signature of %.*s: run %s", PRINTF_BYTES(missing),
                 l->remote != NULL && old->type <= DOCUMENT_POLICY ? "`enfilade plan --renew`"
                                                                   : "`enfilade document renew` with that key");
-    buf_done(&missing);
 
     if (l->network == NULL) /* nodes may have filled the directory */
         TRY(next_version_check_consent(l->shelf, old, buf_view(text), err));
@@ -85,7 +85,7 @@ static void count_due(void *arg, struct document *d)
 
 static int renew_one(struct renewal *r, const struct document *d, uint64_t now, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     struct err warning = {0};
     if (renew_envelopes_skip_expired(d, now))
         return 0;
@@ -99,7 +99,6 @@ static int renew_one(struct renewal *r, const struct document *d, uint64_t now, 
 
     if (rc == 0)
         rc = sign_and_publish(r, d, &text, err);
-    buf_done(&text);
     return rc;
 }
 
@@ -112,8 +111,6 @@ int renew_due_documents(struct renewal *r, struct err *err)
     /* The first pass counts, and the second takes references, because publishing changes the shelf. */
     next_version_each_due(r->documents->shelf, now, count_due, &due);
     due = (struct due){.max = due.count, .at = alloc_zeroed(due.count + 1, sizeof(*due.at))};
-    if (due.at == NULL)
-        return err_nomem(err);
     next_version_each_due(r->documents->shelf, now, count_due, &due);
 
     int rc = 0;
@@ -137,14 +134,13 @@ int renew_due_documents(struct renewal *r, struct err *err)
 /* Does the text of the next status name another document than the last one does? */
 static bool names_other_documents(const struct document *last, struct bytes text)
 {
-    struct document *next = NULL;
+    CLEANUP_POINTER(document_unref) struct document *next = NULL;
     bool differs = document_parse(text, "the next status", &next, NULL) != 0;
     for (size_t i = 0; !differs && i < next->status.document_count; i++) {
         const struct status_entry *is = &next->status.documents[i];
         const struct status_entry *was = active_versions_entry(&last->status, is->type, is->name);
         differs = was == NULL || !hash_equal(was->hash, is->hash);
     }
-    document_unref(next);
     return differs;
 }
 
@@ -154,11 +150,11 @@ static void check_held_back(struct renewal *r)
     const struct status *status = &shelf_last_status(r->documents->shelf)->status;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
         const struct document *newest = shelf_find(r->documents->shelf, e->type, bytes_str(e->name));
+        CLEANUP_POINTER(document_unref)
         struct document *d =
             newest != NULL && newest->version > e->version ? active_versions_find(r->documents, e) : NULL;
         if (d != NULL)
             report_failure(r, d, ERR_UNAVAILABLE, "its next version is not active");
-        document_unref(d);
     }
 }
 
@@ -195,7 +191,7 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
 {
     const struct renew_changes changes = {.is_renewal = true};
     struct document *last = shelf_status(r->documents->shelf);
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     if (last == NULL)
         return err_set(err, ERR_STATUS, "%s has no status to renew: `enfilade document status` signs the first one",
                        r->documents->directory);
@@ -209,7 +205,6 @@ int renew_due_status(struct renewal *r, uint64_t span_ms, struct err *err)
     if (status_is_due(r->documents->shelf, last, now_ms()) || names_other_documents(last, buf_view(&text)) ||
         nodes_disagree)
         rc = renew_status_now(r, last, &text, span_ms, err);
-    buf_done(&text);
     document_unref(last);
 
     if (rc != 0 && remote != NULL) /* the documents may not be loaded any more */

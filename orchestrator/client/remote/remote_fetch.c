@@ -194,11 +194,9 @@ static size_t take_parts(struct parts *p, const struct message *answer)
 
 static bool is_cached(const struct remote *r, const uint8_t hash[HASH_LEN])
 {
-    struct buf path = {0};
-    const bool exists = r->config != NULL && parts_path(r->config->documents, hash, &path, NULL) == 0 &&
-                        access(buf_cstr(&path), R_OK) == 0;
-    buf_done(&path);
-    return exists;
+    CLEANUP(buf_done) struct buf path = {0};
+    return r->config != NULL && parts_path(r->config->documents, hash, &path, NULL) == 0 &&
+           access(buf_cstr(&path), R_OK) == 0;
 }
 
 /* The cache has most parts from the previous version. Those are read and verified only when they are needed. */
@@ -220,7 +218,7 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
     for (size_t taken = 1; taken > 0;) {
         const uint8_t *missing[FETCH_WANTS_MAX];
         struct request q = {.question = {.type = MESSAGE_GET_DOCUMENTS}};
-        struct message *answer = NULL;
+        CLEANUP_POINTER(message_free) struct message *answer = NULL;
         const size_t count = list_missing(r, d->parts, missing);
         if (count == 0)
             return;
@@ -232,7 +230,6 @@ static void fetch_parts_from(struct remote *r, struct remote_node *n, const stru
         taken = 0;
         if (remote_ask(r, n, &q.question, MESSAGE_DOCUMENTS, &answer, NULL) == 0)
             taken = take_parts(d->parts, answer);
-        message_free(answer);
 
         if (r->private->is_quiet || loop_now_ms(r->private->loop) < progress_ms)
             continue;

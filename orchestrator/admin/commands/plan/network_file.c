@@ -1,5 +1,6 @@
 /* network_file: the file's schema, and the checks that need no network. */
 #include "orchestrator/admin/commands/plan/network_file.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/documents/secret_name.h"
@@ -75,6 +76,14 @@ const struct file_holder *network_file_holder(const struct network_file *f, cons
         if (str_equal(f->holders[i].name, name))
             return &f->holders[i];
     return NULL;
+}
+
+bool network_file_has_node(const struct network_file *f, const char *name)
+{
+    for (size_t i = 0; i < f->nodes_count; i++)
+        if (str_equal(f->nodes[i].name, name))
+            return true;
+    return false;
 }
 
 const struct note_key *network_file_key(const struct network_file *f, const char *holder)
@@ -487,7 +496,7 @@ static int check(struct network_file *f, struct err *err)
 int network_file_parse(struct bytes text, const char *source, struct network_file **ret, struct err *err)
 {
     struct network_file *f = NULL;
-    struct buf plain;
+    CLEANUP(buf_done) struct buf plain = {0};
     TRY(yaml_load(text, source, &schema, (void **)&f, err));
 
     int rc = normalize_text(text, &plain, NULL, err);
@@ -497,7 +506,6 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
         rc = ERR_CONFIG;
         err->code = rc;
     }
-    buf_done(&plain);
 
     if (rc != 0) {
         network_file_free(f);

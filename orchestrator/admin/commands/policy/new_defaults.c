@@ -55,12 +55,11 @@ static const struct note_key *listed_owner(const struct root *root, const char *
 
 static void set_owner(const struct note_key *key, struct new_defaults *d)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, sizeof(d->owner) - 1);
     note_key_text(key, &text);
     if (buf_ok(&text))
         memcpy(d->owner, text.p, text.len);
-    buf_done(&text);
 }
 
 /* A team's first key may belong to somebody who has left. */
@@ -72,7 +71,7 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
 
     const struct note_key *holders[TEAM_MEMBERS_MAX];
     const size_t count = team_members(root, o, TEAM_HOLDER, holders);
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, sizeof(d->holders) - 1);
     for (size_t i = 0; i < count; i++) {
         buf_str(&text, i > 0 ? " " : "");
@@ -80,7 +79,6 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
     }
     if (buf_ok(&text) && text.len > 0)
         memcpy(d->holders, text.p, text.len);
-    buf_done(&text);
 }
 
 /* `owner` may be NULL. Whoever owns several prefixes must name one, or one application would get another's workloads.
@@ -145,7 +143,7 @@ int new_defaults_load(const char *config, const char *network, const char *owner
                       struct new_defaults *ret, struct err *err)
 {
     const struct loader_source source = {.config = cli_config(config), .accepts_minority = true};
-    struct loader l;
+    CLEANUP(loader_close) struct loader l = {0};
     *ret = (struct new_defaults){.is_connected = false};
     if (!loader_is_connected(source.config, network)) {
         if (config != NULL)
@@ -157,7 +155,6 @@ int new_defaults_load(const char *config, const char *network, const char *owner
     int rc = loader_open(&source, &l, err);
     if (rc == 0)
         rc = read_network(&l, owners, ret, err);
-    loader_close(&l);
 
     if (rc != 0 && !may_be_offline && network != NULL && owners != NULL)
         return err_wrap(err, rc, "without the network, give --needs and --evidence");
