@@ -332,12 +332,13 @@ def admit(people, workload):
         assert people.net.opens(workload, secret).code != 0, f"{secret} opens with a kernel that nobody has admitted"
 
     request = addition(people, workload, record.kernels[workload], record.targets(workload))
-    done = people.do("alice", f"plan --admit {workload} --dry-run", code=None)
-    if done.code == 0:
-        return Request(f"plan --admit {workload}", request.effect)
+    if refused:  # Without a secret to ask for, no node has seen the new kernel.
+        done = people.do("alice", f"plan --admit {workload} --dry-run", code=None)
+        if done.code == 0:
+            return Request(f"plan --admit {workload}", request.effect)
+        allow("one operator has refused", people.off or any(record.current[secret].tolerance == 0 for secret in refused), done)
+        assert "enfilade enroll INVITATION" in done.err, f"the error does not lead to a command that works:\n{done.err}"
 
-    allow("one operator has refused", people.off or any(record.current[secret].tolerance == 0 for secret in refused), done)
-    assert "enfilade enroll INVITATION" in done.err, f"the error does not lead to a command that works:\n{done.err}"
     people.do(workload, f"enroll {people.invitation()}")
     return request
 

@@ -110,9 +110,14 @@ def repair(people):
     require(record.replacement)
     for row in json.loads(people.do("alice", "repair --json", code=None).out)["consents"]:
         people.do(row["node"], row["command"].removeprefix("enfilade "))
-    if (done := people.do("alice", "repair", code=None)).code != 0:
-        holders = set(re.findall(r"share of ([\w-]+):", done.out))  # A version can lack a removed member, and still have a spare.
+    done = people.do("alice", "repair", code=None)
+    halted = set(re.findall(r"share of [\w-]+: policy ([\w.-]+) is halted.*removed or withdrawn", done.out))
+    holders = set(re.findall(r"share of ([\w-]+): (?!policy \S+ is halted)", done.out))  # A version can lack a removed member, and still have a spare.
+    if done.code != 0 and (holders or not halted):
         allow("share without a successor", record.fragile() or (holders and holders <= set(record.former_nodes)), done)
+    if halted and not has_ended(people):
+        allow("removed policy", not halted & record.policies.keys(), done)
+        people.do("c1", "change apply --skip-repair", code=None)
     await_removal(people)
 
 

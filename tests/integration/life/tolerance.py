@@ -33,7 +33,13 @@ def compare_now(people):
 
     def agree():
         said.update(status=in_status(people), metric=in_metrics(people))
-        return said["metric"] is None or max(said["metric"], -1) == max(min(said["status"].values()), -1)
+        spares = [spare for secret, spare in said["status"].items() if spare >= 0 or record.openers(secret)]
+        if said["metric"] is None or not spares:
+            return True
+
+        # Status calls a secret closed once it has lost its last workload, while the metric counts only its nodes.
+        metric, least = max(said["metric"], -1), max(min(spares), -1)
+        return metric == least or (metric < least and len(spares) < len(said["status"]))
 
     assert becomes_true(agree, 20 * PATIENCE), f"without {sorted(people.off | record.failed)}, status and the metric differ: {said}"
     for secret in record.current:
