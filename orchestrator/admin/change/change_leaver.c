@@ -141,7 +141,7 @@ static int find_team(struct search *s, struct leaver_teams *teams)
     memcpy(t->key, s->removal->team, sizeof(t->key));
 
     const struct versions_query q = {s->remote, .owner = t->key};
-    int rc = versions_lists_get(&q, &t->listed, NULL, s->err);
+    int rc = versions_lists_get(&q, &t->listed, s->err);
     t->versions = alloc_zeroed(t->listed.count + 1, sizeof(*t->versions));
     if (rc == 0)
         rc = versions_lists_fetch(&q, t->listed.at, t->listed.count, read_envelope, s, s->err);
@@ -246,7 +246,7 @@ int change_leaver_find(struct remote *r, struct leaver_teams *teams, const struc
     for (const struct team_line *line = next->root.team_lines; line < removal; line++) {
         CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
         if (is_end_of_former_team(line, removal))
-            TRY(versions_lists_get(&(struct versions_query){r, .owner = line->team}, &list, NULL, err));
+            TRY(versions_lists_get(&(struct versions_query){r, .owner = line->team}, &list, err));
         add_records(&s, &list);
     }
     TRY(s.rc);

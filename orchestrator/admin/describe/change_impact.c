@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
 #include <stdarg.h>
@@ -332,6 +333,29 @@ static void describe_new_mirrors(const struct change *c, size_t phases_done, str
     }
 }
 
+/* The guard leaves them out, and the old node does not wait for them. */
+static void describe_set_aside(const struct document *before, const struct document *after, struct remote *r,
+                               struct change_words *w)
+{
+    bool removes_node = false;
+    for (const struct roster_node *n = before->roster.nodes; n < before->roster.nodes + before->roster.count; n++)
+        removes_node |= (n->roles & NODE_HSM) != 0 && roster_find(after, bytes_str(n->name)) == NULL;
+
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    if (removes_node && r != NULL)
+        (void)!versions_lists_set_aside(&(struct versions_query){.remote = r}, &list, &(struct err){0});
+
+    size_t count = 0;
+    for (size_t i = 0; i < list.count; i++)
+        count += !list.at[i].is_record;
+    if (count > 0)
+        change_words_add(w, WORDS_SECRETS,
+                         "Versions of former owners that are set aside: %zu. They are not repaired, so they can be "
+                         "lost with a node. `enfilade secret list --all` names them. To keep one, its owner adopts it "
+                         "before this change is signed.",
+                         count);
+}
+
 static void check_policies(const struct change *c, struct change_words *w)
 {
     for (size_t i = 0; i < c->document_count; i++) {
@@ -422,8 +446,10 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     struct guard_report report;
     describe_early_removals(c, phases_done, live->shelf, w);
     describe_new_mirrors(c, phases_done, w);
-    describe_replaced_servers(change_find(c, phases_done, DOCUMENT_ROSTER, ""),
-                              change_find(c, c->phase_count, DOCUMENT_ROSTER, ""), live->shelf, w);
+    const struct document *before = change_find(c, phases_done, DOCUMENT_ROSTER, "");
+    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    describe_replaced_servers(before, after, live->shelf, w);
+    describe_set_aside(before, after, live->remote, w);
     describe_list(c, w);
     int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)

@@ -187,7 +187,7 @@ static int read_nodes(struct reading *k, struct err *err)
 {
     const struct versions_query *q = k->query;
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0}, set_aside = {0};
-    const int list_rc = versions_lists_get(q, &list, NULL, err);
+    const int list_rc = versions_lists_get(q, &list, err);
     if (list_rc != 0 && !q->is_best_effort)
         return list_rc;
 

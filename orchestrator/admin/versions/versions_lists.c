@@ -8,13 +8,17 @@ static const char *prefix_of(const struct versions_query *q)
     return q->prefix != NULL ? q->prefix : "";
 }
 
-int versions_lists_get(const struct versions_query *q, struct remote_envelopes *ret,
-                       struct remote_envelopes *ret_set_aside, struct err *err)
+int versions_lists_get(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)
 {
     TRY(remote_envelopes_list_prefix(q->remote, q->owner, prefix_of(q), q->scope != VERSIONS_CURRENT, ret, err));
     if (q->is_repeated && q->prefix == NULL)
         versions_cache_prune(q->remote, q->owner, ret->at, ret->count);
-    return ret_set_aside != NULL ? remote_envelopes_list_set_aside(q->remote, q->owner, NULL, ret_set_aside, err) : 0;
+    return 0;
+}
+
+int versions_lists_set_aside(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)
+{
+    return remote_envelopes_list_set_aside(q->remote, q->owner, NULL, ret, err);
 }
 
 int versions_lists_claims(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)

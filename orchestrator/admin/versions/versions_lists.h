@@ -7,12 +7,12 @@
 
 #include "orchestrator/admin/versions/versions_query.h"
 
-/* Lists all versions of the query's owner and prefix, or with VERSIONS_CURRENT the current ones. Those that are set
- * aside go into *ret_set_aside, unless that is NULL. */
-MUST_CHECK int versions_lists_get(const struct versions_query *q, struct remote_envelopes *ret,
-                                  struct remote_envelopes *ret_set_aside, struct err *err);
+/* Lists all versions of the query's owner and prefix, or with VERSIONS_CURRENT the current ones. */
+MUST_CHECK int versions_lists_get(const struct versions_query *q, struct remote_envelopes *ret, struct err *err);
 /* Lists them without fetching a record. remote_envelopes_select then does that for the secrets that matter. */
 MUST_CHECK int versions_lists_claims(const struct versions_query *q, struct remote_envelopes *ret, struct err *err);
+/* Lists only those that are set aside. The nodes are asked only if a prefix has ever had a team. */
+MUST_CHECK int versions_lists_set_aside(const struct versions_query *q, struct remote_envelopes *ret, struct err *err);
 
 /* *ret gets one entry for each secret whose current version is closed by a status, and not by its owner.
  * *ret_older_count counts the other secrets that have such a version. The nodes are asked only if a status may have

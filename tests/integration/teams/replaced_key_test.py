@@ -181,7 +181,9 @@ class SetAside(Team):
         w = self.w
         w.join(new)
         for who in ("alice", "bob"):
-            adding.run(w, who, f"add --replace {old}={new} --nodes {new}={w.operator(new)}", new)
+            said = adding.run(w, who, f"add --replace {old}={new} --nodes {new}={w.operator(new)}", new).out
+            self.assertRegex(said, r"(?s)are set aside: \d.*`enfilade secret list --all` names them")
+        self.assertIn("shop/lost --adopt", "".join(w.on("alice", "secret", "list", "--all")[1:3]))
         w.finish(new)
 
     def finish_replacement(self):

@@ -95,7 +95,8 @@ static int find_used_names(struct import *im, struct err *err)
     struct versions_query q = {im->settings.remote, .owner = im->owner, .prefix = im->prefix, .is_repeated = true,
                                .arg = im};
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0}, set_aside = {0};
-    TRY(versions_lists_get(&q, &list, &set_aside, err));
+    TRY(versions_lists_get(&q, &list, err));
+    TRY(versions_lists_set_aside(&q, &set_aside, err));
 
     bool has_any = false;
     for (struct import_item *item = im->items; item < im->items + im->entries->count; item++) {

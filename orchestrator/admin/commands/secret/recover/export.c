@@ -157,7 +157,7 @@ static int on_version(void *exporting, const struct stored_version *v, struct er
 static int save_records(const struct exporting *x, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes all = {0};
-    TRY(versions_lists_get(&(struct versions_query){.remote = x->remote}, &all, NULL, err));
+    TRY(versions_lists_get(&(struct versions_query){.remote = x->remote}, &all, err));
     for (size_t i = 0; i < all.record_count; i++)
         TRY(save_note(x, all.records[i], err));
     return 0;
