@@ -91,9 +91,6 @@ static int add_status_signers(struct change_signatures *s, const char *what, con
                               const struct role_keys *who, size_t document, struct err *err)
 {
     struct role_keys able = {who->threshold, alloc_in(&s->memory, who->count + 1, sizeof(*who->keys)), 0};
-    if (able.keys == NULL)
-        return err_nomem(err);
-
     const size_t len = s->change->documents[document].next->text.len;
     for (const struct note_key *key = who->keys; key < who->keys + who->count; key++)
         if (!change_hardware_is_status_key(root, key->public) ||
@@ -145,8 +142,6 @@ static int add_holders(struct change_signatures *s, const struct root *root, con
     const struct note_key *holders[TEAM_MEMBERS_MAX];
     const size_t count = team_members(root, owner, TEAM_HOLDER, holders);
     struct role_keys who = {1, alloc_in(&s->memory, count + 1, sizeof(*who.keys)), count};
-    if (who.keys == NULL)
-        return err_nomem(err);
     if (count == 0)
         return err_set(err, ERR_FORMAT, "the prefix '%s' has no holder left who could sign it", owner->prefix);
 
@@ -439,8 +434,6 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
         return err_set(err, ERR_SIGNATURE, "a signature was made with a key that the change does not need");
 
     struct signature *signatures = alloc_zeroed(s->change->document_count + new_line_count(s) + 1, sizeof(*signatures));
-    if (signatures == NULL)
-        return err_nomem(err);
     int rc = read_signatures(s, in, signer->key, signatures, err);
     if (rc != 0 || signer->signatures != NULL) {
         free(signatures);

@@ -69,15 +69,10 @@ static bool may_lock_out(const struct root *before, const struct root *after)
 
 /* ---- what the nodes remember */
 
-static int by_key(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 static int by_key_and_newest(const void *a, const void *b)
 {
     const struct grant *first = a, *second = b;
-    const int order = by_key(a, b);
+    const int order = hash_compare(a, b);
     return order != 0 ? order : memcmp(second->time, first->time, sizeof(first->time));
 }
 
@@ -100,7 +95,7 @@ static void fetch_grants(struct remote *r, struct buf *out)
 
     size_t kept = 1;
     for (size_t i = 1; i < count; i++)
-        if (by_key(&all[i], &all[kept - 1]) != 0)
+        if (hash_compare(&all[i], &all[kept - 1]) != 0)
             all[kept++] = all[i];
     out->len = kept * sizeof(*all);
 }
@@ -109,7 +104,7 @@ static const struct grant *find_grant(const struct comparison *k, const uint8_t 
 {
     if (k->grants.len == 0)
         return NULL;
-    return bsearch(key_hash, k->grants.p, k->grants.len / sizeof(struct grant), sizeof(struct grant), by_key);
+    return bsearch(key_hash, k->grants.p, k->grants.len / sizeof(struct grant), sizeof(struct grant), hash_compare);
 }
 
 /* ---- workloads */

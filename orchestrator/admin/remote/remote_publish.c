@@ -80,8 +80,6 @@ static int load_parts(const struct publishing *p, struct parts *parts, struct er
     if (b->parts_shelf != NULL)
         shelf_share_parts(b->parts_shelf, parts);
     shelf_share_parts(p->remote->shelf, parts);
-    if (b->parts_near != NULL)
-        parts_search_near(parts, b->parts_near);
     return parts_load_index(parts, err);
 }
 

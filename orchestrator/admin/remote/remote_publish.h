@@ -35,11 +35,9 @@ MUST_CHECK int remote_reserve_again(struct remote *r, struct err *err);
 struct remote_batch {
     const struct bytes *notes; /* signed documents and envelopes, and texts of parts, in any order */
     size_t count;
-    /* Where the parts of an inventory or status are, unless they are among the notes or in the cache. Both may be
-     * NULL. */
-    const struct shelf *parts_shelf; /* has them, or they were preloaded there */
-    const char *parts_near;          /* a file in whose directory `parts` has them */
-    enum remote_wait wait;           /* REMOTE_WAIT_ALL: it is an error unless every voter has stored them */
+    /* NULL, or where the parts of an inventory or status are, if they are neither among the notes nor in the cache. */
+    const struct shelf *parts_shelf;
+    enum remote_wait wait; /* REMOTE_WAIT_ALL: it is an error unless every voter has stored them */
 };
 
 struct remote_outcome {

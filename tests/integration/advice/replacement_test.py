@@ -327,7 +327,7 @@ class Replacement(Changing):
         self.assertIn("`enfilade secret withdraw shop/db --before 2`", lines["1"])
         self.assertNotIn("--before", lines["3"])
 
-        self.net.do("c1", "revoke n2 --force", code=None)
+        self.net.do("c1", "revoke n2")
         self.net.do("c1", "halt network")
         self.assertRegex(self.type("carol", "secret rollback shop/db 3", code=3), "version 3 .* cannot be opened, because (?!.*halted)")
 

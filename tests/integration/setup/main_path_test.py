@@ -17,6 +17,7 @@ from wording import FURTHER_TERMS, WORKLOAD_REVOKED
 from world import until
 
 UNCHECKED = r"apt-get|--json|--proof|--table|\.html"  # proofs, tables of visits and the audit's page and notes use the further guides' terms
+RULES = "\nChanges of the rules. "  # from here on, a report names the documents by their types
 FIXED_WORDS = r"^holders:$|^node +role|^  factor "  # scripts read these
 
 
@@ -158,7 +159,8 @@ class MainPath(unittest.TestCase):
         self.assertEqual(net.opens().out, VALUE)
 
     def step_09_the_output_has_no_further_terms(self):
-        said = "".join(done.out + done.err for command, done in self.net.transcript if done.code == 0 and not re.search(UNCHECKED, command))
+        said = "".join(done.out.partition(RULES)[0] + done.err for command, done in self.net.transcript
+                       if done.code == 0 and not re.search(UNCHECKED, command))
         self.assertIn("Who must sign", said)
         self.assertEqual({line for line in said.splitlines() if re.search(FURTHER_TERMS, re.sub(FIXED_WORDS, "", line))}, set())
 

@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/documents/secret_name.h"
+#include "common/documents/shelf_roots.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/ledger/node_access.h"
@@ -43,13 +44,14 @@ static bool may_see_all_names(void)
     return !node_access_was_refused() && node_access_owner() == NULL;
 }
 
-/* An invitation pins the root of its time, and nothing proves which roots came before that one. */
+/* An invitation pins the root of its time, and nothing proves which roots came before that one. Version 1
+ * has only the founding key, and no machine keeps it. */
 static struct report_extent note_first_root(const struct walk_history *c)
 {
     const struct shelf *s = c->history.first_roots;
     const struct document *first = shelf_roots_at(s != NULL && shelf_root(s) != NULL ? s : c->shelf->shelf, 0);
     struct report_extent e = {""};
-    if (first->version > 1 && !first->root.is_founding && first->issued_ms > c->filter.since_ms)
+    if (first->version > 2 && !first->root.is_founding && first->issued_ms > c->filter.since_ms)
         (void)snprintf(e.text, sizeof(e.text),
                        " This machine knows no root before version %" PRIu64
                        ", so it cannot describe earlier ones, and omits those that no log has.",

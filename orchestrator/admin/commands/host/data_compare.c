@@ -18,24 +18,17 @@ int data_compare_begin(struct data_compare *c, struct remote *r, struct err *err
 
 void data_compare_add(struct data_compare *c, enum document_type type, uint64_t version, struct bytes note)
 {
-    struct bytes text;
-    if (c->saved.max == 0 || note_text(note, &text, NULL) != 0)
+    uint8_t hash[HASH_LEN];
+    if (c->saved.max == 0 || note_hash(note, hash, NULL) != 0)
         return;
 
-    uint8_t hash[HASH_LEN];
-    sha256(text, hash);
     buf_put(&c->saved, BYTES_OF(hash));
     c->newest[type] = max_u64(c->newest[type], version);
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 static bool is_saved(const struct data_compare *c, const uint8_t hash[HASH_LEN])
 {
-    return bsearch(hash, c->saved.p, c->saved.len / HASH_LEN, HASH_LEN, compare_hashes) != NULL;
+    return bsearch(hash, c->saved.p, c->saved.len / HASH_LEN, HASH_LEN, hash_compare) != NULL;
 }
 
 static bool is_unsaved(const void *compare, const struct remote_envelope *e)
@@ -93,7 +86,7 @@ int data_compare_finish(struct data_compare *c, struct remote *r, struct err *er
     if (!buf_ok(&c->saved) || c->saved.len == 0)
         return err_nomem(err);
 
-    qsort(c->saved.p, c->saved.len / HASH_LEN, HASH_LEN, compare_hashes);
+    qsort(c->saved.p, c->saved.len / HASH_LEN, HASH_LEN, hash_compare);
 
     /* Nothing has to be fetched or checked for a secret whose record and versions are all saved. */
     if (remote_envelopes_select(r, &c->listed, is_unsaved, c, err) != 0)

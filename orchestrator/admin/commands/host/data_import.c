@@ -91,10 +91,8 @@ static uint64_t held_version(const struct importing *m, enum document_type type,
 static int ask_for_note(const struct importing *m, const char *type, struct bytes note, bool *ret_is_known,
                         struct err *err)
 {
-    struct bytes text;
     uint8_t hash[HASH_LEN];
-    TRY(note_text(note, &text, err));
-    sha256(text, hash);
+    TRY(note_hash(note, hash, err));
 
     struct msg_document_want want = {.type = bytes_str(type), .hash = BYTES_OF(hash)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};

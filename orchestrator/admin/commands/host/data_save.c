@@ -409,11 +409,6 @@ static int save_and_check_store(struct saving *s, const char *config, struct err
 
 /* ---- deleting */
 
-static int compare_hashes(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 /* Other files are not this command's. */
 static bool is_named_by_hash(const char *name)
 {
@@ -494,7 +489,7 @@ static int delete_if_due(void *arg, const char *path, const char *name, struct e
 
     uint8_t hash[HASH_LEN];
     sha256(bytes_str(name), hash);
-    if (bsearch(hash, s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes) == NULL) {
+    if (bsearch(hash, s->current.p, s->current.len / HASH_LEN, HASH_LEN, hash_compare) == NULL) {
         const bool is_due_by_date = has_date_passed(s, date.text), is_due_by_uptime = has_uptime_passed(uptime.text);
         if (!is_due_by_date || !is_due_by_uptime || may_be_only_copy(s, path, name))
             return 0;
@@ -508,7 +503,7 @@ static int delete_if_due(void *arg, const char *path, const char *name, struct e
 
 static int delete_old_files(struct saving *s, struct err *err)
 {
-    qsort(s->current.p, s->current.len / HASH_LEN, HASH_LEN, compare_hashes);
+    qsort(s->current.p, s->current.len / HASH_LEN, HASH_LEN, hash_compare);
     for (size_t i = 0; i < COUNT_OF(subdirectories); i++)
         TRY(backup_directory_each_file(path_in(s->to, subdirectories[i]).text, delete_if_due, s, err));
     return 0;

@@ -11,7 +11,7 @@ struct repair_task {           /* one slot that needs a repair */
     size_t stage;              /* the index in envelope.stages */
     unsigned slot;
     enum version_state state;
-    bool is_below_current; /* after a rollback, an older version can be above it */
+    bool is_below_current;  /* after a rollback, an older version can be above it */
     uint8_t kind[HASH_LEN]; /* equal for tasks that can share a batch */
 
     struct repair_route route; /* the one to try */

@@ -133,11 +133,6 @@ static int run_portion(struct pass *p, struct err *err)
 
 /* ---- the versions */
 
-static int compare_subjects(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 /* A leaver may only have renewed another member's version, whose own copy is then repaired. */
 static bool has_valid_copy(struct pass *p, const struct envelope *e)
 {
@@ -146,9 +141,9 @@ static bool has_valid_copy(struct pass *p, const struct envelope *e)
         return false;
 
     if (!p->are_subjects_sorted)
-        qsort(p->subjects.p, count, HASH_LEN, compare_subjects);
+        qsort(p->subjects.p, count, HASH_LEN, hash_compare);
     p->are_subjects_sorted = true;
-    return bsearch(e->repairs.subject, p->subjects.p, count, HASH_LEN, compare_subjects) != NULL;
+    return bsearch(e->repairs.subject, p->subjects.p, count, HASH_LEN, hash_compare) != NULL;
 }
 
 static void advise_adoption(const struct chain_world *w, struct err *ret)

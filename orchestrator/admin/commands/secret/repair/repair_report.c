@@ -3,6 +3,7 @@
 #include "common/admission/holders.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
+#include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change.h"
 #include "orchestrator/cli/cli.h"
@@ -59,11 +60,8 @@ static const char *name_halt(struct arena *memory, const struct repair_task *t)
 
 static bool lacks_successor(const struct chain_world *w, const struct envelope_member *m)
 {
-    const struct roster *roster = &w->roster->roster;
-    for (size_t i = 0; i < roster->successor_count; i++)
-        if (str_equal(roster->successors[i].replaced, m->node))
-            return false;
-    return roster_find(w->roster, bytes_str(m->node)) != NULL && !repair_is_in_service(m, w->roster, w->status);
+    return roster_find(w->roster, bytes_str(m->node)) != NULL && !repair_is_in_service(m, w->roster, w->status) &&
+           !policy_first_is_being_replaced(&w->roster->roster, m->node);
 }
 
 void repair_report_add(struct repair_report *r, const struct repair_task *t, enum repair_outcome outcome,
