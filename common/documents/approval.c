@@ -291,7 +291,10 @@ static bool is_about(const struct approval *a, const struct msg_entry *entry)
 
     if (a->kind == APPROVAL_WITHDRAWAL || (a->kind == APPROVAL_NO) != (entry->type == ENTRY_DENY))
         return false;
-    if (entry->time_ms + CLOCK_SKEW_MS < a->issued_ms || entry->time_ms > a->expires_ms + CLOCK_SKEW_MS)
+
+    /* A request can end hours after an approval has expired, and its ending still says who had approved. */
+    const bool has_expired = entry->type != 0 && entry->time_ms > a->expires_ms + CLOCK_SKEW_MS;
+    if (entry->time_ms + CLOCK_SKEW_MS < a->issued_ms || has_expired)
         return false;
     return a->kind == APPROVAL_STANDING ||
            (entry->walk_id.len == WALK_ID_LEN && context_is_same_walk(walk_id, entry->walk_id.p));

@@ -70,7 +70,8 @@ MUST_CHECK int approval_open_in(struct bytes note, const struct approver_set *se
 struct msg_approver approval_in_entry(const struct approval *a);
 /* Verifies that entry->approvers.at[index] signed the note at the same index in `notes`, which the node stored with the
  * entry (node/store/salts.h). The note must be an approval or refusal of the entry's walk, or a standing approval, and
- * must have been valid at the entry's time. Errors: ERR_PROOF, and those of approval_open. */
+ * must have been valid at the entry's time. For the result of entry_row_approvals_of, it may have expired by then.
+ * Errors: ERR_PROOF, and those of approval_open. */
 MUST_CHECK int approval_proves(struct bytes notes, const struct msg_entry *entry, size_t index, struct approval *ret,
                                struct err *err);
 

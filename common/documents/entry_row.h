@@ -2,7 +2,7 @@
  *
  *   details     entry.secret and entry.subject commit to a grant's secret and workload, and the secret's id to its name
  *   approvals   the entry has the hash and the signature of each approver's note
- *   ending      each of its approvals is signed for the entry's walk, and was valid at the entry's time
+ *   ending      each of its approvals is signed for the entry's walk, and not after the entry's time
  *   input       entry.link_hash = SHA-256(link body), and link body.chain_hash = SHA-256(chain), which has the input
  *               entry.walk_id = TH("walk", sid), and sid = TH("sid", network, eid, device key, client nonce, chain
  * hash)
@@ -34,12 +34,11 @@ static inline size_t entry_row_len(const struct msg_salt *row) /* without its ho
     return row->salt.len + row->approvals.len + row->input.len + row->details.len + row->ending.len;
 }
 
-/* Returns the approvals beside a denial as if they were a grant's, which is the form that approval_proves checks. */
+/* Returns the approvals beside a denial as an entry without a type, which is the form that approval_proves checks. */
 static inline struct msg_entry entry_row_approvals_of(const struct msg_entry *denial,
                                                       const struct msg_request_ending *ending)
 {
-    return (struct msg_entry){.type = ENTRY_GRANT,
-                              .time_ms = denial->time_ms,
+    return (struct msg_entry){.time_ms = denial->time_ms,
                               .walk_id = denial->walk_id,
                               .approvers = {ending->approvers.at, ending->approvers.count}};
 }

@@ -183,6 +183,7 @@ class Endings(Network):
         self.w.jump(41)
         until(lambda: "shorter" not in self.listed(), 10, "the nodes have dropped what has expired")
         self.answer(workload, alice="yes")
+        self.w.jump(600)  # more than clocks may differ
         self.let_requests_end()
         self.assert_reported(name, ("refused", "expired", "lapsed", {"alice": True, "carol": True}))
 
