@@ -65,15 +65,15 @@ struct rule_changes {
 void walk_history_rules_take_row(struct walk_history *c, const struct log_event *e, const struct found_row *found);
 /* Adds the document whose entries these are, if it may be one of the rules. */
 void walk_history_rules_add(struct walk_history *c, const struct walk_record *p);
-/* The policy that applied before a period is found by its date, which is that of its proposal. So the documents that
- * were logged after the period must be added too. */
-bool walk_history_rules_need_later(const struct walk_history *c);
 /* Fetches the documents, and applies the filter. */
 void walk_history_rules_finish(struct walk_history *c);
 void walk_history_rules_done(struct rule_changes *r);
 
 /* ---- rule_documents.c */
 
+/* The policy that applied before a period is found by its date, which is that of its proposal. So the documents that
+ * were logged after the period must be added too. */
+bool rule_documents_need_later(const struct walk_history *c);
 /* Returns an empty row, or NULL if there are too many. It moves the others. */
 struct rule_change *rule_documents_append(struct rule_changes *r);
 /* Returns the type of the root, roster, inventory or policy with this hash, or DOCUMENT_NONE if none is known. */

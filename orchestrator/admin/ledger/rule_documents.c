@@ -228,6 +228,11 @@ static void search_changes(struct walk_history *c)
 
 /* ---- earlier versions */
 
+bool rule_documents_need_later(const struct walk_history *c)
+{
+    return c->rules.are_wanted && c->filter.since_ms > 0 && c->changes.held_count > 0;
+}
+
 bool rule_documents_is_used(const struct walk_history *c, const char *policy)
 {
     for (size_t i = 0; i < c->changes.held_count; i++)
@@ -258,7 +263,7 @@ void rule_documents_fetch(struct walk_history *c)
     fetch_rows(c, 0);
     search_changes(c);
 
-    bool needs_policies = walk_history_rules_need_later(c);
+    bool needs_policies = rule_documents_need_later(c);
     for (size_t i = 0; i < r->count; i++)
         needs_policies |= may_be(&r->at[i], DOCUMENT_POLICY);
     if (needs_policies)

@@ -49,7 +49,7 @@ const char *walk_history_secret(const struct walk_record *p)
 /* Includes a margin on each side of the period, so that no walk is cut in two. */
 static bool is_wanted(const struct walk_history *c, const struct msg_entry *e)
 {
-    if (e->type == ENTRY_DOCUMENT && e->time_ms >= c->filter.until_ms && walk_history_rules_need_later(c))
+    if (e->type == ENTRY_DOCUMENT && e->time_ms >= c->filter.until_ms && rule_documents_need_later(c))
         return true;
     return e->type != ENTRY_FRONTIER && e->time_ms + WALK_LONGEST_MS >= c->filter.since_ms &&
            e->time_ms - min_u64(e->time_ms, WALK_LONGEST_MS) < c->filter.until_ms;
@@ -176,7 +176,7 @@ static int read_period(struct reading *r, const struct client_node *holder, stru
 {
     const struct walk_history *c = r->walks;
     const uint64_t since_ms = c->filter.since_ms - min_u64(c->lead_ms, c->filter.since_ms);
-    const uint64_t trail_ms = max_u64(c->lead_ms, walk_history_rules_need_later(c) ? RULE_WAIT_MS : WALK_TRAIL_MS);
+    const uint64_t trail_ms = max_u64(c->lead_ms, rule_documents_need_later(c) ? RULE_WAIT_MS : WALK_TRAIL_MS);
     const uint64_t until_ms = c->filter.until_ms < c->coverage.now_ms ? c->filter.until_ms + trail_ms : 0;
     TRY(read_copy(r, holder, since_ms, until_ms, err));
     if (has_skipped(r) && r->copy.minimum > r->pruned_below) {

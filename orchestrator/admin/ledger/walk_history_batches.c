@@ -171,7 +171,7 @@ static int finish_batch(struct walk_history *c, struct err *err)
             c->needed_lead_ms = max_u64(c->needed_lead_ms, walk_history_needed_lead_ms(c, p));
         if (p->wants_names && walk_history_is_document(p))
             walk_history_changes_add(c, p);
-        const bool is_later = p->events[0]->time_ms >= c->filter.until_ms && walk_history_rules_need_later(c);
+        const bool is_later = p->events[0]->time_ms >= c->filter.until_ms && rule_documents_need_later(c);
         if ((p->wants_names || is_later) && walk_history_is_document(p) && c->rules.are_wanted)
             walk_history_rules_add(c, p);
         if (!p->is_wanted || walk_history_is_document(p) || !walk_history_classify(c, p))

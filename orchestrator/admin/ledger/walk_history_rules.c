@@ -222,11 +222,6 @@ static bool matches_signer(const char *pattern, const struct rule_change *row)
     return pattern == NULL;
 }
 
-bool walk_history_rules_need_later(const struct walk_history *c)
-{
-    return c->rules.are_wanted && c->filter.since_ms > 0 && c->changes.held_count > 0;
-}
-
 /* A period without a change of a policy must still show what that policy allowed. */
 static bool is_last_before_period(const struct walk_history *c, const struct rule_change *row)
 {
