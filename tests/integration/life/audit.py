@@ -43,19 +43,25 @@ class Audit:
         assert not [event for event in events if event["event"] == "altered"], self.feed.output()
         return [event for event in events if event["event"] == kind]
 
+    def without_unreleased(self, listed, made):
+        """Members log their grants before they learn that too few mirrors answer, so an opening that has failed can count as granted."""
+        return listed - collections.Counter({key: count for key, count in (listed - made).items() if key[:2] in self.record.interrupted})
+
     def check_report(self):
         done = self.people.do("alice", f"audit report --json --since {self.since}", code=None)
-        assert done.code == 0, done.err
+        assert done.code == 0, (done.err, [row for row in json.loads(done.out) if row.get("false_details")])
         rows = [row for row in json.loads(done.out) if row["outcome"] == "granted"]
         listed = collections.Counter((row["device"], row["secret"], row["version"]) for row in rows)
-        assert_same("the report", listed, collections.Counter(opening[:3] for opening in self.record.openings.elements()))
+        made = collections.Counter(opening[:3] for opening in self.record.openings.elements())
+        assert_same("the report", self.without_unreleased(listed, made), made)
         return {row["walk"] for row in rows}
 
     def check_feed(self, granted):
         """The feed has one event for each node's grant, also of walks that did not get enough of them."""
         def listed():
             walks = {event["walk"]: event for event in self.events("grant") if event["walk"] in granted and "secret" in event}
-            return collections.Counter(Opening(*map(event.get, Opening._fields)) for event in walks.values())
+            events = collections.Counter(Opening(*map(event.get, Opening._fields)) for event in walks.values())
+            return self.without_unreleased(events, self.record.openings)
 
         becomes_true(lambda: listed() == self.record.openings, 20 * PATIENCE)
         assert_same("the feed", listed(), self.record.openings)
@@ -103,8 +109,8 @@ class Audit:
         assert result.code == 0, done.err
 
         listed = collections.Counter((row["workload"], row["secret"]) for row in result.walks if row["walk"] in granted and row["outcome"] != "partial")
-        assert_same(f"the proof for {policy}", listed,
-                    collections.Counter(opening[:2] for opening in self.record.openings.elements() if opening.policy == policy))
+        made = collections.Counter(opening[:2] for opening in self.record.openings.elements() if opening.policy == policy)
+        assert_same(f"the proof for {policy}", self.without_unreleased(listed, made), made)
         invented = [row for row in result.walks if row["outcome"] == "granted" and row["walk"] not in granted]
         assert not invented, f"the proof for {policy} invents {invented}"
 

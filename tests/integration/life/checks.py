@@ -16,6 +16,7 @@ def opens(people, workload, secret, options=""):
     assert done.code != 0 or done.out == people.record.current[secret].value, f"{workload} gets the wrong value of {secret}: {done}"
     if done.code not in (0, 3):  # Only a refusal counts as no.
         allow("too many failures", people.record.failed or people.off, f"{workload}, {secret}: {done}")
+        people.record.interrupted.add((workload, secret))
     return done.code == 0
 
 

@@ -68,6 +68,7 @@ class Record:
         # The audit must show these.
         self.values = {VALUE: self.current[NAME]}  # every version that was ever put
         self.openings = collections.Counter()
+        self.interrupted = set()  # each as a workload and a secret that has not opened because nodes were down
         self.documents = set()  # the type and version of each new root, roster and inventory
         self.access_changes = []  # each as a workload, whether it gains, and a policy
 
