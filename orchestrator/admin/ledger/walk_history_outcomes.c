@@ -251,10 +251,15 @@ static bool has_enough_for_any(const struct walk_history *c, const struct walk_r
     return g.has_enough;
 }
 
-/* Earlier generations may have had other members. */
+/* Other generations may have other members and fewer stages, and a workload can ask for one by its number. */
 static bool may_be_newest(const struct walk_history *c, const struct walk_record *p)
 {
     const struct envelope *e = &p->envelope->envelope;
+    const struct document *policy = p->events[0]->policy;
+    if ((p->version != 0 && p->version != e->generation) ||
+        (policy != NULL && !str_equal(policy->name, e->policy_name)))
+        return false;
+
     for (size_t i = 0; i < p->event_count; i++)
         if (p->events[i]->type == ENTRY_GRANT && !envelope_has_member(e, walk_history_node(c, p->events[i])))
             return false;

@@ -45,6 +45,7 @@ LISTS = {
     "withdrawn_version": ["renew shop/db", "replace_node n1 n5", "renew shop/db", "settle", "replace_node n2 n6", "settle", "restore shop/db",
                           "roll_back shop/db"],
     "rolled_back": ["put shop/db", "replace_node n1 n5", "put shop/db", "wait 1", "roll_back shop/db", "repair"],
+    "older_stages": [*GROWN, "put shop/db", "remove_secret shop/db", "restore shop/db"],
     "two_regions": ["copy_policy shop/ further", "demand_regions further", "put shop/further", "end_regions further"],
 
     # A network that shrinks
