@@ -13,6 +13,7 @@ GENERATED = r"enfilade:\S+|\S*[+/][0-9a-f]{8}\+\S+|\b[0-9a-f]{8,}\b|[\w+/=:-]{60
 DEPENDS_ON_TIMING = ("out.missing_at[]", "out.critical_regions[]", "out.critical_operators[]")
 # The old release's wrong results: the fact that a call may lack today, a pattern for the old output in that case, and upgrading.md's words for it.
 CORRECTED = (("out.nodes[].counters.backup_is_local is number", "", "the counter `backup_is_local`"),
+             ("out.secrets[].at_risk = true", "needs 1 of its 1 members and has 1", 'Status called a signing key at one node "at risk"'),
              ("out.warnings[] is str", "still trusts the key of", "A removed or replaced key stayed valid in policies."),
              *((fact, r'"outdated",\s*"ending":\s*null', "`change list --all` called an applied change outdated")
                for fact in ('out.changes[].state = "outdated"', "out.changes[].ending is NoneType")),
