@@ -108,7 +108,8 @@ class Audit:
         result = proofs.result_of(done)
         assert result.code == 0, done.err
 
-        listed = collections.Counter((row["workload"], row["secret"]) for row in result.walks if row["walk"] in granted and row["outcome"] != "partial")
+        listed = collections.Counter((row["workload"], row["secret"]) for row in result.walks
+                                     if row["walk"] in granted and row["outcome"] != "partial")
         made = collections.Counter(opening[:2] for opening in self.record.openings.elements() if opening.policy == policy)
         assert_same(f"the proof for {policy}", self.without_unreleased(listed, made), made)
         invented = [row for row in result.walks if row["outcome"] == "granted" and row["walk"] not in granted]

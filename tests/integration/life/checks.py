@@ -43,7 +43,8 @@ def check_closed(people):
         assert people.net.opens(workload, secret, COPY).code != 0, f"a copy of the key of {workload} opens {secret}"
     for workload, (secret, versions) in itertools.product(record.kernels, record.hidden.items()):
         number = versions[-1].number
-        assert people.net.opens(workload, secret, f"--version {number}").code != 0, f"{workload} opens the withdrawn or removed version {number} of {secret}"
+        done = people.net.opens(workload, secret, f"--version {number}")
+        assert done.code != 0, f"{workload} opens the withdrawn or removed version {number} of {secret}"
 
 
 def check_status(record, report, closed):

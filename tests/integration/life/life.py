@@ -21,10 +21,11 @@ from people import People, require
 AUDIT_PERIOD = 20  # steps
 ROSTER = ("add_node", "remove_node", "replace_node", "give_up", "repair", "recover")
 CHANGES_REDUNDANCY = (*ROSTER, "fit", "roll_back", "restore", "demand_regions")
+# A parameter with one of these names takes one of these values.
 EXISTING = {"prefix": lambda record: record.owners, "target": lambda record: record.targets(), "workload": lambda record: record.kernels,
             "revoked": lambda record: record.revoked, "dropped": lambda record: record.dropped, "stored": lambda record: record.current,
             "further": lambda record: [name for name, policy in record.policies.items() if policy.kind == "further"],
-            "hidden": lambda record: record.hidden, "node": lambda record: record.nodes}  # A parameter with one of these names takes one of these values.
+            "hidden": lambda record: record.hidden, "node": lambda record: record.nodes}
 
 
 def function_of(kind):

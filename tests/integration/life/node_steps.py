@@ -112,7 +112,8 @@ def repair(people):
         people.do(row["node"], row["command"].removeprefix("enfilade "))
     done = people.do("alice", "repair", code=None)
     halted = set(re.findall(r"share of [\w-]+: policy ([\w.-]+) is halted.*removed or withdrawn", done.out))
-    holders = set(re.findall(r"share of ([\w-]+): (?!policy \S+ is halted)", done.out))  # A version can lack a removed member, and still have a spare.
+    # A version can lack a removed member, and still have a spare.
+    holders = set(re.findall(r"share of ([\w-]+): (?!policy \S+ is halted)", done.out))
     if done.code != 0 and (holders or not halted):
         allow("share without a successor", record.fragile() or (holders and holders <= set(record.former_nodes)), done)
     if halted and not has_ended(people):
