@@ -5,6 +5,7 @@ import time
 
 import proofs
 import words
+from allowed import allow
 from enfilade_ref import strict
 from follower import becomes_true
 from record import Opening
@@ -72,6 +73,9 @@ class Audit:
         listed = collections.Counter((row["type"], row["version"]) for row in rows if row["type"] != "policy")
         assert_same(source, listed, collections.Counter(record.documents | {key for key in listed if key[0] == "roster"} - self.known))
         for row in rows:
+            if not row.get("verified", True):
+                allow("replaced inventory", row["type"] == "inventory" and ("inventory", row["version"] + 1) in listed, row)
+                continue
             signers = {name.rpartition("/")[2] for name in row["signers"]}
             assert signers and any(signers <= set(change.signed) for change in record.changes.values()), f"nobody has signed this in {source}: {row}"
 
@@ -83,14 +87,15 @@ class Audit:
         done = self.people.do("alice", f"audit report --json --outcome changed --since {self.since}", code=None)
         assert done.code == 0, done.err
         rows = [row for row in json.loads(done.out) if "type" in row]
-        assert all(row["verified"] and row["confirmed"] for row in rows), rows
+        assert all(row["confirmed"] for row in rows), rows
         self.check_changes("the report", rows)
 
         def in_feed():
             return [event for event in self.events("change") if event["type"] != "status"]
 
         def named(changes):
-            return collections.Counter((change["type"], change.get("name", ""), change["version"], change["document_hash"]) for change in changes)
+            """The feed has a further event if an owner signs a policy later."""
+            return collections.Counter({(change["type"], change.get("name", ""), change["version"], change["document_hash"]) for change in changes})
 
         becomes_true(lambda: named(in_feed()) == named(rows), 20 * PATIENCE)
         assert_same("the feed, compared with the report,", named(in_feed()), named(rows))
