@@ -10,7 +10,8 @@ from record import ANY_STATE, ENDINGS
 from world import until
 
 SETUP = ["alice", "bob", "carol", "carol"]
-TROUBLES = ("is not applied yet", "is unreachable", r"n\d+ is revoked", "no change is about to remove", "lost a member|no further node failure")
+TROUBLES = ("is not applied yet", "is unreachable", r"n\d+ is revoked", "no change is about to remove",
+            "lost a member(?!.*lists them)|no further node failure")  # An earlier version that no repair can help is only a note.
 READ_BACK = ("replace_node", "give_up", "add_auditor", "remove_auditor")  # The record can learn the results of these steps from the network.
 
 
