@@ -20,6 +20,7 @@ SENTENCES = {
     "refused workload": ("monitoring.md", "a secret has no spare node, or a workload is refused"),
     "share without a successor": ("nodes.md", "It names each version that it cannot repair."),
     "replaced inventory": ("reference/logs.md", "The signers of a replaced inventory are known while"),
+    "further policy": ("reference/tested.md", "only for a prefix's own policy that new values tolerate fewer failures"),
     "removed policy": ("guides/maintenance.md", "Only if you no longer need the remaining shares, as for the secrets of a removed policy"),
     "weaker version returns": ("guides/values.md", "They must also sign if you restore a version that has weaker rules than a later one."),
     "too many failures": ("setup.md", "any one node may fail"),

@@ -46,7 +46,14 @@ def forget_node(people, node):
 def remove_node(people, node):
     record = people.record
     require(sorted(operator for name, operator in record.nodes.items() if name != node) == SETUP and not record.replacement and not record.fragile())
-    return Request(f"remove {node}", lambda _: forget_node(people, node))
+
+    def effect(description):
+        forget_node(people, node)
+        for policy in record.policies.values():
+            if policy.kind == "further" and policy.node_count > len(record.nodes):
+                allow("further policy", True, description)
+                policy.tolerance = 0  # The next put says if new values tolerate more.
+    return Request(f"remove {node}", effect)
 
 
 def move_signer(people, node):
