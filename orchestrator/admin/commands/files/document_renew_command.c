@@ -39,10 +39,9 @@ static void print_renewed(const struct document *d, const char *path)
 /* Verifies the file. Its signers may hold the role today, or may have held it under an earlier root. */
 static int open_file(const struct loader *l, const struct folder_file *file, struct document **ret, struct err *err)
 {
-    struct bytes text, note = buf_view(&file->note);
+    const struct bytes note = buf_view(&file->note);
     uint8_t hash[HASH_LEN];
-    TRY(note_text(note, &text, err));
-    sha256(text, hash);
+    TRY(note_hash(note, hash, err));
 
     struct document *held = shelf_find_hash(l->shelf, file->claim.type, hash);
     if (held != NULL) {
