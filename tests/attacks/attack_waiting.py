@@ -2,6 +2,7 @@
 # attack_waiting: somebody misuses a change that waits for its signatures or its repair, or one that was given up or undone.
 import base64
 import json
+import re
 import unittest
 
 import adding
@@ -101,12 +102,12 @@ class Waiting(unittest.TestCase):
             self.assertIn("- name: n3", keys.held(node, "roster"))
         self.assertEqual(w.on("web-1", "secret", "get", "shop/db").out, "one")
 
-    def step_6_an_earlier_network_file_brings_a_removed_status_key_back(self):
-        w, earlier = self.w, self.w.home("alice") / "earlier/network.yaml"
-        earlier.parent.mkdir()
-        w.on("alice", "plan", "--export", earlier)
+    def step_6_an_earlier_line_brings_a_removed_status_key_back(self):
+        w = self.w
+        self.addCleanup(self.cancel_all)
+        line = re.search(r"\{name: n2, key: \S+\}", w.on("alice", "plan", "--export").out)[0].encode() + b"\n"
         adding.agree(w, SIGNERS, "add --only-signers c1")
-        self.assertIn("was removed earlier, and may not return", w.on("alice", "plan", earlier, code=2).err)
+        self.assertIn("was removed earlier, and may not return", w.on("alice", "add", "--signers", "n2", stdin=line, code=2).err)
 
 
 if __name__ == "__main__":

@@ -36,10 +36,10 @@ GROUPS = {
     "waiting": ("attacks/attack_waiting.py", [
         Row("Waiting.step_1", "RIVAL_OVERLAP", '"web-2", code=5', EXIT_0),
         Row("Waiting.step_2", "SHARED_SIGNER", "second, code=2", EXIT_0),
+        Row("Waiting.step_6", "REMOVED_STATUS_KEY", "stdin=line, code=2", EXIT_0),
         Row("Waiting.step_3"),
         Row("Waiting.step_4", "WAITING_SIGNERS", '"change", "show"', "'applying' != 'outdated'"),
-        Row("Waiting.step_5", "ROSTER_FLOOR", "keys.offer(", ACCEPTED),
-        Row("Waiting.step_6", "REMOVED_STATUS_KEY", "earlier, code=2", EXIT_0)]),
+        Row("Waiting.step_5", "ROSTER_FLOOR", "keys.offer(", ACCEPTED)]),
     "ending": ("attacks/attack_ending.py", [
         Row("Endings.step_1"),
         Row("Endings.step_2", "ENDING_REFUTED", "self.state(self.removal)", r"\('applied', 'applied', set\(\)\) != "),
