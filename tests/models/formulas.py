@@ -12,6 +12,7 @@ MODELLED = {
     "bind": "sid node kem_hash stage slot nonce exporter client_leaf_hash server_key_hash prevhash",
     "walk-bind": "sid node kem_hash stage slot nonce exporter client_leaf_hash server_key_hash",
     "bindings": "bind*",
+    "other-secrets": "id*",
     "prev": "link_hash*",
     "tag": "profile sid a b link_hash",
     "lock": "a node",
@@ -95,7 +96,7 @@ LOCAL = {
 }
 
 # A change to the protocol is modelled first. Its labels are listed here until the product has them.
-PLANNED = set()
+PLANNED = {"other-secrets"}
 
 FIXED = None  # as the value of a field: it is the same throughout this model, so the term leaves it out
 

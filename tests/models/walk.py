@@ -31,6 +31,7 @@ Agreement is "no evidence for a connection that is not the client's own", not in
 import sys
 
 sys.dont_write_bytecode = True
+import approval_check
 import batch
 import builds
 import devices
@@ -123,7 +124,7 @@ VARIANTS = [  # name, family, changes, attack expected
 ]
 VARIANTS += [(name, m.FLAGS, changes, attack)
              for m in (owner, key_types, builds, devices, login, quotes, hybrid, recovery, rotation, transfer, verified, batch, team,
-                       signatures, tpm_check)
+                       signatures, tpm_check, approval_check)
              for name, changes, attack in m.VARIANTS]
 
 
@@ -331,6 +332,7 @@ def make(name):
                     id(batch.FLAGS): batch.model, id(team.FLAGS): team.model,
                     id(devices.FLAGS): devices.model, id(login.FLAGS): login.model, id(quotes.FLAGS): quotes.model,
                     id(signatures.FLAGS): signatures.model, id(tpm_check.FLAGS): tpm_check.model,
+                    id(approval_check.FLAGS): approval_check.model,
                     id(hybrid.FLAGS): hybrid.model, id(transfer.FLAGS): transfer.model, id(verified.FLAGS): verified.model,
                     id(recovery.FLAGS): recovery.model, id(rotation.FLAGS): rotation.model}[id(family)](f)
     sys.exit("walk.py: no variant %s; --list names them" % name)

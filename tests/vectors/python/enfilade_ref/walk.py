@@ -56,6 +56,11 @@ def bindings(binds):
     return hashing.th512("bindings", *binds)
 
 
+def other_secrets(ids):
+    """How an approval's comment begins if the chain has further envelopes, which have these ids."""
+    return "secrets " + hashing.th("other-secrets", *ids).hex()
+
+
 def prevhash(link_hashes):
     """SHA-256 of each link body, by stage, then slot; none at stage 1."""
     return hashing.th("prev", *link_hashes)
