@@ -146,6 +146,7 @@ DEFINE(token_share, B(token_share, envelope_id, ID_MAX), U(token_share, generati
 DEFINE(token_quote, U(token_quote, attempt), B(token_quote, evidence, 16 * 1024), B(token_quote, kem_hash, HASH_MAX),
        B(token_quote, nonce, NONCE_MAX), B(token_quote, exporter, HASH_MAX), B(token_quote, client_leaf_hash, HASH_MAX),
        B(token_quote, server_key_hash, HASH_MAX), B(token_quote, bindings, BINDINGS_LEN_MAX))
+DEFINE(token_approval, B(token_approval, key, KEY_MAX), B(token_approval, text, APPROVAL_MAX), B(token_approval, signature, SSHSIG_MAX))
 DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(token_release, policy_name, WORD_MAX),
        B(token_release, envelope_id, ID_MAX), U(token_release, generation), U(token_release, stage),
        U(token_release, slot), B(token_release, point, POINT_MAX), B(token_release, sealed, SEALED_MAX),
@@ -156,7 +157,8 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        U(token_release, tag_profile), B(token_release, pin, HASH_MAX), U(token_release, is_bound),
        L(token_release, templates, factor, 8), B(token_release, mlkem, 1088), B(token_release, seal, POINT_MAX),
        B(token_release, kem, POINT_MAX), B(token_release, own_peers, 16 * POINT_MAX),
-       L(token_release, others, token_share, OTHERS_MAX), M(token_release, quote, token_quote))
+       L(token_release, others, token_share, OTHERS_MAX), M(token_release, quote, token_quote),
+       L(token_release, approvals, token_approval, 16))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))
@@ -249,7 +251,8 @@ DEFINE(health, U(health, level), U(health, network_level), L(health, peers, heal
        U(health, set_aside_count), L(health, set_aside, health_line, 64), B(health, users, 20000 * 41),
        L(health, copies, log_copy, LOG_COPIES_MAX), B(health, signing_keys, SIGNING_KEYS_LEN_MAX),
        U(health, lists_signing_keys), U(health, tpm_check), U(health, disagreements), U(health, disagreed_ms),
-       U(health, has_stale_tpm_list))
+       U(health, has_stale_tpm_list),
+       SINCE(11, health, verifies_approvals, U64, 0, NULL))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128), B(margins_get, seal, POINT_MAX))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
        U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))

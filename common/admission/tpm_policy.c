@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/factors/approvals.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -53,6 +54,13 @@ bool tpm_policy_is_checked(const struct policy *p, const struct document *invent
     return true;
 }
 
+/* A machine that was wiped keeps its attestation key, so the status decides, and not the inventory alone. */
+bool tpm_policy_lists_key(const struct device *d, const struct document *status)
+{
+    const bool is_revoked = status_revokes(status, REVOKED_DEVICE, bytes_str(d->id)) && !mutant("TPM_LIST_REVOKED");
+    return !is_revoked && !bytes_is_zero(BYTES_OF(d->ak_hash));
+}
+
 static bool may_pass(const struct policy_template *t, const char *workload)
 {
     for (size_t i = 0; i < t->stage_count; i++)
@@ -67,4 +75,32 @@ bool tpm_policy_may_admit(const struct policy *p, const char *workload)
         if (may_pass(&p->templates[i], workload))
             return true;
     return mutant("TPM_LIST_NAMES");
+}
+
+const struct approvals_terms *tpm_policy_approvals(const struct policy_template *t)
+{
+    return approvals_in(&t->stages[t->stage_count - 1].factors);
+}
+
+static bool holds_without_approvals(const struct factor *tree)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const size_t count = factors_leaves(tree, leaves);
+
+    uint64_t met = 0;
+    for (size_t i = 0; i < count; i++)
+        if (leaves[i]->type != &approvals_factor)
+            met |= UINT64_C(1) << i;
+    return factors_hold(tree, met);
+}
+
+bool tpm_policy_needs_approvals(const struct policy *p)
+{
+    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
+        const struct approvals_terms *terms = tpm_policy_approvals(t);
+        if (terms == NULL || terms->standing_uses > 0 ||
+            holds_without_approvals(&t->stages[t->stage_count - 1].factors))
+            return false;
+    }
+    return true;
 }

@@ -5,6 +5,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/schema.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 static const char *const type_names[] = {[APPROVAL_YES] = "approval/v1",
@@ -12,6 +13,7 @@ static const char *const type_names[] = {[APPROVAL_YES] = "approval/v1",
                                          [APPROVAL_STANDING] = "standing-approval/v1",
                                          [APPROVAL_WITHDRAWAL] = "withdrawal/v1"};
 #define KIND_COUNT COUNT_OF(type_names)
+#define AFTER_OTHERS "; " /* and before the approver's own comment */
 
 /* ---- writing */
 
@@ -45,6 +47,19 @@ static void write_standing(const struct approval *a, struct buf *out)
         buf_printf(out, "  - {node: %s, uses: %" PRIu64 "}\n", a->shares[i].node, a->shares[i].uses);
 }
 
+size_t approval_comment_max(const struct approval *a)
+{
+    return APPROVALS_TEXT_MAX - (a->others[0] != '\0' ? strlen(a->others) + strlen(AFTER_OTHERS) : 0);
+}
+
+static void write_comment(const struct approval *a, struct buf *out)
+{
+    char line[sizeof(a->others) + sizeof(AFTER_OTHERS) + sizeof(a->comment)];
+    const bool has_both = a->others[0] != '\0' && a->comment[0] != '\0';
+    (void)snprintf(line, sizeof(line), "%s%s%s", a->others, has_both ? AFTER_OTHERS : "", a->comment);
+    write_quoted(out, "comment", line);
+}
+
 void approval_text(const struct approval *a, struct buf *out)
 {
     buf_printf(out, "enfilade: %s\nnetwork: %s\npolicy: %s\n", type_names[a->kind], a->network, a->policy);
@@ -63,7 +78,7 @@ void approval_text(const struct approval *a, struct buf *out)
 
     write_time(out, "issued: ", a->issued_ms);
     write_time(out, "expires: ", a->expires_ms);
-    write_quoted(out, "comment", a->comment);
+    write_comment(a, out);
 }
 
 void approval_note(const struct approval *a, struct buf *out)
@@ -165,6 +180,24 @@ static int read_standing(struct reader *r, const struct raw_approval *raw, struc
     return 0;
 }
 
+/* Undoes write_comment. */
+static void split_comment(struct approval *a)
+{
+    const size_t word_len = strlen(OTHER_SECRETS_WORD), len = sizeof(a->others) - 1;
+    if (strncmp(a->comment, OTHER_SECRETS_WORD, word_len) != 0 ||
+        strspn(a->comment + word_len, "0123456789abcdef") != len - word_len)
+        return;
+
+    const char *rest = a->comment + len;
+    if (strlen(rest) > strlen(AFTER_OTHERS) && strncmp(rest, AFTER_OTHERS, strlen(AFTER_OTHERS)) == 0)
+        rest += strlen(AFTER_OTHERS);
+    else if (rest[0] != '\0')
+        return;
+
+    memcpy(a->others, a->comment, len);
+    memmove(a->comment, rest, strlen(rest) + 1);
+}
+
 static int read_approval(struct reader *r, const struct raw_approval *raw, struct approval *a)
 {
     size_t kind = 0;
@@ -182,6 +215,8 @@ static int read_approval(struct reader *r, const struct raw_approval *raw, struc
         return read_fail(r, ERR_FORMAT, "expires", "not after issued");
 
     TRY(read_string(r, "comment", raw->comment, APPROVALS_TEXT_MAX, a->comment));
+    if (a->kind == APPROVAL_YES)
+        split_comment(a);
     if (a->kind == APPROVAL_WITHDRAWAL)
         return read_hex(r, "standing", raw->standing, a->subject, HASH_LEN);
 

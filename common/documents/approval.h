@@ -43,6 +43,9 @@ struct approval {
     char from[APPROVAL_FROM_MAX + 1];
     approval_string reason; /* written by the workload; may be empty */
 
+    /* For APPROVAL_YES. It shares the line `comment`, because release 0.10 refuses a note with a further line. */
+    other_secrets_text others;
+
     /* For APPROVAL_STANDING. */
     name_text devices[STANDING_DEVICES_MAX]; /* none: any */
     struct standing_share shares[SLOT_MAX];
@@ -55,6 +58,8 @@ struct approval {
     struct signature signature;
 };
 
+/* Returns how many bytes `comment` may have beside `others`. */
+size_t approval_comment_max(const struct approval *a);
 /* These append the text, or the text with its signature, to `out`. */
 void approval_text(const struct approval *a, struct buf *out);
 void approval_note(const struct approval *a, struct buf *out);

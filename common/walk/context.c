@@ -79,6 +79,20 @@ void context_bindings(struct bytes list, uint8_t ret[BIND_LEN])
     th_finish512(t, ret);
 }
 
+void context_other_secrets(const uint8_t *const *id, size_t count, other_secrets_text ret)
+{
+    ret[0] = '\0';
+    if (count == 0)
+        return;
+
+    uint8_t hash[HASH_LEN];
+    struct th *t = th_begin("other-secrets");
+    for (size_t i = 0; i < count; i++)
+        add(t, id[i], ENVELOPE_ID_LEN);
+    th_finish(t, hash);
+    hex_encode(BYTES_OF(hash), stpcpy(ret, OTHER_SECRETS_WORD));
+}
+
 bool context_bindings_have(struct bytes list, const uint8_t bind[BIND_LEN])
 {
     for (size_t at = 0; at + BIND_LEN <= list.len; at += BIND_LEN)

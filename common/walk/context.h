@@ -63,6 +63,12 @@ void context_walk_bind(const struct bind_fields *f, uint8_t ret[BIND_LEN]);
 void context_bindings(struct bytes list, uint8_t ret[BIND_LEN]);
 bool context_bindings_have(struct bytes list, const uint8_t bind[BIND_LEN]);
 
+/* Writes how the comment of an approval begins if the chain has further envelopes: with OTHER_SECRETS_WORD, and
+ * TH("other-secrets", the id of each, in the chain's order) in hex. Without further envelopes, the text is empty. */
+#define OTHER_SECRETS_WORD "secrets "
+typedef char other_secrets_text[sizeof(OTHER_SECRETS_WORD) + 2 * (size_t)HASH_LEN];
+void context_other_secrets(const uint8_t *const *id, size_t count, other_secrets_text ret);
+
 /* TH("prev", SHA-256(link body) of each link, by stage, then slot); no fields at stage 1. The caller sorts. */
 void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_t ret[HASH_LEN]);
 

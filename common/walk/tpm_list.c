@@ -49,13 +49,18 @@ static int take_list(struct cursor *c, struct tpm_list *l)
     TRY(cursor_u32be(c, &l->key_count));
     TRY(cursor_u32be(c, &l->policy_count));
 
-    const uint64_t keys_len = (uint64_t)l->key_count * TPM_LIST_KEY_LEN;
-    if (keys_len + l->policy_count * policy_len(l) != c->left.len)
+    const uint64_t keys_len = (uint64_t)l->key_count * TPM_LIST_KEY_LEN, policies_len = l->policy_count * policy_len(l);
+    if (keys_len + policies_len > c->left.len)
         return ERR_FORMAT;
-
     TRY(cursor_take(c, (size_t)keys_len, &l->keys));
-    l->policies = c->left;
-    return 0;
+    TRY(cursor_take(c, (size_t)policies_len, &l->policies));
+
+    uint32_t rules_len = 0;
+    l->has_rules = c->left.len > 0;
+    if (l->has_rules)
+        TRY(cursor_u32be(c, &rules_len));
+    l->rules = c->left;
+    return rules_len == c->left.len ? 0 : ERR_FORMAT;
 }
 
 int tpm_list_parse(struct bytes file, struct tpm_list *ret)
@@ -75,7 +80,7 @@ int tpm_list_documents(struct bytes file, struct bytes *ret)
     return read_section(file, 1, ret);
 }
 
-static struct bytes name_at(const uint8_t *padded)
+struct bytes tpm_list_name_at(const uint8_t padded[TPM_LIST_NAME_LEN])
 {
     return BYTES(padded, strnlen((const char *)padded, TPM_LIST_NAME_LEN));
 }
@@ -84,7 +89,7 @@ struct tpm_list_policy tpm_list_policy_at(const struct tpm_list *l, size_t index
 {
     const size_t len = (size_t)policy_len(l);
     const uint8_t *row = l->policies.p + index * len, kind = row[TPM_LIST_NAME_LEN];
-    return (struct tpm_list_policy){.name = name_at(row),
+    return (struct tpm_list_policy){.name = tpm_list_name_at(row),
                                     .bits = BYTES(row + TPM_LIST_NAME_LEN + 1, len - TPM_LIST_NAME_LEN - 1),
                                     .kind = kind <= TPM_LIST_CHECKED ? (enum tpm_list_kind)kind : TPM_LIST_MISSING};
 }
@@ -96,7 +101,7 @@ struct bytes tpm_list_key_at(const struct tpm_list *l, size_t index)
 
 struct bytes tpm_list_workload_at(const struct tpm_list *l, size_t index)
 {
-    return name_at(l->keys.p + index * TPM_LIST_KEY_LEN + HASH_LEN);
+    return tpm_list_name_at(l->keys.p + index * TPM_LIST_KEY_LEN + HASH_LEN);
 }
 
 bool tpm_list_admits_at(const struct tpm_list_policy *p, size_t key_index)
@@ -119,8 +124,19 @@ static int compare_hashes(const void *a, const void *b)
     return memcmp(a, b, HASH_LEN);
 }
 
+static const uint8_t *find_key(const struct tpm_list *l, const uint8_t key_hash[HASH_LEN])
+{
+    return bsearch(key_hash, l->keys.p, l->key_count, TPM_LIST_KEY_LEN, compare_hashes);
+}
+
+struct bytes tpm_list_workload_of(const struct tpm_list *l, const uint8_t key_hash[HASH_LEN])
+{
+    const uint8_t *found = find_key(l, key_hash);
+    return found != NULL ? tpm_list_name_at(found + HASH_LEN) : BYTES_NONE;
+}
+
 bool tpm_list_admits(const struct tpm_list *l, const struct tpm_list_policy *p, const uint8_t key_hash[HASH_LEN])
 {
-    const uint8_t *found = bsearch(key_hash, l->keys.p, l->key_count, TPM_LIST_KEY_LEN, compare_hashes);
+    const uint8_t *found = find_key(l, key_hash);
     return found != NULL && tpm_list_admits_at(p, (size_t)(found - l->keys.p) / TPM_LIST_KEY_LEN);
 }

@@ -1,4 +1,4 @@
-/* tpm_list: reads the flat list of the attestation keys that each policy admits, which tokend's TPM check uses.
+/* tpm_list: reads the flat list of what tokend's checks demand for each policy.
  *
  * The file also holds the documents from which the list was made, so that one rename replaces both. Numbers are
  * big-endian, and names are padded with zeros.
@@ -6,7 +6,8 @@
  *   file     TPM_LIST_MAGIC, the list as a section, the documents as a section (shelf_bundle.h)
  *   section  u64 length, the bytes, their SHA-256
  *   list     u64 made_ms, u64 the status's version, u32 length, the root's note, u32 keys, u32 policies,
- *            each key, each policy
+ *            each key, each policy, u32 length, each rule for approvals (approval_rule.h). Release 0.10 wrote no rules
+ *            and no length.
  *   key      [32] SHA-256 of the TPMT_PUBLIC, [64] the workload's name; in the order of the hashes
  *   policy   [64] its name, u8 tpm_list_kind, a bit for each key, beginning with the lowest bit of the first byte
  *
@@ -31,7 +32,8 @@ struct tpm_list {
     uint64_t made_ms, status_version;
     struct bytes root;
     uint32_t key_count, policy_count;
-    struct bytes keys, policies;
+    struct bytes keys, policies, rules;
+    bool has_rules; /* false only in a list of release 0.10 */
 };
 
 struct tpm_list_policy {
@@ -43,6 +45,7 @@ struct tpm_list_policy {
 MUST_CHECK int tpm_list_parse(struct bytes file, struct tpm_list *ret);
 MUST_CHECK int tpm_list_documents(struct bytes file, struct bytes *ret);
 
+struct bytes tpm_list_name_at(const uint8_t padded[TPM_LIST_NAME_LEN]);
 struct tpm_list_policy tpm_list_policy_at(const struct tpm_list *l, size_t index);
 struct bytes tpm_list_key_at(const struct tpm_list *l, size_t index);
 struct bytes tpm_list_workload_at(const struct tpm_list *l, size_t index);
@@ -51,5 +54,6 @@ bool tpm_list_admits_at(const struct tpm_list_policy *p, size_t key_index);
 /* A policy without a row has the kind TPM_LIST_MISSING. */
 struct tpm_list_policy tpm_list_find(const struct tpm_list *l, struct bytes policy_name);
 bool tpm_list_admits(const struct tpm_list *l, const struct tpm_list_policy *p, const uint8_t key_hash[HASH_LEN]);
+struct bytes tpm_list_workload_of(const struct tpm_list *l, const uint8_t key_hash[HASH_LEN]); /* or no bytes */
 
 #endif

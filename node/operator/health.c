@@ -157,4 +157,5 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
     m->disagreements = tpm.check.disagreements;
     m->disagreed_ms = tpm.check.disagreed_ms;
     m->has_stale_tpm_list = tpm.is_refused;
+    m->verifies_approvals = tpm.check.mode == TPM_CHECK_ENFORCES && !tpm.is_refused;
 }

@@ -246,6 +246,7 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .others = {ret->others, other_shares(v, ret->others)}};
 
     visit_quote_add(v, r);
+    TRY(visit_approvals_pass_on(v, r));
     if (mutant("LIE_TAGS"))
         r->link_hash = BYTES(v->sid, HASH_LEN);
     r->previous.at = ret->previous;

@@ -322,6 +322,7 @@ static int await_token_again(struct visit *v)
     TRY(judge_by_current_documents(v));
     if (v->changed)
         TRY(judge_chain(v));
+    TRY(visit_approvals_recheck(v));
     return await_token(v);
 }
 

@@ -1,5 +1,6 @@
 /* visit_approvals: collects the approvals for a visit, or files a request if some are missing. */
 #include "node/release/visit_approvals.h"
+#include "common/admission/tpm_policy.h"
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
@@ -22,14 +23,19 @@ struct visit_approvals {
     struct approval by[APPROVALS_COUNT_MAX]; /* the approvals, or the refusal, that decide the visit */
     struct msg_approver named[APPROVALS_COUNT_MAX];
     size_t count;
+    struct buf texts; /* of `by`, for tokend */
+    struct msg_token_approval passed[APPROVALS_COUNT_MAX];
     unsigned answered; /* how many approvers have approved so far */
     uint64_t used;     /* stored number of uses, if by[0] is a standing approval */
 };
 
 void visit_approvals_free(struct visit_approvals *p)
 {
-    if (p != NULL)
-        free(p->presented);
+    if (p == NULL)
+        return;
+
+    free(p->presented);
+    buf_done(&p->texts);
     free(p);
 }
 
@@ -124,6 +130,27 @@ static int refused(struct visit *v, const struct approval *no)
     return ERR_REFUSED;
 }
 
+/* tokend would refuse these approvals. After ERR_CHAIN, the workload asks for each secret in a walk of its own. */
+static int check_others_are_named(struct visit *v)
+{
+    if (!tpm_policy_needs_approvals(&v->policy->policy) || v->secret_count == 1)
+        return 0;
+
+    const uint8_t *ids[CHAIN_ENVELOPES_MAX];
+    for (size_t i = 1; i < v->secret_count; i++)
+        ids[i - 1] = v->envelopes[i]->envelope.id;
+    other_secrets_text others;
+    context_other_secrets(ids, v->secret_count - 1, others);
+
+    for (const struct approval *a = v->approved->by; a < v->approved->by + v->approved->count; a++)
+        if (!str_equal(a->others, others))
+            return err_set(&v->err, ERR_CHAIN,
+                           "the approval of %s does not name all the secrets, so each needs its own request. "
+                           "Approvers need release 0.11 or later to approve several at once",
+                           a->signer.name);
+    return 0;
+}
+
 /* A standing approval counts only if this node has stored it, because the node's state also records withdrawals. */
 int visit_approvals_collect(struct visit *v)
 {
@@ -146,7 +173,7 @@ int visit_approvals_collect(struct visit *v)
         return 0;
     if (tally.count == p->c.terms->count || approval_state_standing(v->visits->approvals, &p->c, v->now_ms, &tally))
         set_deciders(p, tally.yes, tally.count);
-    return 0;
+    return check_others_are_named(v);
 }
 
 int visit_approvals_recheck(struct visit *v)
@@ -164,6 +191,31 @@ int visit_approvals_recheck(struct visit *v)
         TRY(approval_check(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
     if (is_standing(p) && approval_state_is_withdrawn(v->visits->approvals, p->by))
         return err_set(&v->err, ERR_APPROVALS, "the standing approval was withdrawn a moment ago");
+    return 0;
+}
+
+int visit_approvals_pass_on(struct visit *v, struct msg_token_release *r)
+{
+    struct visit_approvals *p = v->approved;
+    if (p == NULL || is_standing(p))
+        return 0;
+
+    size_t end[APPROVALS_COUNT_MAX + 1] = {0};
+    buf_done(&p->texts); /* the token may be asked twice */
+    buf_init(&p->texts, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
+    for (size_t i = 0; i < p->count; i++) {
+        approval_text(&p->by[i], &p->texts);
+        end[i + 1] = p->texts.len;
+    }
+    if (!buf_ok(&p->texts))
+        return err_nomem(&v->err);
+
+    for (size_t i = 0; i < p->count; i++)
+        p->passed[i] = (struct msg_token_approval){.key = p->named[i].key,
+                                                   .text = BYTES(p->texts.p + end[i], end[i + 1] - end[i]),
+                                                   .signature = p->named[i].signature};
+    r->approvals.at = p->passed;
+    r->approvals.count = p->count;
     return 0;
 }
 

@@ -176,7 +176,8 @@ void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry)
 MUST_CHECK int visit_approvals_verify(struct visit *v, bool is_needed);
 MUST_CHECK int visit_approvals_collect(struct visit *v); /* adds those that the node has stored. ERR_REFUSED */
 MUST_CHECK int visit_approvals_recheck(struct visit *v); /* against the current documents and stored approvals */
-bool visit_approvals_are_missing(const struct visit *v); /* all other factors are met */
+MUST_CHECK int visit_approvals_pass_on(struct visit *v, struct msg_token_release *r); /* tokend verifies them again */
+bool visit_approvals_are_missing(const struct visit *v);                              /* all other factors are met */
 
 /* Files a request for the missing approvals. Returns ERR_APPROVALS if, for example, the workload does not wait. */
 MUST_CHECK int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms);

@@ -4,7 +4,7 @@ add_library(enf_tokend STATIC canary.c config.c door.c init.c keys.c leaf.c mast
                               release_ops_host.c release_ops_token.c request.c rotation.c serve.c sessions.c softhsm.c token_pkey.c token_query.c
                               vault.c waiver.c watchdog.c
                               consent.c consent_command.c counts.c parcel.c transfer.c transfer_request.c
-                              tpm_check.c tpm_files.c tpm_quote.c tpm_update.c)
+                              approval_verify.c tpm_check.c tpm_files.c tpm_quote.c tpm_update.c)
 # The headers of pkcs11 and libp11 are system headers to us.
 target_include_directories(enf_tokend SYSTEM PUBLIC ${P11KIT_INCLUDE_DIRS} ${P11_INCLUDE_DIRS})
 target_link_libraries(enf_tokend PUBLIC enf_token enf_chain_parse enf_tpm2_wire enf_ledger enf_net enf_walk enf_crypto enf_proto enf_base

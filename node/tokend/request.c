@@ -243,6 +243,7 @@ static int check(const struct msg_token_release *m, const struct document *chain
                  struct release *r, struct err *err)
 {
     TRY(check_place(m, chain, self, err));
+    WORDS_COPY(r->template, chain->chain.template);
     if (m->stage == chain->chain.stage_count)
         r->input = chain->chain.input;
     TRY(choose_keys(m, self, r, err));

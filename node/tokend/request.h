@@ -34,6 +34,7 @@ struct release {
     struct session_fields session; /* all but the locks */
     size_t previous_count, next_count;
     struct neighbour previous[SLOT_MAX], next[SLOT_MAX]; /* in slot order */
+    name_text template;                                  /* the chain's */
     struct chain_input input;                            /* the chain's, in its last stage; else none */
     uint8_t message[SIGN_MESSAGE_MAX];                   /* a copy of input.message, which points here */
     uint8_t key_id[HASH_LEN];                            /* of the key for it */

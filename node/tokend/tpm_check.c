@@ -4,6 +4,7 @@
 #include "common/base/log.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "node/tokend/approval_verify.h"
 #include "node/tokend/tpm_files.h"
 #include "node/tokend/tpm_quote.h"
 
@@ -15,7 +16,11 @@ static int judge(const struct msg_token_release *m, const struct request_self *s
     const int rc = tpm_files_list(&list, err);
     if (rc != 0)
         return mutant("TPM_CHECK_NO_LIST") ? 0 : rc;
-    TRY(tpm_quote_check(list, m, self, err));
+    struct approval_facts facts = {.rules = list->rules, .now_ms = clock_system_now_ms()};
+    TRY(tpm_quote_check(list, m, self, &facts.workload, err));
+    struct release r;
+    TRY(request_check(m, self, &r, err));
+    TRY(approval_verify(&facts, m, &r, err));
 
     if (tpm_list_find(list, m->policy_name).kind == TPM_LIST_CHECKED)
         tpm_files_note_use(m->policy_name);

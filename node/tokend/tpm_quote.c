@@ -61,8 +61,9 @@ static int verify_signature(const struct msg_tpm_evidence *e, struct err *err)
 }
 
 int tpm_quote_check(const struct tpm_list *list, const struct msg_token_release *m, const struct request_self *self,
-                    struct err *err)
+                    struct bytes *ret_workload, struct err *err)
 {
+    *ret_workload = BYTES_NONE;
     const struct tpm_list_policy policy = tpm_list_find(list, m->policy_name);
     if (policy.kind == TPM_LIST_MISSING && !mutant("TPM_CHECK_ROW"))
         return err_set(err, ERR_POLICY, "the list does not have that policy");
@@ -90,5 +91,7 @@ int tpm_quote_check(const struct tpm_list *list, const struct msg_token_release 
     TRY(take_fields(m, self, &fields, err));
     if (!is_bound(&fields, m->quote.bindings, attest.extra_data))
         return err_set(err, ERR_BIND, "the quote was made for another walk, node or stage");
+
+    *ret_workload = tpm_list_workload_of(list, key_hash);
     return 0;
 }

@@ -4,6 +4,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_bundle.h"
+#include "common/factors/approvals.h"
 #include "common/walk/tpm_list.h"
 #include <stdlib.h>
 #include <string.h>
@@ -22,12 +23,10 @@ static void put_name(const char *name, struct buf *out)
     buf_put(out, BYTES_OF(padded));
 }
 
-/* A machine that was wiped keeps its attestation key, so the status decides, and not the inventory alone. */
 static int add_key(void *arg, const struct device *d)
 {
     struct keys *k = arg;
-    const bool is_revoked = status_revokes(k->status, REVOKED_DEVICE, bytes_str(d->id)) && !mutant("TPM_LIST_REVOKED");
-    if (is_revoked || bytes_is_zero(BYTES_OF(d->ak_hash)))
+    if (!tpm_policy_lists_key(d, k->status))
         return 0;
 
     buf_put(&k->rows, BYTES_OF(d->ak_hash));
@@ -67,8 +66,47 @@ static void put_policy(const struct shelf *s, const char *name, const struct doc
     }
 }
 
+static void put_approver(const struct approver_set *set, const struct approver *who, struct buf *out)
+{
+    const bool needs_name = approver_is_requester(set, who, "");
+    buf_put(out, BYTES_OF(who->key.public));
+    buf_u32be(out, (uint32_t)(who->device_count + needs_name) * TPM_LIST_NAME_LEN);
+    for (size_t i = 0; i < who->device_count; i++)
+        put_name(who->devices[i], out);
+    if (needs_name)
+        put_name("", out);
+}
+
+static void put_rule(const struct document *status, const char *policy, const struct policy_template *t,
+                     struct buf *out)
+{
+    const struct approvals_terms *terms = tpm_policy_approvals(t);
+    CLEANUP(buf_done) struct buf approvers;
+    buf_init(&approvers, TPM_LIST_FILE_MAX);
+    for (const struct approver *who = terms->set->people; who < terms->set->people + terms->set->count; who++)
+        if (!status_revokes(status, REVOKED_APPROVER, BYTES_OF(who->key.public)) || mutant("TPM_LIST_APPROVER"))
+            put_approver(terms->set, who, &approvers);
+
+    put_name(policy, out);
+    put_name(t->name, out);
+    put_name(t->stages[t->stage_count - 1].name, out);
+    buf_u8(out, (uint8_t)t->stage_count);
+    buf_u8(out, (uint8_t)terms->count);
+    shelf_bundle_add(buf_view(&approvers), out);
+    out->failed |= !buf_ok(&approvers);
+}
+
+static void put_rules(const struct document *status, const struct document *policy, struct buf *out)
+{
+    if (policy == NULL || !tpm_policy_needs_approvals(&policy->policy))
+        return;
+
+    for (size_t i = 0; i < policy->policy.template_count; i++)
+        put_rule(status, policy->name, &policy->policy.templates[i], out);
+}
+
 static uint32_t put_policies(const struct shelf *s, const char *node, uint64_t now_ms, const struct tpm_list *l,
-                             struct buf *out)
+                             struct buf *out, struct buf *rules)
 {
     const struct document *status = shelf_status(s);
     uint32_t count = 0;
@@ -84,6 +122,7 @@ static uint32_t put_policies(const struct shelf *s, const char *node, uint64_t n
             continue;
 
         put_policy(s, e->name, policy, l, out);
+        put_rules(status, policy, rules);
         count++;
     }
     return count;
@@ -101,10 +140,11 @@ static int write_list(const struct shelf *s, const char *node, uint64_t now_ms, 
     if (l.key_count > 0)
         qsort(keys.p, l.key_count, TPM_LIST_KEY_LEN, compare_keys);
 
-    CLEANUP(buf_done) struct buf policies;
+    CLEANUP(buf_done) struct buf policies = {0}, rules = {0};
     buf_init(&policies, TPM_LIST_FILE_MAX);
-    const uint32_t policy_count = put_policies(s, node, now_ms, &l, &policies);
-    if (!buf_ok(&keys) || !buf_ok(&policies))
+    buf_init(&rules, TPM_LIST_FILE_MAX);
+    const uint32_t policy_count = put_policies(s, node, now_ms, &l, &policies, &rules);
+    if (!buf_ok(&keys) || !buf_ok(&policies) || !buf_ok(&rules))
         return err_nomem(err);
 
     buf_u64be(out, now_ms);
@@ -114,6 +154,7 @@ static int write_list(const struct shelf *s, const char *node, uint64_t now_ms, 
     buf_u32be(out, policy_count);
     buf_put(out, l.keys);
     buf_put(out, buf_view(&policies));
+    shelf_bundle_add(buf_view(&rules), out);
     return 0;
 }
 

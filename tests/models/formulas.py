@@ -96,7 +96,7 @@ LOCAL = {
 }
 
 # A change to the protocol is modelled first. Its labels are listed here until the product has them.
-PLANNED = {"other-secrets"}
+PLANNED = set()
 
 FIXED = None  # as the value of a field: it is the same throughout this model, so the term leaves it out
 

@@ -27,10 +27,19 @@ void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, 
     ret->kind = is_yes ? APPROVAL_YES : APPROVAL_NO;
     ret->expires_ms = ret->issued_ms + m->c.terms->within_ms;
     WORDS_COPY(ret->from, display_source_address(m));
+
+    const uint8_t *ids[CHAIN_ENVELOPES_MAX];
+    for (size_t i = 0; i < m->other_count; i++)
+        ids[i] = m->others[i].id;
+    context_other_secrets(ids, is_yes ? m->other_count : 0, ret->others);
 }
 
 static int sign(const struct user_key *user_key, const struct approver *me, struct approval *a, struct err *err)
 {
+    if (strlen(a->comment) > approval_comment_max(a))
+        return err_set(err, ERR_USAGE, "--comment: an approval of several secrets has room for %zu bytes. Shorten it",
+                       approval_comment_max(a));
+
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_text(a, &text);
