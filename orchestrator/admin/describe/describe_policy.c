@@ -203,6 +203,37 @@ void describe_policy_unchecked(const struct document *policy, struct change_word
                      policy->name);
 }
 
+/* tokend demands approvals from the last stage on, and a value that was sealed earlier has no share in a new one. */
+static bool has_further_stage(const struct policy *before, const struct policy *next)
+{
+    for (const struct policy_template *t = before->templates; t < before->templates + before->template_count; t++) {
+        const struct policy_template *successor = policy_template(next, t->name);
+        if (successor != NULL && successor->stage_count > t->stage_count)
+            return true;
+    }
+    return false;
+}
+
+static void describe_lost_checks(const struct change_document *d, struct change_words *w)
+{
+    const struct policy *before = &d->before->policy, *next = &d->next->policy;
+    if (tpm_policy_is_checked(before, NULL, NULL) && !tpm_policy_is_checked(next, NULL, NULL))
+        describe_policy_unchecked(d->next, w);
+    if (!tpm_policy_needs_approvals(before))
+        return;
+
+    if (!tpm_policy_needs_approvals(next))
+        change_words_add(w, WORDS_WEAKER,
+                         "tokend no longer verifies approvals for any secret of policy %s, because its last stage can "
+                         "be passed without them, or takes standing ones.",
+                         next->name);
+    else if (has_further_stage(before, next))
+        change_words_add(w, WORDS_WEAKER,
+                         "tokend no longer verifies approvals for the values that policy %s has now, because they have "
+                         "no share in its new last stage.",
+                         next->name);
+}
+
 bool describe_policy_needs_conditions(const struct change *c, const struct change_document *d)
 {
     if (d->before == NULL)
@@ -220,9 +251,8 @@ int describe_policy(const struct change *c, const struct change_document *d, str
     w->edits_unaccepted_policy |= is_edited && reason != NULL;
     if (!policy_prefix_is_same(reason == NULL ? d->before : NULL, d->next))
         describe_claim(d->next, w);
-    if (is_edited && tpm_policy_is_checked(&d->before->policy, NULL, NULL) &&
-        !tpm_policy_is_checked(&d->next->policy, NULL, NULL))
-        describe_policy_unchecked(d->next, w);
+    if (is_edited)
+        describe_lost_checks(d, w);
     if (is_edited && !w->is_short)
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)

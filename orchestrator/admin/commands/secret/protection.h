@@ -1,11 +1,12 @@
-/* protection: says whether tokend's TPM check protects a secret if every node's process is taken over. */
+/* protection: says what tokend still demands for a secret if every node's process is taken over. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PROTECTION_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COMMANDS_SECRET_PROTECTION_H
 
 #include "orchestrator/admin/survey/survey.h"
 #include "orchestrator/cli/json.h"
 
-void protection_write(const struct survey *s, const struct document *envelope, const struct policy *p, struct buf *out);
+void protection_write(const struct survey *s, const struct document *envelope, const struct policy *p, bool is_full,
+                      struct buf *out);
 void protection_write_json(const struct survey *s, const struct document *envelope, const struct policy *p,
                            struct json *j);
 

@@ -217,8 +217,7 @@ static void write_text(const struct showing *s, bool is_full, struct buf *out)
         buf_str(out, "\nIts operator says that this key was imported, so copies may exist outside the HSMs.\n");
 
     write_members(s, out);
-    if (is_full)
-        protection_write(s->survey, s->envelope, s->access.policy, out);
+    protection_write(s->survey, s->envelope, s->access.policy, is_full, out);
     for (enum access_effect effect = 0; is_full && effect < ACCESS_EFFECTS; effect++)
         write_groups_for(s, effect, out);
     buf_str(out, "\n");
