@@ -12,6 +12,7 @@ if(BUILDS) # these need the mutants that tests/run builds
   set(on_machines UNSANITIZED LABELS attack TIMEOUT 600 ENV ${env} PROPERTIES SKIP_RETURN_CODE 77)
   enf_test(attack.tpm.quotes PYTHON attack_tpm_quotes.py ARGS Quotes ${on_machines})
   enf_test(attack.tpm.no_factors PYTHON attack_tpm_quotes.py ARGS NoFactors ${on_machines})
+  enf_test(attack.tpm.approvals PYTHON attack_approvals.py ${on_machines})
   enf_test(attack.tpm.removals PYTHON attack_tpm_list.py ARGS Removals ${on_machines})
   enf_test(attack.tpm.first_root PYTHON attack_tpm_list.py ARGS FirstRoot ${on_machines})
   enf_test(attack.tpm.program PYTHON attack_tpm_program.py ${on_machines})

@@ -208,17 +208,23 @@ def members_of(envelope):
 class Walk:
     """A walk through an envelope's first stage that no node takes part in. Its chain has only that stage."""
 
-    def __init__(self, net, envelope, chain_lines=""):
-        self.net, self.envelope, self.stage = net, envelope, envelope["stages"][0]
+    def __init__(self, net, envelope, chain_lines="", others=()):
+        self.net, self.envelope, self.stage, self.others, self.approvals = net, envelope, envelope["stages"][0], others, []
         self.members = {member["node"]: member for member in self.stage["members"]}
         members = ", ".join(f"{{slot: {member['slot']}, node: {node}}}" for node, member in self.members.items())
         self.chain = documents.parse((
             f"enfilade: chain/v1\nnetwork: {NETWORK}\noperation: {envelope['operation']}\npolicy: '{ZEROS.hex()}'\n"
             f"envelope: '{ZEROS.hex()}'\n{chain_lines}not_after: 2100-01-01T00:00:00Z\n"
             f"stages:\n  - {{name: vault, need: {self.stage['need']}, members: [{members}]}}\n").encode())
-        self.key = ec.generate_private_key(ec.SECP256R1())
-        self.sid = walk.sid(NETWORK, walk.eid(wrap.key_point(self.key)), ZEROS, ZEROS, self.chain.hash)
         self.refusals = {}  # the last one of each node
+        self.use_key(ec.generate_private_key(ec.SECP256R1()))
+
+    def use_key(self, key):
+        self.key, self.sid = key, walk.sid(NETWORK, walk.eid(wrap.key_point(key)), ZEROS, ZEROS, self.chain.hash)
+
+    def other_shares(self, node):
+        return [{"envelope_id": e["id"], "generation": e["generation"], "point": member["point"], "sealed": member["sealed"]}
+                for e in self.others for member in e["stages"][0]["members"] if member["node"] == node]
 
     def bind(self, node, /, **changes):
         fields = {"sid_hash": self.sid, "node": node, "stage": 1, "slot": self.members[node]["slot"], "prev": walk.prevhash([]),
@@ -237,6 +243,7 @@ class Walk:
             node, "TokenRelease", owner=e["owner"], policy_name=e["policy"], envelope_id=e["id"], generation=e["generation"], stage=1,
             slot=member["slot"], point=member["point"], sealed=member["sealed"], is_bound=1, chain=self.chain.text, tag_profile=2,
             session_key=wrap.key_point(self.key), client_key_hash=ZEROS, client_nonce=ZEROS, prevhash=walk.prevhash([]),
+            others=self.other_shares(node), approvals=self.approvals,
             quote=quote and {"attempt": LAST_ATTEMPT, **fields, **quote})
         if name == "TokenFailure":
             assert answer["text"].startswith("the TPM check refuses"), f"{node}: {answer}"

@@ -5,7 +5,7 @@ if(BUILDS AND NOT SANITIZE)
   endif()
   foreach(harness backup_list import build vault kms agent run issuer_url event_log transfer repair recovery feed requests tpm frame prescan link receipt note cosign fork segment documents approval jwe jwt devices draft language http proxy secret_name voucher
                   signing repair_record change delta coordination invitation join claim key_attestation nvattest connect proof cursor row signature
-                  tpm_list tpm_bundle tpm_quote)
+                  tpm_list tpm_bundle tpm_quote approval_rule)
     enf_test(fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS ${harness} ${BUILDS}/asan/tests/fuzz LABELS fuzz ENV ${seconds})
   endforeach()
   enf_test(fuzz.corpus COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replay ARGS ${BUILDS}/asan/tests/fuzz LABELS fuzz)
@@ -27,7 +27,7 @@ if(NOT FUZZ) # This target is never built. It tells tests/lint how to compile th
   target_sources(fuzz_linted PRIVATE build_fuzz.c event_log_fuzz.c issuer_url_fuzz.c)
   target_sources(fuzz_linted PRIVATE agent_fuzz.c import_fuzz.c run_fuzz.c)
   target_sources(fuzz_linted PRIVATE kms_fuzz.c vault_fuzz.c)
-  target_sources(fuzz_linted PRIVATE tpm_bundle_fuzz.c tpm_list_fuzz.c tpm_quote_fuzz.c tpm_seeds.c)
+  target_sources(fuzz_linted PRIVATE approval_rule_fuzz.c tpm_bundle_fuzz.c tpm_list_fuzz.c tpm_quote_fuzz.c tpm_seeds.c)
   target_sources(fuzz_linted PRIVATE backup_list_fuzz.c cursor_fuzz.c delta_fuzz.c must_not_exit.c proof_fuzz.c signature_fuzz.c signing_fuzz.c)
   target_include_directories(fuzz_linted SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
   target_link_libraries(fuzz_linted PRIVATE enf_documents PkgConfig::JANSSON)
@@ -72,6 +72,8 @@ enf_fuzz(tpm enf_evidence)
 enf_fuzz(tpm_list enf_test_quoted)
 enf_fuzz(tpm_quote enf_test_quoted)
 target_sources(tpm_quote_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/tokend/tpm_quote.c) # so that it is instrumented
+enf_fuzz(approval_rule enf_tokend -Wl,--wrap=signature_verify)
+target_sources(approval_rule_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/tokend/approval_verify.c) # likewise
 enf_fuzz(tpm_bundle enf_tpm_list -Wl,--wrap=ed25519_verify)
 foreach(name list_state list_write texts) # likewise
   target_sources(tpm_bundle_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/node/tpm_list/${name}.c)

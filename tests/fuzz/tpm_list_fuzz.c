@@ -41,7 +41,8 @@ static void read_file(struct bytes file)
     if (tpm_list_parse(file, &l) != 0)
         return;
 
-    assert(is_inside(l.root, file) && is_inside(l.keys, file) && is_inside(l.policies, file));
+    assert(is_inside(l.root, file) && is_inside(l.keys, file) && is_inside(l.policies, file) &&
+           is_inside(l.rules, file));
     for (size_t i = 0; i < l.policy_count; i++)
         read_policy(&l, i);
 }

@@ -35,7 +35,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
 
     const struct msg_token_release *m = &request->token_release;
-    if (tpm_quote_check(&list, m, &quoted_self, &(struct err){0}) == 0 && !bytes_is(m->policy_name, "unchecked"))
+    if (tpm_quote_check(&list, m, &quoted_self, &(struct bytes){0}, &(struct err){0}) == 0 &&
+        !bytes_is(m->policy_name, "unchecked"))
         assert(bytes_is(m->policy_name, "checked") && is_of_the_quoted_walk(m));
     return 0;
 }

@@ -174,9 +174,15 @@ bool history_publish_policy(struct history *h, unsigned number, const char *rule
                "operations: [open]\nchain_lifetime_s: 3600\nowners: [",
                number, (unsigned long long)p->version + 1, issued, expires);
     note_key_text(&h->net->vkey[KEY_OWNER], &text);
-    buf_str(&text, "]\napprovers: [{name: people, people: [{key: ");
-    note_key_text(&h->net->vkey[KEY_OTHER], &text);
-    buf_printf(&text, "}]}]\n%s", rules);
+    buf_str(&text, "]\napprovers: [{name: people, people: [");
+    if (h->people != NULL) {
+        buf_str(&text, h->people);
+    } else {
+        buf_str(&text, "{key: ");
+        note_key_text(&h->net->vkey[KEY_OTHER], &text);
+        buf_str(&text, "}");
+    }
+    buf_printf(&text, "]}]\n%s", rules);
     if (offer_policy_text(h, buf_cstr(&text), &(struct err){0}) != 0)
         return false;
 
@@ -202,7 +208,7 @@ static void publish_usual_policy(struct history *h, unsigned number, const char 
 
 struct status_lists {
     struct status_entry entries[3 + HISTORY_POLICIES];
-    struct revocation revocations[HISTORY_WORKLOADS + HISTORY_POLICIES];
+    struct revocation revocations[HISTORY_WORKLOADS + HISTORY_POLICIES + 1];
     struct halt halts[2 + HISTORY_POLICIES];
 };
 
@@ -248,6 +254,11 @@ static void fill_status(const struct history *h, struct status *s)
     for (size_t i = 0; i < HISTORY_WORKLOADS; i++)
         if (h->workloads[i].is_revoked)
             add_revocation(s, h->workloads[i].device.id);
+    if (h->revoked_approver != NULL) {
+        struct revocation *r = &s->revocations[s->revocation_count++];
+        r->kind = REVOKED_APPROVER;
+        memcpy(r->hash, h->revoked_approver, HASH_LEN);
+    }
     if (h->halts_node)
         s->halts[s->halt_count++] = (struct halt){.node = HISTORY_NODE};
     if (h->halts_network)

@@ -39,6 +39,8 @@ struct history {
     struct device dropped[HISTORY_DROPPED_MAX];
     size_t dropped_count;
     struct history_policy policies[HISTORY_POLICIES];
+    const char *people;              /* the rows of the policies' set of approvers, or NULL for one person */
+    const uint8_t *revoked_approver; /* a public key, or NULL */
     bool halts_node, halts_network, uses_parts, has_other_mirror;
     uint64_t status_version, clock_resets;
 

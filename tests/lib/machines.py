@@ -157,6 +157,7 @@ class Site:
         self.top = pathlib.Path(os.environ["ENFILADE_ISOLATED"])
         subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=0755", "tmpfs", self.top], check=True)
         self.programs, self.machines, self.cables, self.ahead_s = self.top / "programs", {}, itertools.count(), 0
+        self.wrong_s = 0
         self.transcript = []  # each finished command with its result
         install("/usr/local", self.top)
         (self.top / "usr/local").rename(self.programs)
@@ -196,5 +197,10 @@ class Site:
     def pass_time(self, seconds):
         """Moves all clocks of all machines."""
         self.ahead_s += seconds
+        self.set_clocks(self.wrong_s)
+
+    def set_clocks(self, wrong_s):
+        """Makes the time of day of all machines wrong by so much."""
+        self.wrong_s = wrong_s
         with open(self.programs / "clock", "r+", encoding="ascii") as clock:
-            clock.write(f"0 {self.ahead_s}".ljust(64))
+            clock.write(f"{wrong_s} {self.ahead_s}".ljust(64))

@@ -122,7 +122,7 @@ static void assert_same_list(const struct history *h, struct bytes file)
     struct tpm_list a, b;
     assert_int_equal(tpm_list_parse(file, &a), 0);
     assert_int_equal(tpm_list_parse(buf_view(&expected), &b), 0);
-    assert_true(bytes_equal(a.keys, b.keys) && bytes_equal(a.policies, b.policies));
+    assert_true(bytes_equal(a.keys, b.keys) && bytes_equal(a.policies, b.policies) && bytes_equal(a.rules, b.rules));
 }
 
 static int compare_documents(const struct shelf *node, const struct shelf *made, struct err *err)

@@ -14,6 +14,7 @@
 #include "common/documents/devices.h"
 #include "common/documents/shelf_bundle.h"
 #include "common/evidence/tpm2/tpm2.h"
+#include "common/walk/approval_rule.h"
 #include "common/walk/tpm_list.h"
 #include "node/tpm_list/list_state.h"
 #include "node/tpm_list/list_write.h"
@@ -33,7 +34,7 @@ static struct network net;
 static unsigned long history_count = 20, first_seed = 1;
 
 static struct {
-    unsigned checked, unchecked, admitted, omitted, passed_without_quote;
+    unsigned checked, unchecked, admitted, omitted, passed_without_quote, needs_approvals;
 } seen;
 
 /* ---- random policies */
@@ -116,7 +117,8 @@ enum piece_kind { ENROLLED_QUOTE, OTHER_QUOTE, ENCLAVE, PIECE_KINDS };
 static json_t *claims;
 
 /* A tree has no negation, so the caller has the best of everything else. `device` is NULL for a guest or a stranger. */
-static bool passes(const struct policy_stage *stage, const struct device *device, bool has_enrolled_quote)
+static bool passes_with(const struct policy_stage *stage, const struct device *device, bool has_enrolled_quote,
+                        bool has_approvals)
 {
     struct appraise_evidence pieces[PIECE_KINDS] = {
         [ENROLLED_QUOTE] = {.format = &tpm2_format, .claims = {.fields = claims}},
@@ -138,11 +140,16 @@ static bool passes(const struct policy_stage *stage, const struct device *device
                                          .now_ms = NETWORK_NOW_MS,
                                          .evidence = pieces + !has_enrolled_quote,
                                          .evidence_count = PIECE_KINDS - !has_enrolled_quote,
-                                         .all_approve = true};
+                                         .all_approve = has_approvals};
 
     static struct appraise_verdict verdict;
     assert_int_equal(appraise(&stage->factors, &facts, &verdict), 0);
     return verdict.code == 0;
+}
+
+static bool passes(const struct policy_stage *stage, const struct device *device, bool has_enrolled_quote)
+{
+    return passes_with(stage, device, has_enrolled_quote, true);
 }
 
 static bool passes_a_template(const struct policy *p, const struct device *device)
@@ -234,6 +241,22 @@ static void compare_unchecked(const struct comparison *c, const struct document 
     seen.passed_without_quote += passes_without_quote;
 }
 
+/* approval_verdicts_test.c compares the approvals themselves. */
+static void compare_approvals(const struct comparison *c, const struct document *policy)
+{
+    const struct policy *p = &policy->policy;
+    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
+        struct approval_rule rule;
+        if (approval_rule_find(c->list.rules, bytes_str(p->name), bytes_str(t->name), &rule) == ERR_NOT_FOUND)
+            continue;
+
+        seen.needs_approvals++;
+        for (size_t i = 0; i < HISTORY_WORKLOADS; i++)
+            expect(c, !passes_with(&t->stages[rule.stage - 1], &c->history->workloads[i].device, true, false), policy,
+                   "only tokend demands approvals");
+    }
+}
+
 static void compare_policy(const struct comparison *c, struct bytes name)
 {
     const struct shelf *node = c->history->node;
@@ -244,6 +267,7 @@ static void compare_policy(const struct comparison *c, struct bytes name)
 
     if (!is_served)
         return;
+    compare_approvals(c, policy);
     if (row.kind == TPM_LIST_CHECKED)
         compare_checked(c, policy, &row);
     else
@@ -293,7 +317,7 @@ static void the_list_agrees_with_the_node(void **state)
 
     print_message("%u checked policies admit %u workloads and omit %u; %u of %u unchecked ones pass without a quote\n",
                   seen.checked, seen.admitted, seen.omitted, seen.passed_without_quote, seen.unchecked);
-    assert_true(seen.admitted > 0 && seen.omitted > 0 && seen.passed_without_quote > 0);
+    assert_true(seen.admitted > 0 && seen.omitted > 0 && seen.passed_without_quote > 0 && seen.needs_approvals > 0);
 }
 
 /* The comparison would miss a fault in the treatment of a factor that its callers cannot meet. */

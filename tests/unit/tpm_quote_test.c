@@ -26,7 +26,7 @@ static void make(struct quoted_how how)
 static int check_as(const struct request_self *self)
 {
     struct err err = {0};
-    const int rc = tpm_quote_check(&list, m, self, &err);
+    const int rc = tpm_quote_check(&list, m, self, &(struct bytes){0}, &err);
     assert_int_equal(rc, err.code);
     return rc;
 }

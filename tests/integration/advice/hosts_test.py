@@ -159,21 +159,16 @@ class Hosts(unittest.TestCase):
 
     def set_clocks(self, wrong_s):
         """Sets all wall clocks, and lets time pass until the nodes and a signer believe them."""
-        def write(passed_s):
-            self.net.ahead_s += passed_s
-            with open(self.net.programs / "clock", "r+", encoding="ascii") as clock:
-                clock.write(f"{wrong_s} {self.net.ahead_s}".ljust(64))
-
         def count(host, program, words):
             return self.net[host].run(f"cat /var/log/enfilade*{program}*").out.count(words)
 
         def is_believed():
-            write(FIVE_MINUTES_S)
+            self.net.pass_time(FIVE_MINUTES_S)
             return becomes_true(lambda: count("c1", "signer", wording.SIGNER_ACTIVE) > active_count, 3)
 
         jumps = {host: count(host, "node", "jumped") for host in setup_page.ADDRESSES}
         line_count = count("c1", "signer", "\n")
-        write(0)
+        self.net.set_clocks(wrong_s)
         until(lambda: count("c1", "signer", "\n") > line_count, 10, "the signer notices")
         until(lambda: all(count(host, "node", "jumped") > before for host, before in jumps.items()), 10, "each node notices")
         self.people.status("alice")  # A node answers only when it has begun to count the minutes.

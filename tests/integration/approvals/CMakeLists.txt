@@ -21,4 +21,6 @@ enf_test(approvals.approvals.quick PYTHON approvals_test.py LABELS integration q
 enf_test(approvals.first_command PYTHON first_command_test.py TIMEOUT 300)
 enf_test(approvals.break_glass PYTHON break_glass_test.py ARGS BreakGlass TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(approvals.break_glass.successors PYTHON break_glass_test.py ARGS Successors TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(approvals.tokend PYTHON tokend_test.py ARGS Changes TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(approvals.tokend.upgrade PYTHON tokend_test.py ARGS Upgrade UNSANITIZED TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(approvals.by_name PYTHON by_name_test.py TIMEOUT 300)

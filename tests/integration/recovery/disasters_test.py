@@ -489,20 +489,15 @@ class Disasters(unittest.TestCase):
         def log(program, host="c1"):
             return self.net[host].run(f"cat /var/log/enfilade*{program}*").out
 
-        def write():
-            with open(self.net.programs / "clock", "r+", encoding="ascii") as clock:
-                clock.write(f"{wrong_s} {self.net.ahead_s}".ljust(64))
-
         def is_believed():
-            self.net.ahead_s += FIVE_MINUTES_S
-            write()
+            self.net.pass_time(FIVE_MINUTES_S)
             try:
                 return within(lambda: wording.SIGNER_ACTIVE in log("signer")[seen:], 3, "the signer is active")
             except Late:
                 return False
 
         seen, jumps = len(log("signer")), {host: log("node", host).count("jumped") for host in setup_page.ADDRESSES}
-        write()
+        self.net.set_clocks(wrong_s)
         until(lambda: len(log("signer")) > seen, 10, "the signer notices")
         until(lambda: all(log("node", host).count("jumped") > count for host, count in jumps.items()), 10, "each node notices")
         self.net.do("alice", "network status", code=None, seconds=90)  # a node answers only when it has begun to count the minutes
