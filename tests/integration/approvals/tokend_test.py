@@ -17,7 +17,7 @@ from story import story
 from tpm_checks import NODES
 from world import until
 
-SIGNERS = ("alice", "carol")
+SIGNERS = ("bob", "carol")
 ONE = "secret get glass/root"
 BOTH = "run --env A=glass/root --env B=glass/wiki -- sh -c 'printf %s \"$A$B\"'"
 OLD = "/usr/local/old/"
@@ -125,7 +125,7 @@ class Changes(Case):
         before = jumps()
         self.net.set_clocks(3600)
         until(lambda: all(now > then for now, then in zip(jumps(), before)), 20, "each node notices")
-        renewing.status(self.net)  # a node answers only when it has begun to count the minutes
+        self.net.do("alice", "network status", code=None, seconds=90)  # a node answers only when it has begun to count the minutes
         self.net.pass_time(301)
         until(lambda: self.net.opens().code == 0, 60, "the jump has settled")
         self.assert_opens()
