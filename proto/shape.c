@@ -343,7 +343,7 @@ DEFINE(payload_put, B(payload_put, hash, HASH_MAX), U(payload_put, length), U(pa
 DEFINE(payload_get, B(payload_get, envelope_hash, HASH_MAX), U(payload_get, offset), U(payload_get, length))
 DEFINE(payload, U(payload, stored), B(payload, data, CHUNK_MAX))
 DEFINE(repair_slot, B(repair_slot, envelope_hash, HASH_MAX), U(repair_slot, stage), U(repair_slot, slot), U(repair_slot, is_skipped),
-       L(repair_slot, parcels, token_parcel, 16))
+       L(repair_slot, parcels, token_parcel, 16), SINCE(11, repair_slot, set_aside, BYTES, NOTE_MAX, NULL))
 DEFINE(repair_proof, S(repair_proof, node, WORD_MAX), B(repair_proof, entry, ENTRY_MAX), B(repair_proof, receipt, RECEIPT_MAX))
 DEFINE(repair_ask, U(repair_ask, step), S(repair_ask, replaced, WORD_MAX), S(repair_ask, successor, WORD_MAX),
        L(repair_ask, members, factor, 16), L(repair_ask, slots, repair_slot, REPAIR_SLOTS_MAX), L(repair_ask, proofs, repair_proof, 16))

@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/hash_key.h"
+#include "node/documents/record_store.h"
 #include "node/documents/removals.h"
 #include <string.h>
 
@@ -78,6 +79,17 @@ bool set_aside_has_generation(struct store_txn *t, const struct document *envelo
     return set_aside_next(t, &c) == 0 && c.row.version == envelope->version;
 }
 
+bool set_aside_is_new(struct store_txn *t, const struct document *envelope)
+{
+    const struct envelope *e = &envelope->envelope;
+    struct envelope_record from = envelope_record_of(envelope), found;
+    from.issued_ms = UINT64_MAX;
+    const bool is_stored = envelope_store_seek(t, &from, &found) == 0 &&
+                           envelope_record_is_same_secret(&found, &from) && found.generation == from.generation;
+    return !is_stored && !set_aside_has_generation(t, envelope) &&
+           !record_store_was_deleted(t, e->owner, e->id, secret_version_of(envelope));
+}
+
 /* ---- writing */
 
 static int count(struct store_txn *t, const uint8_t *owner, size_t more, size_t less, struct err *err)
@@ -105,6 +117,14 @@ int set_aside_add(struct store_txn *t, const struct document *d, struct err *err
     memcpy(row.owner, at.owner, sizeof(row.owner));
     memcpy(row.id, at.id, sizeof(row.id));
     return feed_store_add(t, &row, err);
+}
+
+int set_aside_replace(struct store_txn *t, const struct document *envelope, struct err *err)
+{
+    struct bytes before;
+    TRY(set_aside_note(t, envelope->hash, &before));
+    TRY(count(t, envelope->envelope.owner, envelope->note.len, before.len, err));
+    return store_put(t, STORE_FEED, HASH_KEY(NOTE_PREFIX, envelope->hash), envelope->note, false, err);
 }
 
 static int delete_row(struct store_txn *t, const struct set_aside_cursor *c, struct err *err)

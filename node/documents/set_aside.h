@@ -31,9 +31,13 @@ struct set_aside_cursor set_aside_begin(const uint8_t *owner, const uint8_t *id)
 MUST_CHECK int set_aside_next(struct store_txn *t, struct set_aside_cursor *c);
 MUST_CHECK int set_aside_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret); /* likewise */
 bool set_aside_has_generation(struct store_txn *t, const struct document *envelope);
+/* Returns false if the node has an envelope with that number, whether set aside or not, or has deleted one. */
+bool set_aside_is_new(struct store_txn *t, const struct document *envelope);
 
-/* The caller has taken it out of envelope_store.h or record_store.h. */
+/* It must not be in envelope_store.h or record_store.h. */
 MUST_CHECK int set_aside_add(struct store_txn *t, const struct document *d, struct err *err);
+/* Stores another note, with further repair records, for an envelope that is set aside. */
+MUST_CHECK int set_aside_replace(struct store_txn *t, const struct document *envelope, struct err *err);
 /* Deletes what this envelope adopts, or what this record destroys. Call it before that is stored. */
 MUST_CHECK int set_aside_settle(struct store_txn *t, const struct document *d, struct err *err);
 

@@ -8,6 +8,7 @@
  * answered with ERR_BUSY, and the coordinator sends them again without it. */
 #include "node/repair/repair_request.h"
 #include "common/base/log.h"
+#include "node/repair/repair_aside.h"
 #include "node/repair/repair_consents.h"
 #include "node/repair/repair_proofs.h"
 #include "node/replication/mesh.h"
@@ -311,10 +312,13 @@ int repair_request_start(struct visits *visits, uv_loop_t *loop, const struct ca
     if (ask->step == REPAIR_ACTION_CONSENTS && count == 0)
         return repair_consents_start(n, reply, arg);
 
-    if (ask->step < REPAIR_ACTION_CHECK || ask->step > REPAIR_ACTION_ACCEPT || count == 0 || count > REPAIR_SLOTS_MAX)
+    const bool is_known = ask->step >= REPAIR_ACTION_CHECK && ask->step <= REPAIR_ACTION_ACCEPT;
+    if ((!is_known && ask->step != REPAIR_ACTION_KEEP) || count == 0 || count > REPAIR_SLOTS_MAX)
         return ERR_FORMAT;
     if (!only_checks && (who->rights & (LOGIN_PUBLISH | CALLER_LOCAL)) == 0)
         return ERR_REFUSED;
+    if (ask->step == REPAIR_ACTION_KEEP)
+        return repair_aside_keep(n, ask, reply, arg);
     if (n->token == NULL)
         return ERR_STAGE;
     if (n->log == NULL || n->is_catching_up || n->draining || (n->is_repairing && !only_checks))

@@ -3,6 +3,7 @@
 #include "common/admission/holders.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_team.h"
+#include "node/repair/repair_aside.h"
 #include "node/token/repair.h"
 #include <string.h>
 
@@ -20,22 +21,29 @@ static bool is_query(const struct repair_slot *s)
 
 /* ---- checking */
 
-static int take_documents(struct repair_slot *s, const struct shelf *shelf, struct err *err)
+static int take_envelope(struct repair_slot *s, const struct node *n, struct err *err)
 {
     const struct bytes hash = s->asked->envelope_hash;
     if (hash.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "the envelope's hash has the wrong length");
+    if (s->asked->set_aside.len > 0)
+        return repair_aside_find(n, s->ask, s->asked, &s->envelope, err);
 
-    shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, hash.p);
-    struct document *envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, hash.p);
+    shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, hash.p);
+    struct document *envelope = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, hash.p);
     if (envelope == NULL)
         return err_set(err, ERR_DOCUMENTS, "this node does not have the envelope yet");
     s->envelope = document_ref(envelope);
+    return shelf_team_check(n->shelf, envelope, err);
+}
 
-    struct document *policy = shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name));
+static int take_documents(struct repair_slot *s, const struct shelf *shelf, struct err *err)
+{
+    const char *name = s->envelope->envelope.policy_name;
+    struct document *policy = shelf_policy_in_force(shelf, bytes_str(name));
     if (policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "policy %s is not active, or this node does not have its active version yet",
-                       envelope->envelope.policy_name);
+                       name);
     s->policy = document_ref(policy);
 
     s->roster = document_ref(shelf_roster(shelf));
@@ -102,11 +110,11 @@ static bool has_part(const struct repair_slot *s, const char *node)
 int repair_slot_check(struct repair_slot *s, const struct node *n, uint64_t now_ms, struct err *err)
 {
     TRY(shelf_fresh(n->shelf, now_ms, err));
+    TRY(take_envelope(s, n, err));
     TRY(take_documents(s, n->shelf, err));
     TRY(make_route(s, 0, now_ms, &s->route, err));
 
     const struct envelope *e = &s->envelope->envelope;
-    TRY(shelf_team_check(n->shelf, s->envelope, err));
     TRY(shelf_team_check_policy(n->shelf, s->policy, e->owner, e->secret_name, err));
 
     for (size_t i = 0; i < s->route.member_count; i++)

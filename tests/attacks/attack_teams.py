@@ -18,6 +18,7 @@ from team_nodes import NODES, TeamNodes, text_of
 from world import until
 
 HSM_NODES = ("n1", "n2", "n3", "n4")
+AGREE, KEEP = 2, 8
 
 
 class TwoPrefixes(TeamNodes):
@@ -85,6 +86,16 @@ class Members(unittest.TestCase):
         with w.line("n1", "frank") as line:
             self.assertEqual(line.publish(*self.backdated), ["revoked"] * 3)
         self.assert_unharmed()
+
+    def step_3a_he_offers_them_as_set_aside_in_a_repair(self):
+        forged = self.backdated[0]
+        member, slot = re.search(r"slot: (\d+)\n +node: (n\d)", forged).group(2, 1)
+        request = {"replaced": member, "successor": "c1", "members": [{"name": member}],
+                   "slots": [{"envelope_hash": text_hash(forged), "stage": 1, "slot": int(slot), "set_aside": forged.encode()}]}
+        with self.w.line(member, "frank") as line:
+            agreed, kept = (line.get("RepairAsk", request | {"step": step}, "RepairAnswer")["results"][0]["text"] for step in (AGREE, KEEP))
+        self.assertEqual(agreed, "this node has not set that envelope aside")
+        self.assertEqual(kept, "this node has not set that envelope aside")
 
     def step_4_he_has_them_imported(self):
         backup = backups.storage(self.w, "backup")

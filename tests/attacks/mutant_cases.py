@@ -199,8 +199,12 @@ GROUPS = {
         Row("Revoked.test_a_revoked_node", "REVOKED_PEER", '"FeedGet"', "'Feed' not found in")]),
     "teams": ("attacks/attack_teams.py", [
         Row("Members.step_2", "OWNER_FILTER", 'self.audited("heidi")', r"\(\['hr/pay', 'shop/db'\], "),
-        Row("Members.step_3", "REMOVED_HOLDER", "line.publish(*self.backdated)", r"\['ok', "),
+        Row("Members.step_3_", "REMOVED_HOLDER", "line.publish(*self.backdated)", r"\['ok', "),
         Row("Members.step_1", "WRITER_RULES", "line.publish(*refused)", r"\['ok', 'ok', ")]),
+    "aside": ("attacks/attack_teams.py", [
+        Row("Members.step_3_"),
+        Row("Members.step_3a", "ASIDE_AGREE", "assertEqual(agreed", "!= 'this node has not set"),
+        Row("Members.step_3a", "ASIDE_KEEP", "assertEqual(kept", "^'' != ")]),
     "views": ("integration/remote/lying_test.py", [
         Row("Lying.test_the_numbers_are_not_used_up", "RESERVE_GAP", '"status", code=4', EXIT_0)]),
     "vouched": ("integration/devices/vouched_test.py", [

@@ -350,9 +350,8 @@ static void describe_set_aside(const struct document *before, const struct docum
         count += !list.at[i].is_record;
     if (count > 0)
         change_words_add(w, WORDS_SECRETS,
-                         "Versions of former owners that are set aside: %zu. They are not repaired, so they can be "
-                         "lost with a node. `enfilade secret list --all` names them. To keep one, its owner adopts it "
-                         "before this change is signed.",
+                         "Versions of former owners that are set aside: %zu. `enfilade repair` moves their shares "
+                         "too, but no node waits for that. `enfilade secret list --all` names them.",
                          count);
 }
 

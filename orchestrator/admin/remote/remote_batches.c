@@ -405,3 +405,40 @@ int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted,
     free(f.questions);
     return rc;
 }
+
+struct copies {
+    const struct document *roster;
+    struct document *joined;
+};
+
+/* One node's invalid records must not hide the others'. */
+static int join_copy(void *copies, struct document *d, struct err *err)
+{
+    struct copies *c = copies;
+    if (c->joined == NULL)
+        TRY(repair_strip(d, &c->joined, err));
+
+    struct document *next = NULL;
+    if (repair_merge(c->joined, d, c->roster, false, &next, &(struct err){0}) == 0 && next != NULL) {
+        document_unref(c->joined);
+        c->joined = next;
+    }
+    return 0;
+}
+
+int remote_batches_fetch_copies(struct remote *r, const struct remote_envelope *wanted, struct document **ret,
+                                struct err *err)
+{
+    struct copies c = {.roster = shelf_roster(r->shelf)};
+    struct remote_envelope one = *wanted;
+    one.holder_count = 1;
+    for (size_t i = 0; i < r->count; i++) {
+        one.holders = remote_batches_bit(i);
+        (void)!remote_batches_fetch(r, &one, 1, join_copy, &c, &(struct err){0});
+    }
+
+    CLEANUP_POINTER(document_unref) struct document *joined = c.joined;
+    if (joined == NULL)
+        return err_set(err, ERR_UNAVAILABLE, "no node has sent a version that is set aside; try again");
+    return repair_apply(joined, c.roster, shelf_last_status(r->shelf), ret) == 0 ? 0 : err_nomem(err);
+}

@@ -38,6 +38,10 @@ typedef int (*remote_envelope_visit)(void *arg, struct document *envelope, struc
  * only one node listed it, because that node may have invented it. Otherwise that is ERR_UNAVAILABLE. */
 MUST_CHECK int remote_batches_fetch(struct remote *r, const struct remote_envelope *wanted, size_t count,
                                     remote_envelope_visit visit, void *arg, struct err *err);
+/* Nodes do not pass on the repair records of an envelope that is set aside. So this fetches it from each node,
+ * and returns a new reference to the effective envelope with the records of all. ERR_UNAVAILABLE. */
+MUST_CHECK int remote_batches_fetch_copies(struct remote *r, const struct remote_envelope *wanted,
+                                           struct document **ret, struct err *err);
 /* Checks a note that was not requested by its hash. Returns a new reference if the note verifies, is the wanted
  * envelope, and has the listed repair records. Otherwise it returns NULL. */
 struct document *remote_batches_recognize(const struct remote *r, struct bytes note,

@@ -142,7 +142,7 @@ class SetAside(Team):
         w.team["writers"].append("ci-2")
         w.change("alice", "bob", "heidi", planner="alice")
         w.plan_removal("ci")
-        for name in ("shop/key", "shop/replaced", "shop/early", "shop/late", "shop/lost", "shop/hidden"):
+        for name in ("shop/key", "shop/replaced", "shop/early", "shop/lost", "shop/hidden"):
             w.put("ci", name, "data key", "--allow-outage")
         w.sign("alice", "bob", is_forced=True)
         w.settle()
@@ -186,44 +186,46 @@ class SetAside(Team):
         self.assertIn("shop/lost --adopt", "".join(w.on("alice", "secret", "list", "--all")[1:3]))
         w.finish(new)
 
-    def finish_replacement(self):
+    def finish_replacement(self, without=None):
         w = self.w
+        if without:
+            w.kill(without)
 
         def repair():
             done = w.on("alice", "repair", "--json", code=None)
             for row in repairs.report(done)["consents"]:
                 w.node(row["node"], *repairs.consent_words(row["command"])[1:])
-            return done.code == 0
+            return done.code == 0 and repairs.report(done)["set_aside"] == 0
 
-        until(repair, 30, "the shares have moved")
+        until(repair, 60, "the shares have moved")
+        if without:
+            w.node(without, "start")
         w.settle()
 
-    def advice(self, name):
-        (line,) = re.findall(rf"(?m)^  {name} \(version 1, .*", self.w.on("alice", "repair", code=None).out)
-        return line
-
-    def adopt_as_advised(self, name):
-        self.w.on("heidi", *re.search("`enfilade (.*?)`", self.advice(name))[1].split())
-
-    def test_repair_says_how_to_keep_it_while_both_nodes_of_a_stage_are_replaced(self):
+    def test_repair_moves_its_shares_while_both_nodes_of_a_stage_are_replaced(self):
         w = self.w
         w.put("heidi", "shop/db", "the signer waits for this one")
-        w.put("ci-2", "shop/late", "later", "--if-version", 1)
         first, second = json.loads(w.on("heidi", "secret", "show", "shop/db", "--json").out)["stages"][0]["members"]
 
         self.begin_replacement(first, "n5")
-        self.adopt_as_advised("shop/early")  # Its share moves from the old node.
         self.finish_replacement()
+        w.on("heidi", "secret", "restore", "shop/early", "--adopt", 1)
 
-        self.adopt_as_advised("shop/late")  # Its share on the old node is gone, so the other member gives one.
         self.begin_replacement(second, "n6")
-        self.finish_replacement()
+        self.finish_replacement(without="c1")  # Its copy then names a member that has left.
 
+        draft = w.home("alice") / "exported/policies/frank.yaml"
+        draft.parent.parent.mkdir()
+        w.on("alice", "plan", "--export", "exported/network.yaml")
+        draft.write_text(draft.read_text() + "recovery_window_s: 518400\n")
+        w.on("alice", "plan", "exported/network.yaml")
+        w.sign("alice", "bob", "heidi", change=json.loads(w.on("alice", "change", "list", "--json").out)["changes"][0]["id"])
         for node in (first, second):
             w.kill(node)
-        self.assertEqual([w.on("web-1", "secret", "get", name, "--version", 1).out for name in ("shop/early", "shop/late")], ["data key"] * 2)
-        self.assertRegex(self.advice("shop/lost"), "would not open .* has 0$")
-        self.assertEqual(repairs.report(w.on("alice", "repair", "--json"))["shares"], [])
+
+        self.assertEqual(repairs.report(w.on("alice", "repair", "--json"))["set_aside"], 0)
+        w.on("heidi", "secret", "restore", "shop/lost", "--adopt", 1)
+        self.assertEqual([w.get(name) for name in ("shop/early", "shop/lost")], ["data key"] * 2)
 
 
 if __name__ == "__main__":

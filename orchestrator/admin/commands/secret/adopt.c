@@ -47,13 +47,6 @@ int adopt_find_set_aside(struct remote *r, const struct named *n, const struct r
     return 0;
 }
 
-static int keep(void *ret, struct document *d, struct err *err)
-{
-    (void)err;
-    *(struct document **)ret = document_ref(d);
-    return 0;
-}
-
 /* The leaver can sign another text with this number and have his own node list it, so most nodes decide. */
 static int fetch(const struct edit_job *j, struct document **ret, struct err *err)
 {
@@ -67,13 +60,10 @@ static int fetch(const struct edit_job *j, struct document **ret, struct err *er
         if (is_wanted && (best == NULL || e->holder_count > best->holder_count))
             best = e;
     }
-    if (best != NULL)
-        TRY(remote_batches_fetch(j->remote, best, 1, keep, ret, err));
-
-    if (*ret == NULL)
+    if (best == NULL)
         return err_set(err, ERR_NOT_FOUND, "no version %" PRIu64 " of '%s' is set aside; see `enfilade secret history`",
                        j->edit.version, j->edit.name);
-    return 0;
+    return remote_batches_fetch_copies(j->remote, best, ret, err);
 }
 
 /* ---- the policy that the adopted version names */
@@ -105,8 +95,30 @@ static int check_members(const struct remote *r, const struct envelope *original
     return 0;
 }
 
+static bool has_team_signed(struct remote *r, const struct envelope *e)
+{
+    struct msg_document_want want = {bytes_str(document_type_name(DOCUMENT_POLICY)), bytes_str(e->policy_name),
+                                     BYTES_OF(e->policy_hash)};
+    const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
+    (void)remote_ask_all(r, &question, MESSAGE_DOCUMENTS, REMOTE_WAIT_ALL);
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct message *m = r->nodes[i]->answer;
+        CLEANUP_POINTER(document_unref) struct document *policy = NULL;
+        if (m == NULL || m->documents.notes.count == 0 ||
+            document_open(m->documents.notes.at[0].text, (struct document_trust){.root = shelf_root(r->shelf)},
+                          "the network", &policy, NULL) != 0)
+            continue;
+        if (hash_equal(policy->hash, e->policy_hash) &&
+            shelf_team_check_policy(r->shelf, policy, e->owner, e->secret_name, NULL) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* An owner's signature on an envelope is consent to the policy version that it names. The leaver has chosen that, so
- * the text gets the version in force. *ret is the parsed text. */
+ * the text gets the version in force, unless it would lose its repairs, and the team has signed that version anyway.
+ * *ret is the parsed text. */
 static int name_policy_in_force(const struct edit_job *j, const struct document *d, struct buf *text,
                                 struct document **ret, struct err *err)
 {
@@ -119,12 +131,15 @@ static int name_policy_in_force(const struct edit_job *j, const struct document 
                        "secret again",
                        e->policy_name);
 
-    replace_policy_hash(policy, text);
+    const bool stays =
+        hash_equal(e->policy_hash, policy->hash) || (e->repairs.count > 0 && has_team_signed(j->remote, e));
+    if (!stays)
+        replace_policy_hash(policy, text);
     TRY(document_parse(buf_view(text), "the adopted version", ret, err));
-    if (!hash_equal((*ret)->envelope.policy_hash, policy->hash))
+    if (!stays && !hash_equal((*ret)->envelope.policy_hash, policy->hash))
         return err_set(err, ERR_FORMAT, "the version is not written as usual; put the secret again");
 
-    if (!hash_equal(e->policy_hash, policy->hash))
+    if (!stays)
         TRY(check_members(j->remote, &(*ret)->envelope, err));
     return post_quantum_check_envelope(policy, &(*ret)->envelope, err);
 }

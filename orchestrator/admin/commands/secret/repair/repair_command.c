@@ -335,7 +335,7 @@ static const char description[] =
     "`successor` and `command`. The list `shares` has the waiting, failed and impossible ones, with `outcome`, `id`, "
     "`secret`, `generation`, `owner`, `owner_name`, `stage`, `node`, `code` and `reason`. Shares of removed or "
     "withdrawn versions that cannot be repaired are counted under `closed` and listed in `closed_shares`, and do not "
-    "change the exit code. `set_aside` counts the versions that lack a repair because they are set aside.";
+    "change the exit code. Nor do those of versions that are set aside, which are counted under `set_aside`.";
 static const char exit_codes[] = "0 nothing is left to repair, 1 internal, 2 usage, 3 consent is missing, a waiting "
                                  "time runs, or a share cannot be repaired, 4 a node has failed.";
 

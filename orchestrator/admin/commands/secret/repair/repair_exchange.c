@@ -117,6 +117,8 @@ static void prepare(struct exchange *x, struct party *p, enum repair_action acti
                                                .slot = t->slot,
                                                .is_skipped = !is_open(x, i),
                                                .parcels.at = p->parcels[i]};
+        if (t->state == VERSION_SET_ASIDE)
+            p->slots[i].set_aside = t->envelope->note;
     }
 
     p->question = (struct message){.type = MESSAGE_REPAIR_ASK,
@@ -334,6 +336,29 @@ static void attach_record(const struct exchange *x, size_t i, unsigned accepted_
         (void)open_note(x->link->remote, t, &record, buf_view(&note));
 }
 
+/* Nodes do not copy an envelope that is set aside, so all get its record. The successor must have it, because it may
+ * be the last node that is left. */
+static int hand_out(const struct exchange *x, const struct document *repaired, struct err *err)
+{
+    struct remote *r = x->link->remote;
+    struct msg_repair_slot slot = {.envelope_hash = BYTES_OF(repaired->hash), .set_aside = repaired->note};
+    const struct message keep = {.type = MESSAGE_REPAIR_ASK,
+                                 .repair_ask = {.step = REPAIR_ACTION_KEEP, .slots = {&slot, 1}}};
+    for (size_t i = 0; i < r->count; i++)
+        x->questions[i] = x->link->silence[i].code == 0 ? &keep : NULL;
+    (void)remote_ask_within(r, x->questions, MESSAGE_REPAIR_ANSWER, ANSWER_MS);
+
+    for (size_t i = 0; i < r->count; i++)
+        if (x->questions[i] != NULL && r->nodes[i]->answer == NULL && r->nodes[i]->err.code != ERR_FORMAT)
+            (void)err_set(&x->link->silence[i], ERR_UNAVAILABLE, "%s", r->nodes[i]->err.text);
+
+    const struct remote_node *n = r->nodes[x->successor->node];
+    if (n->answer == NULL || n->answer->repair_answer.results.count != 1)
+        return err_set(err, ERR_UNAVAILABLE, "%s: %s", n->name, n->err.text);
+    take_result(n->name, n->answer->repair_answer.results.at, err);
+    return err->code;
+}
+
 static void publish(struct exchange *x)
 {
     struct bytes notes[REPAIR_SLOTS_MAX];
@@ -349,7 +374,11 @@ static void publish(struct exchange *x)
     }
 
     struct err err = {.code = 0};
-    if (batch.count == 0 || remote_publish(x->link->remote, &batch, NULL, &err) == 0)
+    if (batch.count == 0)
+        return;
+    const int rc = x->tasks[0]->state == VERSION_SET_ASIDE ? hand_out(x, x->tasks[0]->repaired, &err)
+                                                           : remote_publish(x->link->remote, &batch, NULL, &err);
+    if (rc == 0)
         return;
 
     (void)err_wrap(&err, err.code, "the record could not be published");

@@ -3,14 +3,12 @@
  * An envelope has one slot in a round, so that the choice of its next successor sees the previous record. */
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
 #include "common/admission/holders.h"
-#include "common/admission/tolerance.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/versions/versions.h"
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -146,42 +144,36 @@ static bool has_valid_copy(struct pass *p, const struct envelope *e)
     return bsearch(e->repairs.subject, p->subjects.p, count, HASH_LEN, hash_compare) != NULL;
 }
 
-static void advise_adoption(const struct chain_world *w, struct err *ret)
-{
-    const struct tolerance_question q = {{w->roster, w->status, NULL}, w->policy, .envelope = w->envelope};
-    const struct tolerance left = tolerance_of_envelope(&q, NULL);
-    if (left.margin < 0) {
-        (void)err_set(ret, ERR_REVOKED, "it would not open if it were adopted, because %s", left.why);
-        return;
-    }
-
-    (void)err_set(ret, ERR_REVOKED,
-                  "to keep it, an owner who trusts its value and its rules runs `enfilade secret restore %s --adopt "
-                  "%" PRIu64 "` before more of its nodes leave. Then repeat the repair",
-                  w->envelope->envelope.secret_name, w->envelope->version);
-}
-
-/* The nodes repair nothing that a former member has signed. The report gets the first slot that is due, unless the name
- * is no longer the team's, so that nobody could follow the advice. */
-static void report_set_aside(struct pass *p, const struct stored_version *v, const struct chain_world *w)
+static bool has_due_slot(const struct pass *p, const struct chain_world *w)
 {
     const struct envelope *e = &w->envelope->envelope;
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
+        for (size_t i = 0; i < s->count; i++)
+            if (repair_routing_is_due(p->routing.wishes, w, &s->members[i]))
+                return true;
+    return false;
+}
+
+/* A thief may have put many of them, so all other versions are finished first. Nobody can adopt one whose name is no
+ * longer the team's. */
+static int repair_set_aside(struct pass *p, const struct stored_version *v, const struct chain_world *w,
+                            struct err *err)
+{
+    const struct envelope *e = &v->envelope->envelope;
     const struct root_owner *owner = root_owner_of(&shelf_root(p->remote->shelf)->root, e->secret_name);
-    if (e->secret_name[0] == '\0' || !root_owner_has_key(owner, e->owner) || has_valid_copy(p, e))
-        return;
+    if (e->secret_name[0] == '\0' || !root_owner_has_key(owner, e->owner) || has_valid_copy(p, e) ||
+        !has_due_slot(p, w))
+        return 0;
+    TRY(run_portion(p, err));
 
-    for (size_t stage = 0; stage < e->stage_count; stage++)
-        for (size_t i = 0; i < e->stages[stage].count; i++) {
-            const struct envelope_member *m = &e->stages[stage].members[i];
-            if (!repair_routing_is_due(p->routing.wishes, w, m))
-                continue;
-
-            const struct repair_task task = {v->envelope, *w, stage, m->slot, .state = v->state};
-            struct err advice = {.code = 0};
-            advise_adoption(w, &advice);
-            repair_report_add(p->routing.report, &task, REPAIR_SET_ASIDE, &advice);
-            return;
-        }
+    struct remote_envelope wanted = {.generation = e->generation, .origin = e->origin, .is_set_aside = true};
+    memcpy(wanted.owner, e->owner, sizeof(wanted.owner));
+    memcpy(wanted.id, e->id, sizeof(wanted.id));
+    memcpy(wanted.hash, v->envelope->hash, HASH_LEN);
+    struct document *joined = NULL;
+    TRY(remote_batches_fetch_copies(p->remote, &wanted, &joined, err));
+    p->tasks[p->task_count++] = (struct repair_task){joined, *w, .state = v->state};
+    return run_portion(p, err);
 }
 
 static int add_version(void *pass, const struct stored_version *v, struct err *err)
@@ -193,10 +185,8 @@ static int add_version(void *pass, const struct stored_version *v, struct err *e
         w.policy = shelf_find(p->remote->shelf, DOCUMENT_POLICY, name);
     if (w.policy == NULL)
         return 0;
-    if (v->state == VERSION_SET_ASIDE) {
-        report_set_aside(p, v, &w);
-        return 0;
-    }
+    if (v->state == VERSION_SET_ASIDE)
+        return repair_set_aside(p, v, &w, err);
 
     buf_put(&p->subjects, BYTES_OF(v->envelope->envelope.repairs.subject));
     if (!buf_ok(&p->subjects))

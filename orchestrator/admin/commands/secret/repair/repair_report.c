@@ -23,8 +23,7 @@ static const struct {
     [REPAIR_NEEDS_CONSENT] = {"needs_consent", NULL},
     [REPAIR_IMPOSSIBLE] = {"impossible", "Cannot be repaired"},
     [REPAIR_CLOSED] = {"closed", "Removed or withdrawn, and cannot be repaired"},
-    [REPAIR_SET_ASIDE] = {"set_aside",
-                          "Set aside, so these versions are not repaired, and no replacement waits for them"},
+    [REPAIR_SET_ASIDE] = {"set_aside", "Set aside, and not repaired. No replacement waits for these versions"},
 };
 
 struct repair_leftover {
@@ -317,6 +316,8 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
         buf_printf(out, ", of which %zu need consent", r->counts[REPAIR_NEEDS_CONSENT]);
     if (r->counts[REPAIR_CLOSED] > 0)
         buf_printf(out, ", and %zu of removed or withdrawn versions", r->counts[REPAIR_CLOSED]);
+    if (r->counts[REPAIR_SET_ASIDE] > 0)
+        buf_printf(out, ", and %zu of versions that are set aside", r->counts[REPAIR_SET_ASIDE]);
     buf_str(out, ".\n");
 
     write_consents(&r->consents, out);

@@ -16,7 +16,8 @@ enum repair_outcome { /* from the best to the worst */
                       REPAIR_IMPOSSIBLE, /* under the current documents */
                       REPAIR_CLOSED, /* likewise, but the version is removed or withdrawn, so the command has not failed
                                       */
-                      REPAIR_SET_ASIDE, /* only one slot of each such version; the command has not failed either */
+                      REPAIR_SET_ASIDE, /* any of the others, for a version that is set aside. Nor has the command
+                                           failed */
                       REPAIR_OUTCOMES
 };
 

@@ -342,7 +342,7 @@ void repair_routing_report_consent(struct repair_routing *r, const struct repair
     struct err why = {.code = 0};
     if (!find_consent(r, t, &why))
         return;
-    repair_report_add(r->report, t, REPAIR_WAITING, &why);
+    repair_report_add(r->report, t, t->state == VERSION_SET_ASIDE ? REPAIR_SET_ASIDE : REPAIR_WAITING, &why);
 }
 
 /* ---- a pass */
@@ -389,7 +389,10 @@ static int report_task(struct repair_routing *r, const struct repair_task *t, st
     if (find_consent(r, t, &p->why))
         p->outcome = REPAIR_WAITING;
 
-    repair_report_add(r->report, t, is_given_up(t, p) ? REPAIR_CLOSED : p->outcome, &p->why);
+    enum repair_outcome outcome = is_given_up(t, p) ? REPAIR_CLOSED : p->outcome;
+    if (t->state == VERSION_SET_ASIDE && outcome != REPAIR_DONE)
+        outcome = REPAIR_SET_ASIDE;
+    repair_report_add(r->report, t, outcome, &p->why);
     if (p->unnamed != NULL && p->why.code == ERR_CONFIG) {
         repair_plans_add(r->plans, holder_of(t)->node, p->unnamed, false);
         repair_report_add_unnamed(r->report, holder_of(t)->node, p->unnamed);
