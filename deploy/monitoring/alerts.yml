@@ -94,28 +94,29 @@ groups:
             If the HSM has spare capacity, raise `workers` in `tokend.yaml`. Otherwise add members to the stage.
           runbook: reference/metrics.md#enfiladetokenqueue
 
-      - alert: EnfiladeTpmCheckDisagrees
-        expr: enfilade_tpm_check_disagreed == 1
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} has allowed a request that failed its TPM check"
-          description: >-
-            In the last day, the node has asked tokend for a release without the quote of a TPM that the policy admits. The node may be
-            compromised.
-          action: >-
-            Run `enfilade node tpm-check` there as root, and read `journalctl -u enfilade-tokend`. See guides/maintenance.md#the-tpm-check.
-          runbook: reference/metrics.md#enfiladetpmcheckdisagrees
-
-      - alert: EnfiladeTpmListStale
-        expr: enfilade_tpm_check_list_stale == 1 and enfilade_tpm_check_enforced == 1
+      - alert: EnfiladeTpmCheckOff
+        expr: enfilade_tpm_check_off == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot update the list for its TPM check"
+          summary: "{{ $labels.instance }} does not enforce tokend's own checks"
           description: >-
-            tokend does not accept the node's documents. It refuses new workloads, and its list keeps the removed ones.
+            Root has switched them off, so whoever takes over this node's process can use its shares and keys.
           action: >-
-            Read `journalctl -u enfilade-tokend`, and run `enfilade node tpm-check reset` there as root. See guides/maintenance.md#the-tpm-check.
+            Run `enfilade node tpm-check on` there as root. See guides/maintenance.md#the-tpm-check.
+          runbook: reference/metrics.md#enfiladetpmcheckoff
+
+      - alert: EnfiladeTpmListStale
+        expr: enfilade_tpm_check_list_stale == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot update tokend's list; check whether its disk is full"
+          description: >-
+            tokend cannot write to its disk, or does not accept the node's documents. Its old list refuses new workloads, and keeps the
+            removed ones.
+          action: >-
+            Make room on the disk, or do what `enfilade network status` says. See guides/maintenance.md#the-tpm-check.
           runbook: reference/metrics.md#enfiladetpmliststale
 
       - alert: EnfiladeSlow

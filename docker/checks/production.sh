@@ -32,11 +32,11 @@ is_host_healthy() {
 host_line() { docker logs "$(on_host container admin)" 2>&1 | grep -- '- {name: n8, fingerprint: '; }
 opens_with_host() { [ "$(inside workload enfilade secret get needs-n8)" = 'only through n8' ]; }
 
-has_host_verified_quote() {
+is_host_enforcing() {
     local report
     report=$(on_host inside admin enfilade node tpm-check --json)
     printf '%s\n' "$report"
-    [[ $report = *'"enforces":true,"disagreements":0,'*'"name":"n8","state":"checked","used":true'* ]]
+    [[ $report = *'"enforces":true,"shares_user":false,'*'"name":"n8","state":"checked"'* ]]
 }
 
 # A copy of SoftHSM under another name stands in for a vendor's module.
@@ -102,7 +102,7 @@ Y
     eventually "its containers become healthy" is_host_healthy
     succeeds "the owner stores a secret that needs it" inside dba enfilade secret put needs-n8 --policy n8 < <(printf 'only through n8')
     eventually "that secret opens" opens_with_host
-    succeeds "its tokend enforces the TPM check, and has verified the quote" has_host_verified_quote
+    succeeds "its tokend enforces the TPM check" is_host_enforcing
     succeeds "the check is switched off" on_host inside admin enfilade node tpm-check off
     succeeds "it is switched on again" on_host inside admin enfilade node tpm-check on
     on_host confinement admin tokend node signer
@@ -152,9 +152,8 @@ host_is_upgraded() {
     images=$(for s in admin tokend node signer; do docker inspect -f '{{.Config.Image}}' "$(on_host container $s)"; done)
     same "all its containers have that image" "$newer" "$(sort -u <<<"$images")"
     eventually "they become healthy" is_host_healthy
-    on_host inside tokend rm /var/lib/enfilade-tokend/tpm-check/used-n8
     eventually "the secret opens" opens_with_host
-    succeeds "its tokend still enforces the TPM check" has_host_verified_quote
+    succeeds "its tokend still enforces the TPM check" is_host_enforcing
 }
 
 has_host_backed_up() { [ "$(on_host state backup)" = healthy ]; }
@@ -177,7 +176,7 @@ host_is_restored() {
     sign_change "$(plan_with_line "$line")" alice bob
     eventually "its containers become healthy" is_host_healthy
     eventually "the secret that needs it opens" opens_with_host
-    succeeds "the restored tokend enforces the TPM check" has_host_verified_quote
+    succeeds "the restored tokend enforces the TPM check" is_host_enforcing
     succeeds "all logs verify" inside alice enfilade audit verify
     on_host inside admin rm /backup/keys.age # these belong to root
     on_host inside backup rm -r /mnt/enfilade/n8

@@ -1,6 +1,7 @@
 /* tpm_feed: compares what tokend was last given with what the shelf has now. */
 #include "node/base/tpm_feed.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/documents/shelf_bundle.h"
@@ -31,12 +32,13 @@ struct feed {
     uint64_t revision;           /* of the shelf, when `documents` was computed */
     uint8_t documents[HASH_LEN]; /* a hash of those that a bundle would have */
 
-    struct handover *running; /* or NULL */
-    struct version begun;     /* of the last handover that was tried */
-    bool is_wanted;
+    struct handover *running;    /* or NULL */
+    struct version begun;        /* of the last handover that was tried */
     uint8_t inventory[HASH_LEN]; /* which tokend has got, unless a handover has failed since */
     unsigned failure_count;      /* in a row */
-    uint64_t ended_ms;           /* monotonic */
+    uint64_t begun_ms, ended_ms; /* monotonic */
+    enum tpm_list_fault fault;   /* of the last handover that has ended */
+    char reason[TPM_CHECK_REASON_MAX];
 
     struct tpm_feed_wait *waits;
     void (*stopped)(void *arg); /* set while it stops */
@@ -100,10 +102,16 @@ static bool are_documents_fresh(const struct node *n)
     return node_now_for_others(n, &now_ms, NULL) == 0 && shelf_fresh(n->shelf, now_ms, NULL) == 0;
 }
 
+static bool lacks_list(const struct feed *f)
+{
+    return (ask_tpm_check(f->ask) & TPM_CHECK_LACKS_LIST) != 0;
+}
+
+/* A list that was deleted or damaged after the last handover is made again, or else the failure gives the reason. */
 static bool is_retry_due(const struct feed *f)
 {
     const uint64_t pause_ms = min_u64((uint64_t)RETRY_MIN_MS << min_u64(f->failure_count, 20) >> 1, RETRY_MAX_MS);
-    return f->failure_count > 0 && monotonic_ms(f) - f->ended_ms >= pause_ms;
+    return (f->failure_count > 0 || lacks_list(f)) && monotonic_ms(f) - f->ended_ms >= pause_ms;
 }
 
 /* ---- one handover */
@@ -128,18 +136,20 @@ static void end_waits(struct feed *f, uint64_t until_ms)
     }
 }
 
-static void note_result(struct feed *f, bool is_accepted)
+static void note_result(struct feed *f, enum tpm_list_fault fault, struct bytes reason)
 {
     f->ended_ms = monotonic_ms(f);
-    f->failure_count = is_accepted ? 0 : f->failure_count + 1;
+    f->fault = fault;
+    WORDS_COPY_BYTES(f->reason, reason);
+    f->failure_count = fault == TPM_FAULT_NONE ? 0 : f->failure_count + 1;
     if (f->failure_count == 2)
-        log_warn("tokend does not accept the documents for its TPM check; its own log says why");
+        log_warn("tokend does not accept the documents for its list: %s", f->reason);
 }
 
 static void begin_if_due(struct feed *f, bool is_forced);
 static void finish_stopping(struct feed *f);
 
-static void on_handed_over(void *arg, bool is_accepted)
+static void on_handed_over(void *arg, enum tpm_list_fault fault, struct bytes reason)
 {
     struct feed *f = arg;
     f->running = NULL;
@@ -148,7 +158,7 @@ static void on_handed_over(void *arg, bool is_accepted)
         return;
     }
 
-    note_result(f, is_accepted);
+    note_result(f, fault, reason);
     ask_workers_again(f->ask); /* root may have changed the mode */
     begin_if_due(f, false);
     if (f->running == NULL)
@@ -168,13 +178,6 @@ static void send_documents(struct feed *f, bool is_known_to_tokend)
     handover_send(f->running, bundle);
 }
 
-/* tokend opens its main socket last, and removes it first. A request that is made meanwhile goes to the next tokend,
- * and so must keep its quote. */
-static bool is_tokend_away(const struct feed *f)
-{
-    return stat(f->node->config->socket, &(struct stat){0}) != 0;
-}
-
 static void begin_if_due(struct feed *f, bool is_forced)
 {
     if (f->running != NULL || f->stopped != NULL || mutant("LIE_DOCUMENTS"))
@@ -187,24 +190,17 @@ static void begin_if_due(struct feed *f, bool is_forced)
         return;
 
     f->begun = now;
+    f->begun_ms = monotonic_ms(f);
     const int rc = handover_open(f->loop, f->path, f->node->config->token_uid, on_handed_over, f, &f->running);
-    if (rc != ERR_NOT_FOUND || !is_tokend_away(f))
-        f->is_wanted = rc != ERR_NOT_FOUND;
     if (rc == 0)
-        send_documents(f, is_same && !is_forced && f->failure_count == 0);
+        send_documents(f, is_same && !is_forced && f->failure_count == 0 && !lacks_list(f));
+    else if (ask_tpm_check(f->ask) == TPM_CHECK_UNKNOWN && rc == ERR_NOT_FOUND) /* tokend is not running */
+        note_result(f, TPM_FAULT_NONE, BYTES_NONE);
     else
-        note_result(f, rc == ERR_NOT_FOUND);
+        note_result(f, TPM_FAULT_OTHER, bytes_str("the node cannot connect to tokend's socket for it; restart tokend"));
 }
 
 /* ---- the table */
-
-static bool on_is_wanted(struct tpm_feed *table)
-{
-    struct feed *f = (struct feed *)table;
-    if (ask_figures(f->ask).tokend_restarts != f->begun.tokend_restarts || !f->is_wanted)
-        begin_if_due(f, false);
-    return f->is_wanted;
-}
 
 static bool on_await(struct tpm_feed *table, struct tpm_feed_wait *w)
 {
@@ -219,13 +215,18 @@ static bool on_await(struct tpm_feed *table, struct tpm_feed_wait *w)
     return true;
 }
 
-/* A tokend that enforces without its socket for the documents cannot keep its list current either. */
+/* A visit waits for the first list, so the node still serves while that is being made. */
 static struct tpm_feed_report on_report(const struct tpm_feed *table)
 {
     const struct feed *f = (const struct feed *)table;
-    const struct ask_tpm_check check = ask_tpm_check(f->ask);
-    const bool is_cut_off = check.mode == TPM_CHECK_ENFORCES && f->ended_ms != 0 && !f->is_wanted;
-    return (struct tpm_feed_report){check, .is_refused = f->failure_count >= 2 || is_cut_off};
+    const bool is_late = f->running != NULL && monotonic_ms(f) - f->begun_ms >= TPM_FEED_WAIT_MS;
+
+    struct tpm_feed_report r = {.mode = (enum tpm_check_mode)(ask_tpm_check(f->ask) % TPM_CHECK_LACKS_LIST),
+                                .fault = f->fault,
+                                .reason = f->failure_count > 0 ? f->reason : "it is still making one"};
+    r.lacks_list = lacks_list(f) && (f->failure_count > 0 || is_late);
+    r.is_stale = !lacks_list(f) && f->failure_count >= 2 && r.mode != TPM_CHECK_OFF;
+    return r;
 }
 
 /* ---- starting and stopping */
@@ -236,7 +237,7 @@ int tpm_feed_start(uv_loop_t *loop, struct node *n, struct ask *a, struct tpm_fe
     if (f == NULL)
         return ERR_NOMEM;
 
-    f->table = (struct tpm_feed){on_is_wanted, on_await, on_report};
+    f->table = (struct tpm_feed){on_await, on_report};
     f->loop = loop;
     f->node = n;
     f->ask = a;

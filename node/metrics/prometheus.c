@@ -248,15 +248,11 @@ static void write_token(const struct metrics_sources *w, struct buf *out)
 static void write_tpm_check(const struct node *n, struct buf *out)
 {
     const struct tpm_feed_report r = tpm_feed_report(n->tpm_feed);
-    put(gauge(out, "tpm_check_enforced", "1 if tokend enforces its TPM check, otherwise 0."),
-        r.check.mode == TPM_CHECK_ENFORCES);
-    put(gauge(out, "tpm_check_list_stale", "1 if tokend cannot update the list for its TPM check, otherwise 0."),
-        r.is_refused);
-    put(counter(out, "tpm_check_disagreements_total",
-                "Requests that this node has allowed and that have failed tokend's TPM check."),
-        (double)r.check.disagreements);
-    put(gauge(out, "tpm_check_disagreed", "1 if there was such a request in the last day, otherwise 0."),
-        r.check.disagreements > 0 && tpm_check_is_recent(r.check.disagreed_ms, clock_now_ms(&n->clock)));
+    put(gauge(out, "tpm_check_enforced", "1 if tokend enforces its own checks and has a user of its own, otherwise 0."),
+        r.mode == TPM_CHECK_ENFORCES);
+    put(gauge(out, "tpm_check_off", "1 if root has switched those checks off, otherwise 0."), r.mode == TPM_CHECK_OFF);
+    put(gauge(out, "tpm_check_list_stale", "1 if tokend checks against a list that it cannot update, otherwise 0."),
+        r.is_stale);
 }
 
 static void write_peers(const struct msg_audit *a, struct buf *out)

@@ -19,6 +19,16 @@ int health_store_fault(const struct node *n, const struct err *disk, struct err 
     return 0;
 }
 
+/* ERR_TOKEN would keep the alert for a node that refuses from firing, although the token's own alert stays quiet. */
+static int check_list(const struct node *n, struct err *err)
+{
+    const struct tpm_feed_report r = tpm_feed_report(n->tpm_feed);
+    if (!r.lacks_list)
+        return 0;
+    return err_set(err, r.fault == TPM_FAULT_DISK ? ERR_STORAGE : ERR_UNAVAILABLE,
+                   "tokend has no usable list of whom the policies admit: %s", r.reason);
+}
+
 int health_refusal(const struct node *n, const struct mesh *mesh, const struct err *disk, struct err *err)
 {
     if (!n->config->hsm)
@@ -42,6 +52,7 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
         return err_set(err, ERR_REVOKED, "this node is revoked by the status document");
 
     TRY(health_store_fault(n, disk, err));
+    TRY(check_list(n, err));
 
     enum audit_level weakest = audit_levels_weakest(mesh != NULL ? mesh_audit_levels(mesh) : 0);
     if (weakest == AUDIT_LOCAL)
@@ -153,8 +164,6 @@ void health_fill(const struct papers *p, const struct mesh *mesh, const struct c
     m->lists_signing_keys = signing_keys_list(p->node, &m->signing_keys);
 
     const struct tpm_feed_report tpm = tpm_feed_report(p->node->tpm_feed);
-    m->tpm_check = tpm.check.mode;
-    m->disagreements = tpm.check.disagreements;
-    m->disagreed_ms = tpm.check.disagreed_ms;
-    m->has_stale_tpm_list = tpm.is_refused;
+    m->tpm_check = tpm.mode;
+    m->has_stale_tpm_list = tpm.is_stale ? tpm.fault : TPM_FAULT_NONE;
 }

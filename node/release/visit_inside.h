@@ -95,9 +95,8 @@ struct visit {
     bool is_evidence_unexamined; /* it was refused because no evidence could have helped */
     struct evidence_summary summary;
 
-    struct buf quote;               /* of the enrolled TPM, as a TpmEvidence; or empty */
-    enum tpm_check_attempt attempt; /* of the last request to the token */
-    bool has_been_refused;          /* by tokend's TPM check */
+    struct buf quote;      /* of the enrolled TPM, as a TpmEvidence; or empty */
+    bool has_been_refused; /* by tokend's TPM check */
     struct tpm_feed_wait handover;
 
     struct queue_ticket ticket;

@@ -58,7 +58,7 @@ struct ask {
     unsigned handles, reconnect_ms;
     unsigned workers; /* of tokend; 0 if unknown */
     enum counts_state counts;
-    struct ask_tpm_check tpm_check;
+    uint64_t tpm_check;
     uint64_t counter, connections, deaths;
     struct pending *first; /* the oldest; seldom more than a few */
     size_t pending_count;
@@ -300,7 +300,7 @@ static void on_workers(struct link *l, const struct msg_token_public *m)
     struct ask *a = l->ask;
     a->workers = (unsigned)min_u64(m->workers, ASK_WINDOW);
     l->ask_again_ms = uv_now(a->loop) + COUNTS_PERIOD_MS;
-    a->tpm_check = (struct ask_tpm_check){m->tpm_check, m->disagreements, m->disagreed_ms};
+    a->tpm_check = m->tpm_check;
 
     if (bytes_is(m->counts_fault, COUNTS_TEXT_OK))
         a->counts = COUNTS_OK;
@@ -440,7 +440,7 @@ static void connect_main(struct ask *a)
         return;
     a->window_count = 0;
     a->workers = 0;
-    a->tpm_check.mode = TPM_CHECK_UNKNOWN;
+    a->tpm_check = TPM_CHECK_UNKNOWN;
     a->expired_since_ms = 0; /* no answer to those requests can come any more */
     if (link_open(a, a->path, 0, &a->link, &err) != 0)
         retry_later(a);
@@ -622,7 +622,7 @@ void ask_workers_again(struct ask *a)
         a->link->ask_again_ms = uv_now(a->loop);
 }
 
-struct ask_tpm_check ask_tpm_check(const struct ask *a)
+uint64_t ask_tpm_check(const struct ask *a)
 {
     return a->tpm_check;
 }

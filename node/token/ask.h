@@ -71,12 +71,8 @@ struct token *ask_token(struct ask *a);
 /* Returns the number of tokend's workers, or 0 if it has not told yet. Call it regularly, because it also asks. */
 unsigned ask_workers(struct ask *a);
 enum counts_state ask_counts(const struct ask *a); /* from the last answer to that question */
-struct ask_tpm_check {
-    uint64_t mode; /* an enum tpm_check_mode */
-    uint64_t disagreements, disagreed_ms;
-};
-struct ask_tpm_check ask_tpm_check(const struct ask *a); /* likewise */
-void ask_workers_again(struct ask *a);                   /* makes the next ask_workers repeat its question */
+uint64_t ask_tpm_check(const struct ask *a);       /* likewise: TokenPublic.tpm_check */
+void ask_workers_again(struct ask *a);             /* makes the next ask_workers repeat its question */
 
 /* Returns a non-blocking connection to one of tokend's sockets. Errors: ERR_NOT_FOUND if nobody listens; ERR_TOKEN. */
 int ask_connect(const char *path, bool is_stream, unsigned peer_uid, struct err *err);

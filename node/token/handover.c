@@ -10,17 +10,30 @@ struct handover {
     uv_write_t write;
     uv_shutdown_t shutdown;
     struct buf bundle;
-    char answer[sizeof(TPM_CHECK_ACCEPTED)];
+    char answer[TPM_CHECK_REASON_MAX];
     size_t answer_len;
     handover_done done; /* NULL if handover_open has failed */
     void *arg;
 };
 
+static void report(const struct handover *h)
+{
+    const int digit = h->answer[0] - '0';
+    const bool has_cure = digit == TPM_FAULT_DISK || digit == TPM_FAULT_NEEDS_RESET;
+    if (bytes_is(BYTES(h->answer, h->answer_len), TPM_CHECK_ACCEPTED))
+        h->done(h->arg, TPM_FAULT_NONE, BYTES_NONE);
+    else if (h->answer_len <= 1)
+        h->done(h->arg, TPM_FAULT_OTHER, bytes_str("tokend has not answered, and its log may say why"));
+    else
+        h->done(h->arg, has_cure ? (enum tpm_list_fault)digit : TPM_FAULT_OTHER,
+                BYTES(h->answer + 1, h->answer_len - 1));
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct handover *h = handle->data;
     if (h->done != NULL)
-        h->done(h->arg, bytes_is(BYTES(h->answer, h->answer_len), TPM_CHECK_ACCEPTED));
+        report(h);
     buf_done(&h->bundle);
     free(h);
 }

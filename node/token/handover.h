@@ -7,10 +7,10 @@
 struct handover;
 
 /* It is called exactly once, on the loop, and the handover is freed afterwards. */
-typedef void (*handover_done)(void *arg, bool is_accepted);
+typedef void (*handover_done)(void *arg, enum tpm_list_fault fault, struct bytes reason);
 
-/* `path` is that of the socket with TPM_CHECK_SOCKET_SUFFIX. Only a tokend with the TPM check listens there. Errors:
- * ERR_NOT_FOUND if nobody listens; ERR_TOKEN, ERR_NOMEM. After an error, `done` is never called. */
+/* `path` is that of the socket with TPM_CHECK_SOCKET_SUFFIX. Errors: ERR_NOT_FOUND if nobody listens; ERR_TOKEN,
+ * ERR_NOMEM. After an error, `done` is never called. */
 MUST_CHECK int handover_open(uv_loop_t *loop, const char *path, unsigned peer_uid, handover_done done, void *arg,
                              struct handover **ret);
 void handover_send(struct handover *h, struct buf bundle); /* takes ownership; call it once */

@@ -57,9 +57,8 @@ struct connection {
 
 struct master {
     const struct tokend_config *config;
-    int signals, ready[2];          /* signalfd; children write their pid when they serve */
-    int door, leaf_door, side_door; /* the last -1: there are no spare workers */
-    int list_door;                  /* -1: the TPM check cannot make a list */
+    int signals, ready[2];                     /* signalfd; children write their pid when they serve */
+    int door, leaf_door, list_door, side_door; /* the last -1: there are no spare workers */
     char leaf_path[TOKEND_PATH_MAX + 8], side_path[TOKEND_PATH_MAX + 8], list_path[TOKEND_PATH_MAX + 8];
     struct connection connection[CONNECTIONS];
     struct child child[CHILDREN_MAX];
@@ -85,18 +84,34 @@ static struct child *find_child(struct master *m, pid_t pid)
 
 /* ---- children */
 
+static _Noreturn void fail_child(const char *step)
+{
+    log_error("a child process cannot %s: %s", step, strerror(errno));
+    _exit(EXIT_INTERNAL);
+}
+
+static void end_with(pid_t master)
+{
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0)
+        fail_child("ask to end with its parent");
+    if (getppid() != master) /* tokend has ended already */
+        _exit(EXIT_INTERNAL);
+}
+
 /* The child's side: dies with the master, plain signals, three descriptors and its own. */
 static void settle(pid_t master, int fd, int ready)
 {
+    end_with(master);
+
     sigset_t none;
     (void)sigemptyset(&none);
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0 || getppid() != master ||
-        sigprocmask(SIG_SETMASK, &none, NULL) != 0)
-        _exit(EXIT_INTERNAL);
+    if (sigprocmask(SIG_SETMASK, &none, NULL) != 0)
+        fail_child("unblock its signals");
+
     int high = fcntl(ready, F_DUPFD_CLOEXEC, 10), from = fcntl(fd, F_DUPFD_CLOEXEC, 10);
-    if (high < 0 || from < 0 || dup3(from, 3, O_CLOEXEC) != 3 || dup3(high, 4, O_CLOEXEC) != 4 ||
-        close_range(5, ~0u, 0) != 0)
-        _exit(EXIT_INTERNAL);
+    if (high < 0 || from < 0 || dup3(from, 3, O_CLOEXEC) != 3 || dup3(high, 4, O_CLOEXEC) != 4)
+        fail_child("take over its connection");
+    closefrom(5);
 }
 
 /* Workers share the requests evenly. If all had as many to answer they would leave together, and nobody would serve
@@ -190,6 +205,9 @@ static void reap(struct master *m)
         *child = (struct child){0};
         if (gone.connection >= 0)
             on_worker_gone(m, &gone, status);
+        else if (WIFSIGNALED(status) && !m->stop)
+            log_warn("the process for %s has ended with signal %d",
+                     gone.connection == LIST_CHILD ? "the list" : "a certificate", WTERMSIG(status));
     }
 }
 
@@ -377,8 +395,8 @@ static int probe(struct master *m)
     pid_t self = getpid(), pid = fork();
     if (pid == 0) {
         (void)sigprocmask(SIG_SETMASK, &before, NULL);
-        bool is_bound = prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0 && getppid() == self;
-        _exit(is_bound ? serve_probe(m->config) : EXIT_INTERNAL);
+        end_with(self);
+        _exit(serve_probe(m->config));
     }
     bool has_ended = pid > 0 && await_child(pid, &signals, &status);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
@@ -432,7 +450,7 @@ static int start(struct master *m, struct err *err)
 {
     for (int i = 0; i < CONNECTIONS; i++)
         m->connection[i].fd = -1;
-    m->side_door = m->list_door = -1;
+    m->side_door = -1;
     (void)snprintf(m->list_path, sizeof(m->list_path), "%s" TPM_CHECK_SOCKET_SUFFIX, m->config->socket);
     (void)snprintf(m->leaf_path, sizeof(m->leaf_path), "%s" ASK_LEAF_SUFFIX, m->config->socket);
     (void)snprintf(m->side_path, sizeof(m->side_path), "%s" ASK_SPARE_SUFFIX, m->config->socket);
@@ -441,9 +459,10 @@ static int start(struct master *m, struct err *err)
     TRY(door_open(m->leaf_path, m->config->uid, &m->leaf_door, err));
     if (m->config->spare_workers > 0)
         TRY(door_open(m->side_path, m->config->uid, &m->side_door, err));
-    if (tpm_files_start(
-            m->config)) /* before the main door, because a node that connects there then looks for this one */
-        TRY(door_open_stream(m->list_path, m->config->uid, &m->list_door, err));
+
+    /* The main door comes last, because a node that connects there then looks for the others. */
+    tpm_files_start(m->config);
+    TRY(door_open_stream(m->list_path, m->config->uid, &m->list_door, err));
     return door_open(m->config->socket, m->config->uid, &m->door, err);
 }
 

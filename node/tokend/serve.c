@@ -257,7 +257,7 @@ static int on_public(struct server *s, const struct message *m, struct message *
     if (m->token_public_get.only_workers != 0) {
         reply->token_public = (struct msg_token_public){.workers = s->config->workers};
         reply->token_public.counts_fault = bytes_str(counts_fault());
-        tpm_files_report(&reply->token_public);
+        reply->token_public.tpm_check = tpm_files_report();
         return 0;
     }
 

@@ -7,7 +7,7 @@
 
 #include "node/tokend/config.h"
 
-/* `fd` is the node's connection, on which it then answers TPM_CHECK_ACCEPTED or nothing. The result is for _exit. */
+/* `fd` is the node's connection, on which it answers as proto/tpm_check.h says. The result is for _exit. */
 int tpm_update_serve(const struct tokend_config *c, int fd);
 
 #endif

@@ -13,7 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static struct buf list, floors, first_root, bundle;
+static struct buf list, request, first_root, bundle;
+static bool shares_user;
 
 /* A file that does not exist is left empty. */
 static int read_optional(const char *directory, const char *name, size_t max, struct buf *ret, bool *ret_exists,
@@ -30,10 +31,11 @@ static int check_owner(const char *path, struct err *err)
 {
     struct stat s;
     if (stat(path, &s) != 0)
-        return file_fault(path, errno, "read", err);
+        return err_set(err, ERR_CONFIG, "a new list starts from the host's documents, but %s cannot be read: %s", path,
+                       strerror(errno));
 
     const bool is_protected = (s.st_uid == 0 || s.st_uid == geteuid()) && (s.st_mode & (S_IWGRP | S_IWOTH)) == 0;
-    if (is_protected || mutant("TPM_LIST_DIRECTORY"))
+    if (is_protected || shares_user || mutant("TPM_LIST_DIRECTORY"))
         return 0;
     return err_set(err, ERR_CONFIG, "%s must belong to root, and nobody else may be able to write it", path);
 }
@@ -87,16 +89,22 @@ int inputs_read_documents(const char *documents, struct err *err)
     return read_optional(documents, "root.note", NOTE_MAX, &first_root, &(bool){false}, err);
 }
 
-int inputs_read(const char *directory, const char *documents, struct list_inputs *ret, struct err *err)
+int inputs_read(const char *directory, const char *documents, bool is_user_shared, struct list_inputs *ret,
+                struct err *err)
 {
-    TRY(read_optional(directory, TPM_CHECK_LIST, TPM_LIST_FILE_MAX, &list, &ret->has_list, err));
-    if (!ret->has_list) {
-        TRY(read_optional(directory, TPM_CHECK_FLOORS, TPM_LIST_FILE_MAX, &floors, &(bool){false}, err));
-        TRY(inputs_read_documents(documents, err));
-    }
+    shares_user = is_user_shared;
+    TRY(read_optional(directory, TPM_CHECK_REQUEST, 1 + ERR_TEXT_MAX, &request, &(bool){false}, err));
+    const int wanted = request.len > 0 ? request.p[0] : TPM_REQUEST_UPDATE;
 
-    ret->list = buf_view(&list);
-    ret->floors = buf_view(&floors);
+    bool exists = false;
+    if (wanted != TPM_REQUEST_RESTORE)
+        TRY(read_optional(directory, TPM_CHECK_LIST, TPM_LIST_FILE_MAX, &list, &exists, err));
+
+    ret->has_list = exists && wanted != TPM_REQUEST_RESET;
+    if (!ret->has_list)
+        TRY(inputs_read_documents(documents, err));
+
+    ret->list = ret->floors = buf_view(&list);
     ret->first_root = buf_view(&first_root);
     ret->documents = buf_view(&bundle);
     return 0;

@@ -7,7 +7,7 @@
 #include "common/walk/tpm_list.h"
 #include "node/tpm_list/texts.h"
 
-#define RESET_ADVICE "run `enfilade node tpm-check reset` as root"
+#define RESET_ADVICE "run `enfilade node tpm-check reset` as root on that host"
 
 /* Each type is verified by those before it. */
 static const enum document_type order[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_STATUS};

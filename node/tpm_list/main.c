@@ -1,7 +1,6 @@
 /* main: enfilade-tpm-list, which turns the node's documents on its standard input into tokend's list. */
 #include "common/base/file.h"
 #include "common/base/io.h"
-#include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "common/documents/shelf_bundle.h"
 #include "common/walk/tpm_list.h"
@@ -13,7 +12,7 @@
 #include <unistd.h>
 
 static const char usage[] =
-    "usage: " TPM_CHECK_PROGRAM " NETWORK NODE TIME DIRECTORY DOCUMENTS\n"
+    "usage: " TPM_CHECK_PROGRAM " NETWORK NODE TIME DIRECTORY DOCUMENTS separate|shared\n"
     "       " TPM_CHECK_PROGRAM " --test DOCUMENTS | --help\n"
     "\n"
     "enfilade-tokend runs this program to list the TPMs that each policy admits. You do not need to run it yourself:\n"
@@ -22,14 +21,16 @@ static const char usage[] =
     "The program reads tokend's last list from DIRECTORY, or else the host's DOCUMENTS. It then confines itself, "
     "reads\n"
     "the node's documents from standard input, and writes the new list to standard output. TIME is the number of\n"
-    "milliseconds since 1970.\n"
+    "milliseconds since 1970. The last argument says whether the node and tokend share a user.\n"
     "\n"
     "  --test  Only test whether the program can read DOCUMENTS and confine itself.\n"
     "\n"
-    "Exit codes: 0 success, 2 wrong usage or permissions, 4 the program cannot confine itself. Others: the documents\n"
-    "were refused.\n";
+    "Exit codes: 0 success, 2 wrong usage or permissions, 4 the program cannot confine itself, 5 the list is damaged\n"
+    "or the documents contradict it, 6 the list cannot be written. Others: the documents were refused.\n";
 
-enum { NETWORK = 1, NODE, TIME, DIRECTORY, DOCUMENTS, ARGUMENT_COUNT };
+enum { NETWORK = 1, NODE, TIME, DIRECTORY, DOCUMENTS, USERS, ARGUMENT_COUNT };
+
+static_assert((int)TPM_FAULT_NEEDS_RESET == (int)EXIT_INTEGRITY);
 
 /* The process ends afterwards, so nothing is freed. */
 static int make_list(char **argv, struct err *err)
@@ -38,8 +39,14 @@ static int make_list(char **argv, struct err *err)
     static struct shelf *shelf;
     struct list_inputs in = {.network = argv[NETWORK]};
     TRY(text_u64(argv[TIME], "TIME", 0, UINT64_MAX, &in.now_ms, err));
-    TRY(inputs_read(argv[DIRECTORY], argv[DOCUMENTS], &in, err));
-    TRY(confine(err));
+
+    const bool shares_user = str_equal(argv[USERS], "shared");
+    TRY(inputs_read(argv[DIRECTORY], argv[DOCUMENTS], shares_user, &in, err));
+
+    /* A node with tokend's user can read the PIN anyway, so a development network needs no seccomp. */
+    const int confined = confine(err);
+    if (confined != 0 && !shares_user)
+        return confined;
 
     buf_init(&handed, SHELF_BUNDLE_MAX);
     if (io_read_all(STDIN_FILENO, &handed) != 0 || !buf_ok(&handed))
@@ -55,7 +62,7 @@ static int make_list(char **argv, struct err *err)
     buf_init(&out, TPM_LIST_FILE_MAX);
     TRY(list_write(shelf, argv[NODE], in.now_ms, &out, err));
     if (io_write_all(STDOUT_FILENO, buf_view(&out)) != 0)
-        return err_errno(err, ERR_IO, "the list cannot be written");
+        return err_errno(err, ERR_STORAGE, "the list cannot be written");
     return 0;
 }
 
@@ -75,11 +82,12 @@ int main(int argc, char **argv)
     }
 
     struct err err = {0};
-    log_setup("tpm-list", false, LOG_LEVEL_INFO);
     const int rc = is_test ? test(argv[2], &err) : make_list(argv, &err);
     if (rc != 0)
-        log_warn("%s%s (%s)", is_test ? "" : "the list was not replaced: ", err.text, err_name(rc));
+        (void)fprintf(stderr, "%s\n", err.text);
 
     /* A confined process could not run the libraries' exit handlers. */
+    if (rc == ERR_STORAGE)
+        _exit(TPM_FAULT_DISK);
     _exit(rc == 0 ? EXIT_DONE : (int)err_exit(rc));
 }

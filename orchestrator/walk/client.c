@@ -361,6 +361,8 @@ static void on_deny(struct client *c, const struct msg_deny *m)
                 err_advice_text(code), c->unmet);
     else if (code == ERR_CLOCK)
         err_set(&err, code, "refused: the node's own clock is or was wrong; run `enfilade network status`");
+    else if (code == ERR_STORAGE)
+        err_set(&err, code, "refused: the node's disk is full or failing; run `enfilade network status`");
     else
         err_set(&err, code, "refused: %s", err_advice_text(code));
 

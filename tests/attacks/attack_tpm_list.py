@@ -7,11 +7,10 @@ import unittest
 import hostile_nodes
 import machines
 import renewing
-import tpm_checks
 from hostile_nodes import ATTACKER, DOCUMENTS, also_signed, forge, key_of, members_of, newest, of_type, parse, shares
 from setup_page import NAME, VALUE
 from story import story
-from tpm_checks import DIRECTORY, MARKER
+from tpm_checks import DIRECTORY
 from world import until
 
 SIGNERS = ("alice", "carol")
@@ -31,13 +30,12 @@ class Case(unittest.TestCase):
         with self.net.undone(*nodes), self.net.running(mutant):
             self.assertEqual(self.obtained(notes, envelope, machine, nodes), nodes)
 
-    def switch_on(self, node, *offers, options=""):
+    def reset(self, node, *offers, options=""):
         """While the operator's command waits for a list, the node hands over these documents until tokend accepts some."""
-        job = self.net[node].start(f"enfilade node tpm-check on {options}")
-        until(lambda: self.net.path(node, f"{DIRECTORY}/floors").exists() or job.has_ended(), 30, "the old list is set aside")
+        job = self.net[node].start(f"enfilade node tpm-check reset {options}")
+        until(lambda: self.net.path(node, f"{DIRECTORY}/request").exists() or job.has_ended(), 30, "the command asks for a list")
         self.assertTrue(any(self.net.hand_over(notes, [node]) for notes in offers), job.output())
         job.wait(seconds=60)
-        self.assertTrue(self.net.path(node, MARKER).exists())
 
 
 @story
@@ -110,11 +108,10 @@ class Removals(Case):
         self.assert_stays_out("web-2", self.shop, ["c1"], "revoke web-2")
         self.assert_needs("TPM_LIST_REVOKED", [], self.shop, "web-2")
 
-    def step_6_switching_on_with_old_documents_keeps_the_revocation(self):
+    def step_6_a_reset_with_old_documents_keeps_the_revocation(self):
         def obtained():
             with self.net.undone("n1"):
-                tpm_checks.switch(self.net, "off", ["n1"])
-                self.switch_on("n1", self.history[-1], self.net.documents(), options="--documents old")
+                self.reset("n1", self.history[-1], self.net.documents(), options="--documents old")
                 return shares(self.net, self.shop, "web-2", ["n1"])
 
         self.net["n1"].run("mkdir old")
@@ -147,7 +144,7 @@ class Removals(Case):
 @story
 class FirstRoot(Case):
     """Bob and Carol have been replaced, and the attacker has their keys. No node has handed over any documents since before that.
-    n1 is restored from an older backup, n2 is switched on and later reset, and n5 is the new successor of n3 or n4, whichever has a share."""
+    n1 is restored from an older backup, n2 is reset and later loses its list, and n5 is the new successor of n3 or n4, whichever has a share."""
 
     FRESH = {"n1", "n2", "n5"}  # the tokends without a list
 
@@ -158,7 +155,6 @@ class FirstRoot(Case):
         net.add_second_workload()
         net.await_current_lists()
         renewing.back_up(net, "n1")
-        tpm_checks.switch(net, "off", ["n2"])
         cls.envelope, cls.older = net.envelope(NAME), net.documents()
         cls.former = [key_of(net, "bob"), key_of(net, "carol")]
 
@@ -177,32 +173,32 @@ class FirstRoot(Case):
     def root_version(self):
         return parse(newest(self.net.documents(), "root"))["version"]
 
-    def obtained_after_switching_on(self, machine, *offers):
+    def obtained_after_reset(self, machine, *offers):
         with self.net.undone("n2"):
-            tpm_checks.switch(self.net, "off", ["n2"])
-            self.switch_on("n2", *offers, self.net.documents())
+            self.reset("n2", *offers, self.net.documents())
             return shares(self.net, self.envelope, machine, ["n2"])
 
-    def step_1_switching_on_with_documents_from_before_the_revocation_and_the_replacements(self):
+    def step_1_a_reset_with_documents_from_before_the_revocation_and_the_replacements(self):
         for machine, notes in (("web-2", self.older), ("stranger", self.fork(self.root_version() + 1))):
             with self.subTest(machine):
-                self.assertEqual(self.obtained_after_switching_on(machine, notes), set())
+                self.assertEqual(self.obtained_after_reset(machine, notes), set())
                 with self.net.running("TPM_CHECK_REFRESH"):
-                    self.assertEqual(self.obtained_after_switching_on(machine, notes), {"n2"})
+                    self.assertEqual(self.obtained_after_reset(machine, notes), {"n2"})
 
-    def step_2_switching_on_after_tokend_has_followed_a_fork(self):
+    def step_2_a_reset_after_tokend_has_followed_a_fork(self):
         short, long = self.fork(self.root_version() - 1), self.fork(self.root_version() + 1)
         with self.net.undone("n2"):
             self.assertEqual(self.net.hand_over(short, ["n2"]), {"n2"})
-            self.assertEqual(self.obtained_after_switching_on("stranger", long), set())
+            self.assertEqual(self.obtained_after_reset("stranger", long), set())
             with self.net.running("TPM_LIST_OLD_ROOT"):
-                self.assertEqual(self.obtained_after_switching_on("stranger", long), {"n2"})
-        self.assertEqual(self.obtained_after_switching_on("web-1"), {"n2"})
+                self.assertEqual(self.obtained_after_reset("stranger", long), {"n2"})
+        self.assertEqual(self.obtained_after_reset("web-1"), {"n2"})
 
-    def step_3_a_host_is_restored_and_one_is_reset(self):
+    def step_3_a_host_is_restored_and_one_loses_its_list(self):
         self.net.disconnect()
         renewing.restore(self.net, "n1", "alice", ("alice", "dave"))
-        tpm_checks.switch(self.net, "reset", ["n2"])
+        self.net.do("n2", "node start")  # It fetches the roots.
+        self.net.path("n2", f"{DIRECTORY}/list").unlink()
 
     def step_4_the_nodes_move_a_share_to_the_successor(self):
         net, e = self.net, self.envelope

@@ -88,14 +88,9 @@ class Quotes(unittest.TestCase):
     def test_a_signed_time_in_place_of_a_quote(self):
         self.assert_needs("TPM_CHECK_STRUCTURE", lambda node: {"evidence": signed_time(self.net.tpm("web-1"), self.walk.bind(node))})
 
-    def test_a_request_as_of_an_older_node_or_with_an_unknown_attempt(self):
-        for quote in (None, {"attempt": 3}, {"attempt": 99}):
-            with self.subTest(quote):
-                self.assert_needs("TPM_CHECK_ATTEMPT", lambda _, quote=quote: quote)
-
-    def test_no_evidence(self):
-        for attempt in (1, 2):
-            self.assertEqual(self.walk.shares(lambda _, attempt=attempt: {"attempt": attempt}), set())
+    def test_no_evidence_whatever_attempt_the_node_claims(self):
+        for quote in (None, *({"attempt": attempt} for attempt in (1, 2, 3))):
+            self.assertEqual(self.walk.shares(lambda _, quote=quote: quote), set())
 
     def test_a_marker_that_tokend_cannot_see(self):
         self.assertEqual(shares(self.net, self.envelope, "web-1"), members_of(self.envelope))

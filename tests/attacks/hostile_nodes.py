@@ -23,7 +23,6 @@ from world import LONG_S, until
 NETWORK = "example.net"
 TYPES = {"TokenRelease": 0x40, "TokenAnswer": 0x41, "TokenPublicGet": 0x46, "TokenPublic": 0x47, "TokenFailure": 0x48,
          "TokenRepair": 0x4b, "TokenRepaired": 0x4c}
-LAST_ATTEMPT = 2
 ZEROS = bytes(32)
 ATTACKER = note.seed_key(os.urandom(32), f"{NETWORK}/mallory")
 DOCUMENTS = "/etc/enfilade/documents"
@@ -237,7 +236,7 @@ class Walk:
             node, "TokenRelease", owner=e["owner"], policy_name=e["policy"], envelope_id=e["id"], generation=e["generation"], stage=1,
             slot=member["slot"], point=member["point"], sealed=member["sealed"], is_bound=1, chain=self.chain.text, tag_profile=2,
             session_key=wrap.key_point(self.key), client_key_hash=ZEROS, client_nonce=ZEROS, prevhash=walk.prevhash([]),
-            quote=quote and {"attempt": LAST_ATTEMPT, **fields, **quote})
+            quote=quote and fields | quote)
         if name == "TokenFailure":
             assert answer["text"].startswith("the TPM check refuses"), f"{node}: {answer}"
             self.refusals[node] = answer["text"]

@@ -37,9 +37,9 @@ class Result(unittest.TestResult):
 
 
 def switch(mutant):
-    """The programs read this link whenever they come to a defence."""
+    """The programs read this link whenever they come to a defence. tokend must not stop an attack in the node's place."""
     link = pathlib.Path(os.environ["ENFILADE_MUTANT"])
-    link.with_name("next").symlink_to(mutant or "NONE")
+    link.with_name("next").symlink_to(f"{mutant or 'NONE'},TOKEND_TRUSTS_NODE")
     link.with_name("next").rename(link)
 
 

@@ -33,12 +33,11 @@ PATIENCE_S = 300
 
 
 class Tokend:
-    """Makes the tokend with this configuration enforce the check."""
+    """The list of the tokend with this configuration."""
 
     def __init__(self, config: pathlib.Path) -> None:
         self.documents = config.parent / "documents"
         self.directory = (config.parent / yaml.safe_load(config.read_text())["identity"]).parent / "tpm-check"
-        (config.parent / "enforce-tpm-check").touch()
 
     def sections(self) -> tuple[bytes, bytes]:
         """Returns the list and its documents."""
@@ -51,16 +50,10 @@ class Tokend:
         root_len, = struct.unpack_from(">I", listed, 16)
         return int(struct.unpack_from(">I", listed, 20 + root_len)[0])
 
-    def has_checked(self) -> bool:
-        assert not (self.directory / "disagreements").exists(), f"{self.directory} has disagreements"
-        return any(self.directory.glob("used-*"))
-
 
 # ---- lists
 
-def open_at_first_try(w: Applications, tokends: list[Tokend], name: str) -> None:
-    for used in [used for tokend in tokends for used in tokend.directory.glob("used-*")]:
-        used.unlink()
+def open_at_first_try(w: Applications, name: str) -> None:
     w.enroll(name)
     for who in ("bob", "carol"):
         done = adding.run(w, who, f"add --workloads {name} --for shop/", name)
@@ -68,13 +61,12 @@ def open_at_first_try(w: Applications, tokends: list[Tokend], name: str) -> None
 
     w.finish(name)
     assert w.on(name, "secret", "get", "shop/db").out == "open sesame"
-    assert sum(tokend.has_checked() for tokend in tokends) >= 2, "the members have not checked the quote"
     w.settle()
 
 
 def run_program(w: Applications, tokend: Tokend, directory: pathlib.Path) -> tuple[float, int]:
     """Returns its CPU seconds and its peak memory in KiB."""
-    arguments = [DOMAIN, HSM_NODES[0], str(int(time.time() * 1000)), directory, tokend.documents]
+    arguments = [DOMAIN, HSM_NODES[0], str(int(time.time() * 1000)), directory, tokend.documents, "separate"]
     done = subprocess.run(["time", "--format", "%U %S %M", world.BIN / "enfilade-tpm-list", *arguments], input=tokend.sections()[1],
                           stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
     assert done.returncode == 0, done.stderr
@@ -100,14 +92,14 @@ def add_workloads(w: Applications, tokend: Tokend, total: int) -> None:
 def lists(options: argparse.Namespace) -> None:
     print("| applications | workloads | an update | the first list |\n|---|---|---|---|")
     with Applications("tpm-lists", 1, secrets=1) as w:
-        tokends = [Tokend(w.etc(node) / "tokend.yaml") for node in HSM_NODES]
+        tokend = Tokend(w.etc(HSM_NODES[0]) / "tokend.yaml")
         for count in options.applications:
             w.add_applications(count - len(w.applications))
-            open_at_first_try(w, tokends, f"new-{count}")
-            print_costs(w, tokends[0], options.rounds)
+            open_at_first_try(w, f"new-{count}")
+            print_costs(w, tokend, options.rounds)
         for total in options.workloads:
-            add_workloads(w, tokends[0], total)
-            print_costs(w, tokends[0], options.rounds)
+            add_workloads(w, tokend, total)
+            print_costs(w, tokend, options.rounds)
 
 
 # ---- visits
@@ -118,9 +110,6 @@ class Side:
     def __init__(self, programs: pathlib.Path, cleanups: contextlib.ExitStack, is_metered: bool = False) -> None:
         self.warm = cleanups.enter_context(WarmWalks(1))
         w = self.warm.w
-        self.tokend = Tokend(w.net / "nodes/n1/tokend.yaml")
-        if not self.tokend.documents.exists():
-            self.tokend.documents.symlink_to(w.net / "documents")
         self.meter = metered_token.attach(w, "n1") if is_metered else None
 
         w.localnet("start", env={"ENFILADE_BIN": str(programs)})
@@ -162,7 +151,6 @@ def visits(options: argparse.Namespace) -> None:
     with contextlib.ExitStack() as cleanups:
         sides = [Side(programs, cleanups) for programs in (old, world.BIN)]
         pairs = [[side.visit_ms() for side in sides] for _ in range(options.slices)]
-        assert [side.tokend.has_checked() for side in sides] == [True, True]
 
     low, middle, high = statistics.quantiles(after / before for before, after in pairs)
     before_ms, after_ms = map(statistics.median, zip(*pairs))

@@ -15,7 +15,7 @@ CRASH_SIGNALS = ("SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV", "SIGSYS", "
 has_damaged_store = False  # A test sets this when it overwrites a store on purpose.
 expects_disagreements = False  # A test sets this when it makes tokend's TPM check refuse a request or the node's documents.
 REFUSED_DOCUMENTS = "tokend does not accept the documents"
-DISAGREEMENT = f"the TPM check disagrees with the node.*|{REFUSED_DOCUMENTS}"
+DISAGREEMENT = f"tokend disagrees with the node.*|{REFUSED_DOCUMENTS}"
 
 
 def end(process):

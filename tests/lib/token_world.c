@@ -2,6 +2,7 @@
 #include "tests/lib/token_world.h"
 #include "common/base/yaml.h"
 #include "common/crypto/hash.h"
+#include "proto/tpm_check.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -49,6 +50,11 @@ void token_world_new(struct token_world *w, const char *program, unsigned worker
                   "log_token: enfilade-log\nprofile: 1\nsocket: tokend.sock\nworkers: %u\n",
                   workers);
     MUST(fclose(f) == 0, "%s: %s", w->config, strerror(errno));
+
+    /* This tokend has no network, from whose documents it could make a list. */
+    char marker[sizeof(w->config)];
+    text(marker, sizeof(marker), w->folder, TPM_CHECK_OFF_MARKER);
+    MUST(close(creat(marker, 0644)) == 0, "%s: %s", marker, strerror(errno));
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *where)

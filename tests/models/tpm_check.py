@@ -11,8 +11,8 @@ The attacker writes every request to every tokend, with any chain. He also has:
 He gets no share and no signature. Each rule has a variant without it. The variants named tpm-limit show what the check cannot prevent:
 
 - One quote for the attacker's own session is enough, at every node and stage that its list of bindings names.
-- A successor that only counts gives away the shares of all nodes that consented to it.
-- One node that only counts gives away its signing keys. The secret stays closed while another stage enforces.
+- A successor that is switched off gives away the shares of all nodes that consented to it.
+- One node that is switched off gives away its signing keys. The secret stays closed while another stage enforces.
 - A row belongs to a policy's name. If that name ever becomes unchecked, the values that were sealed before are exposed too.
 
 Limits: lists of bindings have two elements. Locks are left out, because an unchecked policy gives the attacker every tag. A repair only

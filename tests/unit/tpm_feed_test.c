@@ -75,10 +75,10 @@ struct ask_figures ask_figures(const struct ask *a)
     return (struct ask_figures){.tokend_restarts = tokend.restarts};
 }
 
-struct ask_tpm_check ask_tpm_check(const struct ask *a)
+uint64_t ask_tpm_check(const struct ask *a)
 {
     (void)a;
-    return (struct ask_tpm_check){.mode = tokend.mode};
+    return tokend.mode;
 }
 
 void ask_workers_again(struct ask *a)
@@ -91,7 +91,7 @@ static void answer(bool is_accepted)
     const handover_done done = tokend.done;
     assert_non_null(done);
     tokend.done = NULL;
-    done(tokend.arg, is_accepted);
+    done(tokend.arg, is_accepted ? TPM_FAULT_NONE : TPM_FAULT_DISK, bytes_str(is_accepted ? "" : "full"));
 }
 
 /* ---- the node */
@@ -193,12 +193,11 @@ static void expired_documents_are_held_back(void **state)
     assert_true(tick_after(0));
 }
 
-static void a_new_tokend_gets_everything_before_the_next_request(void **state)
+static void a_new_tokend_gets_everything(void **state)
 {
     (void)state;
     tokend.restarts++;
-    assert_true(tpm_feed_is_wanted(feed));
-    assert_true(tokend.done != NULL && tokend.has_inventory);
+    assert_true(tick_after(0) && tokend.has_inventory);
 }
 
 static void root_asks_for_everything_by_touching_the_socket(void **state)
@@ -215,34 +214,34 @@ static void root_asks_for_everything_by_touching_the_socket(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
-static void an_older_tokend_gets_no_quotes(void **state)
+static void a_missing_list_is_a_fault_once_a_handover_fails_or_is_late(void **state)
 {
     (void)state;
-    tokend.restarts++;
-    tokend.mode = TPM_CHECK_UNKNOWN;
-    tokend.open_code = ERR_NOT_FOUND;
-    assert_false(tpm_feed_is_wanted(feed));
-    assert_false(tpm_feed_report(feed).is_refused);
+    tokend.mode |= TPM_CHECK_LACKS_LIST;
+    assert_true(tick_after(1000) && tokend.has_inventory);
+    assert_false(tpm_feed_report(feed).lacks_list);
+    (void)tick_after(TPM_FEED_WAIT_MS);
+    assert_true(tpm_feed_report(feed).lacks_list);
 
-    tokend.mode = TPM_CHECK_ENFORCES;
-    assert_true(tpm_feed_report(feed).is_refused);
+    answer(false);
+    assert_true(tpm_feed_report(feed).lacks_list);
+    assert_string_equal(tpm_feed_report(feed).reason, "full");
 
-    tokend.restarts++;
-    tokend.open_code = 0;
-    assert_true(tpm_feed_is_wanted(feed));
+    assert_true(tick_after(1000));
+    answer(true);
+    assert_false(tpm_feed_report(feed).lacks_list);
 }
 
-static void requests_keep_their_quotes_while_tokend_restarts(void **state)
+static void a_missing_socket_is_a_fault_only_while_tokend_runs(void **state)
 {
     (void)state;
-    assert_true(tpm_feed_is_wanted(feed));
-    assert_int_equal(unlink(config.socket), 0);
     tokend.restarts++;
     tokend.open_code = ERR_NOT_FOUND;
+    assert_false(tick_after(0) || tick_after(1000));
+    assert_true(tpm_feed_report(feed).is_stale);
 
-    const bool is_wanted = tpm_feed_is_wanted(feed);
-    assert_int_equal(close(creat(config.socket, 0600)), 0);
-    assert_true(is_wanted);
+    tokend.mode = TPM_CHECK_UNKNOWN;
+    assert_false(tick_after(2000) || tpm_feed_report(feed).is_stale);
 }
 
 static void failures_are_retried_at_growing_intervals(void **state)
@@ -253,7 +252,7 @@ static void failures_are_retried_at_growing_intervals(void **state)
 
     for (unsigned failures = 1; failures <= 70; failures++) {
         answer(false);
-        assert_int_equal(tpm_feed_report(feed).is_refused, failures >= 2);
+        assert_int_equal(tpm_feed_report(feed).is_stale, failures >= 2);
 
         const uint64_t pause_ms = failures < 6 ? UINT64_C(500) << failures : 30000;
         assert_false(tick_after(pause_ms - 1));
@@ -261,7 +260,7 @@ static void failures_are_retried_at_growing_intervals(void **state)
     }
 
     answer(true);
-    assert_false(tpm_feed_report(feed).is_refused);
+    assert_false(tpm_feed_report(feed).is_stale);
     assert_false(tick_after(HOUR_MS));
 }
 
@@ -315,10 +314,10 @@ int main(void)
         CASE(only_a_change_makes_a_handover_due),
         CASE(a_change_during_a_handover_follows_it),
         CASE(expired_documents_are_held_back),
-        CASE(a_new_tokend_gets_everything_before_the_next_request),
+        CASE(a_new_tokend_gets_everything),
         CASE(root_asks_for_everything_by_touching_the_socket),
-        CASE(an_older_tokend_gets_no_quotes),
-        CASE(requests_keep_their_quotes_while_tokend_restarts),
+        CASE(a_missing_list_is_a_fault_once_a_handover_fails_or_is_late),
+        CASE(a_missing_socket_is_a_fault_only_while_tokend_runs),
         CASE(failures_are_retried_at_growing_intervals),
         CASE(refusals_cause_one_handover_a_second),
         CASE(a_wait_ends_once_although_tokend_hangs),
@@ -330,12 +329,10 @@ int main(void)
     assert_non_null(mkdtemp(directory));
     (void)snprintf(socket, sizeof(socket), "%s/tokend", directory);
     config.socket = socket;
-    assert_int_equal(close(creat(socket, 0600)), 0);
 
     network_init(&net);
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     network_done(&net);
-    (void)unlink(socket);
     (void)rmdir(directory);
     return failed;
 }

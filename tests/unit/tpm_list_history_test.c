@@ -179,15 +179,13 @@ static int hand_over(const struct history *h, struct host *host, struct err *err
     return rc;
 }
 
-static void restart_list(struct host *host, bool keeps_floors)
+static void reset_list(struct host *host)
 {
     if (host->list.len > 0) {
         buf_done(&host->floors);
         host->floors = host->list;
         host->list = (struct buf){0};
     }
-    if (!keeps_floors)
-        buf_done(&host->floors);
     memset(host->inventory, 0, HASH_LEN);
 }
 
@@ -237,19 +235,19 @@ static void operate(struct trial *t, struct host *host)
         tell(t, host, "a command copies the node's documents");
         copy_documents(&host->directory, node);
     } else if (action <= 5) {
-        tell(t, host, action == 4 ? "tpm-check on" : "tpm-check reset");
+        tell(t, host, "tpm-check reset");
         fetch_roots(&host->directory, node);
-        restart_list(host, action == 4);
+        reset_list(host);
     } else if (action == 6) {
         tell(t, host, "tpm-check reset, while no other node answers");
-        restart_list(host, false);
+        reset_list(host);
     }
 }
 
 static void report(struct trial *t, struct host *host, const struct err *why)
 {
     fetch_roots(&host->directory, t->history.node);
-    restart_list(host, false);
+    reset_list(host);
     const bool does_reset_help = hand_over(&t->history, host, &(struct err){0}) == 0;
 
     (void)fprintf(stderr, "%sseed %lu: host %u is stuck, and a reset %s: %s\n\n", buf_cstr(&t->history.story), t->seed,

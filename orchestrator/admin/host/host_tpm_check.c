@@ -11,6 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define LIST_WAIT_MS 20000u
+#define RETRIES_WAIT_MS 4000u /* after a failure, the node tries twice more in this time */
+#define POLL_MS 100u
+
 int host_tpm_check_locate(const struct host *h, struct host_tpm_check *ret, struct err *err)
 {
     struct host_token token;
@@ -23,7 +27,7 @@ int host_tpm_check_locate(const struct host *h, struct host_tpm_check *ret, stru
 
 static struct path marker_of(const struct host *h)
 {
-    return path_in(h->etc.text, TPM_CHECK_MARKER);
+    return path_in(h->etc.text, TPM_CHECK_OFF_MARKER);
 }
 
 static int as_tokend(const struct host_tpm_check *c, int (*function)(void *arg, struct err *err), const void *arg,
@@ -31,138 +35,6 @@ static int as_tokend(const struct host_tpm_check *c, int (*function)(void *arg, 
 {
     return user_call(&c->host->token_user, function, (void *)(uintptr_t)arg, err);
 }
-
-/* ---- the mode */
-
-bool host_tpm_check_enforces(const struct host *h)
-{
-    return lstat(marker_of(h).text, &(struct stat){0}) == 0 || errno != ENOENT;
-}
-
-static int make_directory(void *check, struct err *err)
-{
-    const struct host_tpm_check *c = check;
-    return file_make_folder(c->directory.text, 0700, err);
-}
-
-int host_tpm_check_test(const struct host_tpm_check *c, struct err *err)
-{
-    const struct host *h = c->host;
-    if (h->token_user.name == NULL || h->token_user.uid == h->node_user.uid)
-        return err_set(err, ERR_CONFIG, "the node and tokend run as the same user");
-
-    const struct path documents = path_in(h->etc.text, TPM_CHECK_DOCUMENTS);
-    if (!str_equal(h->documents.text, documents.text))
-        return err_set(err, ERR_CONFIG, "the directory `documents` in node.yaml is not %s", documents.text);
-    if (as_tokend(c, make_directory, c, &(struct err){0}) != 0)
-        return err_set(err, ERR_CONFIG, "tokend's user cannot create %s", c->directory.text);
-
-    char program[CLI_PROGRAM_MAX];
-    const struct user_command test = {.words = {cli_program(TPM_CHECK_PROGRAM, program), "--test", documents.text}};
-    if (user_run(&h->token_user, &test, &(struct err){0}) != 0)
-        return err_set(err, ERR_CONFIG, "the test of " TPM_CHECK_PROGRAM " has failed on this host");
-    return 0;
-}
-
-/* The node hands over its documents when the socket's date changes, and then asks tokend for its mode. */
-static int touch_socket(void *check, struct err *err)
-{
-    const struct host_tpm_check *c = check;
-    (void)err;
-    (void)utimensat(AT_FDCWD, c->socket.text, NULL, AT_SYMLINK_NOFOLLOW);
-    return 0;
-}
-
-int host_tpm_check_switch(const struct host_tpm_check *c, bool enforces, struct err *err)
-{
-    const struct path marker = marker_of(c->host);
-    if (enforces)
-        TRY(file_write(marker.text, bytes_str("See `enfilade node tpm-check --help`.\n"), 0644, err));
-    else if (unlink(marker.text) == 0)
-        TRY(file_sync_folder(marker.text, err));
-    else if (errno != ENOENT)
-        return file_fault(marker.text, errno, "deleted", err);
-
-    return as_tokend(c, touch_socket, c, err);
-}
-
-/* ---- starting again */
-
-struct restart {
-    const struct host_tpm_check *check;
-    bool keeps_floors;
-};
-
-static int remove_locked(const struct restart *r, struct err *err)
-{
-    const struct path list = path_in(r->check->directory.text, TPM_CHECK_LIST);
-    const struct path floors = path_in(r->check->directory.text, TPM_CHECK_FLOORS);
-    if (rename(list.text, floors.text) != 0 && errno != ENOENT)
-        return file_fault(list.text, errno, "renamed", err);
-    if (!r->keeps_floors && unlink(floors.text) != 0 && errno != ENOENT)
-        return file_fault(floors.text, errno, "deleted", err);
-    return file_sync_folder(list.text, err);
-}
-
-/* Without the lock, a handover that is under way would bring the old list's root back. */
-static int remove_list(void *restart, struct err *err)
-{
-    const struct restart *r = restart;
-    if (!path_is_directory(r->check->directory.text))
-        return 0;
-
-    int lock = -1;
-    TRY(path_lock(r->check->directory.text, LOCK_EX, &lock, err));
-    const int rc = remove_locked(r, err);
-    (void)close(lock);
-    return rc;
-}
-
-int host_tpm_check_restart_list(const struct host_tpm_check *c, bool keeps_floors, struct err *err)
-{
-    TRY(as_tokend(c, remove_list, &(struct restart){c, keeps_floors}, err));
-    return as_tokend(c, touch_socket, c, err);
-}
-
-int host_tpm_check_reset(const struct host_tpm_check *c, struct err *err)
-{
-    struct err why = {0};
-    if (host_tpm_check_enforces(c->host) && host_tpm_check_test(c, &why) != 0)
-        return err_set(err, ERR_CONFIG,
-                       "the list of the TPM check was not reset, because %s. tokend could not make a new one, and "
-                       "would refuse everything. Correct that, and run this again",
-                       why.text);
-    return host_tpm_check_restart_list(c, false, err);
-}
-
-int host_tpm_check_delete(const struct host_tpm_check *c, struct err *err)
-{
-    TRY(host_tpm_check_restart_list(c, false, err));
-    user_remove(&c->host->token_user, c->directory.text);
-    return host_tpm_check_switch(c, false, err);
-}
-
-int host_tpm_check_begin(const struct host *h, struct err *err)
-{
-    if (!h->is_hsm)
-        return 0;
-
-    struct host_tpm_check c;
-    struct err why = {0};
-    TRY(host_tpm_check_locate(h, &c, err));
-    TRY(host_tpm_check_delete(&c, err));
-    if (host_tpm_check_test(&c, &why) != 0) {
-        if (h->dev_network.text[0] == '\0')
-            node_command_progress(h->command, "%s will not enforce the TPM check, because %s", h->name, why.text);
-        return 0;
-    }
-
-    TRY(host_tpm_check_switch(&c, true, err));
-    node_command_progress(h->command, "%s enforces the TPM check; `enfilade node tpm-check off` undoes that", h->name);
-    return 0;
-}
-
-/* ---- reading */
 
 struct reading {
     struct path path;
@@ -179,6 +51,163 @@ static int read_named(const struct host_tpm_check *c, const char *name, struct b
 {
     return as_tokend(c, read_file, &(struct reading){path_in(c->directory.text, name), ret}, &(struct err){0});
 }
+
+/* ---- the mode */
+
+bool host_tpm_check_enforces(const struct host *h)
+{
+    return lstat(marker_of(h).text, &(struct stat){0}) != 0;
+}
+
+bool host_tpm_check_shares_user(const struct host *h)
+{
+    return h->token_user.name == NULL || h->token_user.uid == h->node_user.uid;
+}
+
+const char *host_tpm_check_describe(const struct host *h)
+{
+    if (!host_tpm_check_enforces(h))
+        return "does not enforce tokend's own checks";
+    if (host_tpm_check_shares_user(h))
+        return "runs the node and tokend as one user, so tokend's own checks protect nothing";
+    return "enforces tokend's own checks";
+}
+
+/* The node hands over its documents when the socket's date changes, and then asks tokend for its mode. */
+static int touch_socket(void *check, struct err *err)
+{
+    const struct host_tpm_check *c = check;
+    (void)err;
+    (void)utimensat(AT_FDCWD, c->socket.text, NULL, AT_SYMLINK_NOFOLLOW);
+    return 0;
+}
+
+/* The marker is empty, so that it can be made on a full disk. */
+int host_tpm_check_switch(const struct host_tpm_check *c, bool enforces, struct err *err)
+{
+    const struct path marker = marker_of(c->host);
+    if (!enforces)
+        TRY(file_write(marker.text, bytes_str(""), 0644, err));
+    else if (unlink(marker.text) == 0)
+        TRY(file_sync_folder(marker.text, err));
+    else if (errno != ENOENT)
+        return file_fault(marker.text, errno, "deleted", err);
+
+    return as_tokend(c, touch_socket, c, err);
+}
+
+int host_tpm_check_test(const struct host *h, struct err *err)
+{
+    if (!h->is_hsm || host_tpm_check_shares_user(h) || !host_tpm_check_enforces(h))
+        return 0;
+
+    char program[CLI_PROGRAM_MAX];
+    const struct path documents = path_in(h->etc.text, TPM_CHECK_DOCUMENTS);
+    const struct user_command test = {.words = {cli_program(TPM_CHECK_PROGRAM, program), "--test", documents.text}};
+    if (user_run(&h->token_user, &test, &(struct err){0}) == 0)
+        return 0;
+
+    return err_set(
+        err, ERR_CONFIG,
+        "%s has its keys and its configuration, but will serve no workload, because " TPM_CHECK_PROGRAM
+        " is missing or has failed as shown above. Correct that, or give up tokend's own checks on this host "
+        "with `enfilade node tpm-check off`. Then run `enfilade node start`",
+        h->name);
+}
+
+int host_tpm_check_delete(const struct host *h, struct err *err)
+{
+    struct host_tpm_check c;
+    TRY(host_tpm_check_locate(h, &c, err));
+    user_remove(&h->token_user, c.directory.text);
+    if (path_exists(c.directory.text, TPM_CHECK_LIST))
+        return err_set(err, ERR_IO, "tokend's user cannot delete %s; delete it, and run this again", c.directory.text);
+    return host_tpm_check_switch(&c, true, err);
+}
+
+/* ---- a new list */
+
+struct request {
+    const struct host_tpm_check *check;
+    char kind; /* an enum tpm_list_request, or 0 in order to take the request back */
+};
+
+/* The request of a restore stays until it is met, because the old list may not accept the restored documents. */
+static int write_request_locked(const struct request *r, struct err *err)
+{
+    const struct path path = path_in(r->check->directory.text, TPM_CHECK_REQUEST);
+    CLEANUP(buf_done) struct buf old = {0};
+    const bool exists = file_read(path.text, TPM_LIST_FILE_MAX, &old, NULL) != ERR_NOT_FOUND;
+
+    if (old.len > 0 && old.p[0] == TPM_REQUEST_RESTORE)
+        return 0;
+    if (r->kind != 0)
+        return file_write(path.text, BYTES(&r->kind, 1), 0600, err);
+    if (!exists)
+        return err_plain(err, ERR_NOT_FOUND);
+    return unlink(path.text) == 0 ? 0 : file_fault(path.text, errno, "deleted", err);
+}
+
+/* Without the lock, a handover that is under way would delete a request that it has not read. */
+static int write_request(void *request, struct err *err)
+{
+    const struct request *r = request;
+    int lock = -1;
+    TRY(file_make_folder(r->check->directory.text, 0700, err));
+    TRY(path_lock(r->check->directory.text, LOCK_EX, &lock, err));
+
+    const int rc = write_request_locked(r, err);
+    (void)close(lock);
+    return rc;
+}
+
+int host_tpm_list_request(const struct host_tpm_check *c, enum tpm_list_request kind, struct err *err)
+{
+    TRY(as_tokend(c, write_request, &(struct request){c, (char)kind}, err));
+    return as_tokend(c, touch_socket, c, err);
+}
+
+/* Returns whether tokend has made the list. If it has tried in vain, `why` gets its reason. */
+static bool await_list(const struct host_tpm_check *c, struct err *why)
+{
+    for (uint64_t ms = 0; ms < (why->code == 0 ? LIST_WAIT_MS : RETRIES_WAIT_MS); ms += POLL_MS) {
+        (void)usleep(POLL_MS * 1000);
+        CLEANUP(buf_done) struct buf request = {0};
+        if (read_named(c, TPM_CHECK_REQUEST, &request) == ERR_NOT_FOUND)
+            return true;
+
+        if (request.len > 1)
+            (void)err_set(why, ERR_UNAVAILABLE, "%.*s", (int)request.len - 1, (const char *)request.p + 1);
+        else if (ms == 1000)
+            node_command_progress(c->host->command, "waiting for the node to hand its documents to tokend");
+    }
+    return false;
+}
+
+int host_tpm_list_replace(const struct host_tpm_check *c, enum tpm_list_request kind, struct err *err)
+{
+    if (access(c->socket.text, F_OK) != 0)
+        return err_set(err, ERR_UNAVAILABLE, "tokend is not running. Run `enfilade node start`, and then this again");
+    TRY(host_tpm_list_request(c, kind, err));
+
+    struct err why = {0};
+    if (await_list(c, &why))
+        return 0;
+
+    /* This waits for a slow handover, which may still meet the request. */
+    const int rc = as_tokend(c, write_request, &(struct request){c, 0}, err);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    TRY(as_tokend(c, touch_socket, c, err));
+
+    if (why.code != 0)
+        return err_set(err, why.code, "%s", why.text);
+    return err_set(err, ERR_UNAVAILABLE,
+                   "the node has not handed over its documents. It must be running and have current ones, which "
+                   "`enfilade network status` shows");
+}
+
+/* ---- reading the list */
 
 static bool parse_list(struct host_tpm_list *l)
 {
@@ -206,23 +235,4 @@ void host_tpm_list_done(struct host_tpm_list *l)
     document_unref(l->root);
     buf_done(&l->file);
     *l = (struct host_tpm_list){.root = NULL};
-}
-
-bool host_tpm_check_has_used(const struct host_tpm_check *c, struct bytes policy)
-{
-    char name[sizeof(TPM_CHECK_USED) + TPM_LIST_NAME_LEN];
-    (void)snprintf(name, sizeof(name), TPM_CHECK_USED "%.*s", PRINTF_BYTES(policy));
-
-    CLEANUP(buf_done) struct buf text = {0};
-    return name_ok(policy) && read_named(c, name, &text) == 0;
-}
-
-void host_tpm_check_disagreements(const struct host_tpm_check *c, uint64_t *ret_count, uint64_t *ret_last_ms)
-{
-    CLEANUP(buf_done) struct buf record = {0};
-    (void)read_named(c, TPM_CHECK_DISAGREEMENTS, &record);
-
-    struct cursor rest = {buf_view(&record)};
-    if (cursor_u64be(&rest, ret_count) != 0 || cursor_u64be(&rest, ret_last_ms) != 0)
-        *ret_count = *ret_last_ms = 0;
 }

@@ -22,26 +22,21 @@ struct host_tpm_list {
 MUST_CHECK int host_tpm_check_locate(const struct host *h, struct host_tpm_check *ret, struct err *err);
 
 bool host_tpm_check_enforces(const struct host *h);
-/* Returns ERR_CONFIG with the reason if this host cannot enforce the check. It runs the list's program once. */
-MUST_CHECK int host_tpm_check_test(const struct host_tpm_check *c, struct err *err);
+bool host_tpm_check_shares_user(const struct host *h);     /* Then the check protects nothing. */
+const char *host_tpm_check_describe(const struct host *h); /* says both, after the node's name */
 MUST_CHECK int host_tpm_check_switch(const struct host_tpm_check *c, bool enforces, struct err *err);
+/* Runs the list's program once, if this host needs it confined. Returns ERR_CONFIG with the way on if that fails. */
+MUST_CHECK int host_tpm_check_test(const struct host *h, struct err *err);
+/* Deletes the marker and all files of the check, so that a later node on this host enforces from a new list. */
+MUST_CHECK int host_tpm_check_delete(const struct host *h, struct err *err);
 
-/* Removes the list, and has a running node hand over its documents. The next list then starts from the host's
- * documents. With keeps_floors, the old list's status and inventory still bind it. */
-MUST_CHECK int host_tpm_check_restart_list(const struct host_tpm_check *c, bool keeps_floors, struct err *err);
-/* The same without floors. ERR_CONFIG if the host enforces the check and could not make a new list. */
-MUST_CHECK int host_tpm_check_reset(const struct host_tpm_check *c, struct err *err);
-/* Deletes the marker and all files of the check. */
-MUST_CHECK int host_tpm_check_delete(const struct host_tpm_check *c, struct err *err);
-/* For a join or restore onto an empty host: deletes what an earlier node has left, enforces the check if the host can,
- * and tells the operator. It does nothing on a configuration server. */
-MUST_CHECK int host_tpm_check_begin(const struct host *h, struct err *err);
+/* Asks for a new list at the next handover, and has a running node begin one. The old list serves until then. */
+MUST_CHECK int host_tpm_list_request(const struct host_tpm_check *c, enum tpm_list_request kind, struct err *err);
+/* The same, but waits for that list. If none appears, it takes the request back, and fails with the cause. */
+MUST_CHECK int host_tpm_list_replace(const struct host_tpm_check *c, enum tpm_list_request kind, struct err *err);
 
 /* Call host_tpm_list_done also after an error. ERR_NOT_FOUND, ERR_INTEGRITY. */
 MUST_CHECK int host_tpm_list_read(const struct host_tpm_check *c, struct host_tpm_list *ret, struct err *err);
 void host_tpm_list_done(struct host_tpm_list *l);
-
-bool host_tpm_check_has_used(const struct host_tpm_check *c, struct bytes policy);
-void host_tpm_check_disagreements(const struct host_tpm_check *c, uint64_t *ret_count, uint64_t *ret_last_ms);
 
 #endif

@@ -232,15 +232,19 @@ static bool hold_pid_file(const char *path)
 }
 
 /* The program keeps none of the caller's descriptors, because a shell's `$(...)` would wait for it. It must also be
- * able to receive SIGTERM, and must not report to the caller's service manager. */
-static void forget_caller(void)
+ * able to receive SIGTERM, and must not report to the caller's service manager. Returns the new number of `report`. */
+static int forget_caller(int report)
 {
+    const int kept = STDERR_FILENO + 1;
+    (void)dup3(report, kept, O_CLOEXEC); /* fails only if it has that number already */
+    closefrom(kept + 1);
+
     sigset_t none;
-    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)signal(SIGTERM, SIG_DFL);
     (void)unsetenv("NOTIFY_SOCKET");
+    return kept;
 }
 
 /* Sends errno to `report` if it fails. A successful exec closes that descriptor. */
@@ -250,7 +254,7 @@ static _Noreturn void execute_detached(const struct user *u, const struct user_c
     char *words[USER_WORDS_MAX];
     memcpy(words, c->words, sizeof(words));
 
-    forget_caller();
+    report = forget_caller(report);
     bool is_ready = hold_pid_file(pid_file) && redirect(NULL, O_RDONLY, STDIN_FILENO) &&
                     redirect(c->out, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, STDOUT_FILENO) &&
                     dup2(STDOUT_FILENO, STDERR_FILENO) >= 0;

@@ -137,9 +137,9 @@ class Survivors(unittest.TestCase):
 
         def all_have_served():
             self.assertEqual(net.opens().out, VALUE)
-            return all(tpm_checks.state(net, node)["policies"][0]["used"] for node in members)
-        with tpm_checks.passing(net, policy, len(members)):
-            until(all_have_served, 10, "each member has served a walk")
+            return all(json.loads(net.do(node, "network status --local --json", code=None).out)[0]["counters"]["releases"] for node in members)
+        until(all_have_served, 10, "each member has served a walk")
+        tpm_checks.assert_checked(net, policy)
 
 
 if __name__ == "__main__":

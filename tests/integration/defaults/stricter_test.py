@@ -193,7 +193,6 @@ class Stricter(unittest.TestCase):
         self.agree(f"{advice} --weaker-evidence gone")
         self.learn_owners("web-1")
         self.assertEqual(self.opens("gone", "gone/new") + self.opens("web-1", "gone/db", "gone/new"), [True] * 3)
-        self.assertEqual({self.tokend(node)["disagreements"] for node in NODES}, {0})
 
     def test_a_reused_name_inherits_no_exception(self):
         w, command = self.w, "add --workloads again --for again/"

@@ -110,8 +110,8 @@ class BuildServer(unittest.TestCase):
 
     def step_3_a_key_in_an_hsm_signs_the_digest_that_the_approvers_see(self):
         self.follow(CREATE_KEY.replace("enfilade enroll INVITATION\n", "") + "# on build-1\nenfilade enroll\n")  # it is enrolled already
-        with tpm_checks.passing(self.net, "release", 1):
-            request = self.release(SIGN_IN_HSM, key_from="build-1")
+        request = self.release(SIGN_IN_HSM, key_from="build-1")
+        tpm_checks.assert_checked(self.net, "release")
         self.assertIn(self.net["build-1"].run("sha256sum SHA256SUMS").out.split()[0], request["input"])
         self.assertEqual(hours_left(request), 4)
 

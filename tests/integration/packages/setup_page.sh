@@ -110,16 +110,14 @@ S
 enforces_tpm_check() { # HOST…
     local name
     for name; do
-        on "$name" <<<'rm -f /var/lib/enfilade-tokend/tpm-check/used-*'
-    done
-    for name; do
         eventually has_verified_quote "$name"
     done
 }
 
 has_verified_quote() { # HOST
     on web-1 <<<'test "$(enfilade secret get shop/db)" = "open sesame"' &&
-        on "$1" <<<"enfilade node tpm-check --json | grep '\"enforces\":true,\"disagreements\":0,.*\"state\":\"checked\",\"used\":true'"
+        on "$1" <<<"enfilade node tpm-check --json | grep '\"enforces\":true,.*\"state\":\"checked\"'" &&
+        on "$1" <<<"enfilade network status --local --json | grep '\"releases\":[1-9]'"
 }
 
 signer_is_active() { # HOST

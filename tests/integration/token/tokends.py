@@ -63,6 +63,7 @@ class Tokend(Party):
             lines = re.sub(r"(?m)^(tag_)?profile: .*\n", "", Token(kind, self.dir).configuration(tag_profile))
         self.config.write_text(f"enfilade: tokend/v1\nnetwork: {NETWORK}\nnode: {name}\nidentity: identity.pem\nsocket: sock\n"
                                f"workers: 1\nprofile: {profile}\ntag_profile: {tag_profile}\n{lines}")
+        (self.dir / "tpm-check-off").touch()  # It has no network, from whose documents it could make a list.
         self.must("init", *["--existing"] * (kind is not None))
 
     def command(self, verb, *words):

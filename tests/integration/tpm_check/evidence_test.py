@@ -11,7 +11,6 @@ import tpm_checks
 from setup_page import VALUE
 
 ATTESTER = pathlib.Path(__file__).with_name("attester")
-NEED = 2  # of setup.md's stage
 
 
 class Evidence(unittest.TestCase):
@@ -20,11 +19,8 @@ class Evidence(unittest.TestCase):
         net = cls.net = setup_page.Network()
         cls.addClassCleanup(net.close)
         shutil.copy(ATTESTER, net.programs / "bin")
-        cls.policy, = tpm_checks.admitted(net, "n1")
+        tpm_checks.assert_checked(net, *tpm_checks.admitted(net, "n1"))
         cls.tcti = net.tpm_of(net["web-1"])
-
-    def passing(self):
-        return tpm_checks.passing(self.net, self.policy, NEED)
 
     def built_in(self, key):
         return f'{{kind: tpm2, device: "{self.tcti}", key: {key}}}'
@@ -48,13 +44,13 @@ class Evidence(unittest.TestCase):
         net.finish_enrolling()
 
         for name, key in keys.items():
-            with self.subTest(key), self.passing():
+            with self.subTest(key):
                 self.assertIn(f"key: {key}", net[name].run("cat /etc/enfilade/client.yaml").out)
                 self.assertEqual(net.do(name, "secret get shop/db").out, VALUE)
 
     def test_every_form_of_a_quote(self):
         for form in ("parts", "sized-parts", "message"):
-            with self.subTest(form), self.passing():
+            with self.subTest(form):
                 self.assertEqual(self.run_with([self.external(form)]).out, VALUE)
 
     def test_two_attesters_of_which_one_has_the_enrolled_key(self):
@@ -62,7 +58,7 @@ class Evidence(unittest.TestCase):
         for pair in ((self.built_in("p256"), self.external("parts", "p384")), (self.external("message"), self.built_in("p384")),
                      (self.external("parts"), self.external("message", "p384")), (self.external("parts"), self.external("message"))):
             for attesters in (pair, pair[::-1]):
-                with self.subTest(attesters), self.passing():
+                with self.subTest(attesters):
                     self.assertEqual(self.run_with(attesters).out, VALUE)
 
     def test_secrets_that_share_a_walk(self):
@@ -72,8 +68,7 @@ class Evidence(unittest.TestCase):
         options = " ".join(f"--env {name}=shop/{name.lower()}" for name in names)
 
         self.net["web-1"].run("rm -f /tmp/quotes")
-        with self.passing():
-            self.assertEqual(self.run_with([self.external("parts")], f"run {options} -- printenv {' '.join(names)}").out.split(), names)
+        self.assertEqual(self.run_with([self.external("parts")], f"run {options} -- printenv {' '.join(names)}").out.split(), names)
         self.assertLess(int(self.net["web-1"].run("wc -l </tmp/quotes").out), len(names))
 
 

@@ -2,7 +2,6 @@
 # host_test: an operator's use of the TPM check on setup.md's network, after a join and after an upgrade.
 import json
 import re
-import time
 import unittest
 
 import machines
@@ -12,18 +11,14 @@ import shutdown
 import tpm_checks
 import wording
 from follower import Follower, cures
-from status_keys import DAY_S
 from story import story
-from tpm_checks import DIRECTORY, MARKER, NODES
-from world import until
+from tpm_checks import DIRECTORY, NODES, OFF_MARKER
+from world import BIN, until
 
 
 class Case(unittest.TestCase):
     def modes(self, nodes=NODES):
         return {tpm_checks.state(self.net, node)["enforces"] for node in nodes}
-
-    def disagreements(self):
-        return sum(tpm_checks.state(self.net, node)["disagreements"] for node in NODES)
 
     def assert_opens(self, workload="web-1"):
         opened = self.net.opens(workload)
@@ -53,12 +48,9 @@ class Joined(Case):
 
     def step_1_a_join_enforces_from_the_first_request(self):
         self.assertEqual(self.modes(), {True})
-        joined = next(result for what, result in self.net.transcript if what.startswith("n1: enfilade node join"))
-        self.assertIn("`enfilade node tpm-check off` undoes that", joined.err)
-        self.assertIn("n1 enforces the TPM check", self.net.do("n1", "node consent --show").err)
+        self.assertIn("n1 enforces tokend's own checks", self.net.do("n1", "node consent --show").err)
 
         tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
-        self.assertTrue(any(tpm_checks.state(self.net, node)["policies"][0]["used"] for node in NODES))
         self.assertRegex(self.net.do("n1", "node tpm-check").out, rf"(?m)^{self.policy()} +web-1$")
 
     def step_2_the_root_is_the_one_of_an_invitation(self):
@@ -67,7 +59,7 @@ class Joined(Case):
 
     def step_3_neither_service_can_switch_it_off(self):
         for user in ("enfilade-node", "enfilade-tokend"):
-            for attempt in (f"rm -f {MARKER}", "enfilade node tpm-check off"):
+            for attempt in (f"touch {OFF_MARKER}", "enfilade node tpm-check off"):
                 self.assertNotEqual(self.net["n1"].run(f"setpriv --reuid {user} --regid enfilade --clear-groups {attempt}", code=None).code, 0)
         self.assertEqual(self.modes(["n1"]), {True})
 
@@ -78,9 +70,8 @@ class Joined(Case):
 
         self.net.do("c1", "revoke web-2")
         tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
-        self.assertEqual(self.disagreements(), 0)
 
-    def step_4a_a_slow_list_delays_a_new_workload_and_is_no_disagreement(self):
+    def step_4a_a_slow_list_delays_a_new_workload(self):
         net = self.net
         locks = [net[node].start(f"flock {DIRECTORY} sh -c 'echo locked; until [ -e unlock ]; do sleep 0.1; done'") for node in NODES]
         until(lambda: all("locked" in job.output() for job in locks), 10, "no list can be replaced")
@@ -94,7 +85,7 @@ class Joined(Case):
         until(lambda: any(map(busy_count, NODES)) or opening.has_ended(), 30, "a node has given up waiting for its tokend")
         for node in NODES:
             net[node].run("touch unlock")
-        self.assertEqual((opening.wait().out, self.disagreements()), (setup_page.VALUE, 0))
+        self.assertEqual(opening.wait().out, setup_page.VALUE)
 
         net.do("c1", "revoke web-3")
 
@@ -103,11 +94,11 @@ class Joined(Case):
         join = next(what for what, _ in self.net.transcript if what.startswith("n1: enfilade node join"))
         self.net["n1"].run(join.removeprefix("n1: "), seconds=90)
         self.assertEqual(self.modes(["n1"]), {False})
-        self.assertIn("n1 does not enforce the TPM check", self.net.do("n1", "node consent --show").err)
+        self.assertIn("n1 does not enforce", self.net.do("n1", "node consent --show").err)
 
     def step_6_switching_on_needs_a_list(self):
         self.net.do("n1", "node stop")
-        self.assertIn("the check stays off", self.net.do("n1", "node tpm-check on", code=4, seconds=60).err)
+        self.assertIn("the checks stay off", self.net.do("n1", "node tpm-check on", code=4, seconds=60).err)
         self.assertEqual(self.modes(["n1"]), {False})
 
         renewing.restart(self.net, "n1")
@@ -115,20 +106,19 @@ class Joined(Case):
         self.assertFalse(json.loads(self.net.do("n1", "node tpm-check on --json").out)["changed"])
 
     def step_6a_a_reset_keeps_the_list_if_no_new_one_could_be_made(self):
+        shutdown.expects_disagreements = True
         roster = "/etc/enfilade/documents/roster.note"
         self.net["n1"].run(f"chown 1000 {roster}")
-        refused = self.net.do("n1", "node tpm-check reset", code=2).err
-        self.assertRegex(refused, f"(?s){roster}.*was not reset")
+        self.assertRegex(self.net.do("n1", "node tpm-check reset", code=4).err, f"stays as it was.*{roster} must belong to root")
         self.assertEqual(tpm_checks.state(self.net, "n1")["list"], "ok")
+        until(lambda: not self.findings(), 10, "the list is updated as before")
         self.net["n1"].run(f"chown root {roster}")
 
     def step_7_a_damaged_list_is_never_taken_for_no_list(self):
-        shutdown.expects_disagreements = True
         for node in NODES:
             self.net[node].run(f"truncate --size 100 {DIRECTORY}/list")
         self.assertNotEqual(self.net.opens().code, 0)
         self.assertIn("run `enfilade node tpm-check reset`", self.net.do("n1", "node tpm-check").out)
-        self.assertGreater(self.disagreements(), 0)
 
     def step_8_a_reset_needs_no_network_and_keeps_enforcing(self):
         self.net.partition("n1")
@@ -141,8 +131,9 @@ class Joined(Case):
         until(lambda: self.net.opens().code == 0, 60, "the secret opens again")
 
     def step_9_a_reset_of_the_node_deletes_the_state_and_the_marker(self):
+        tpm_checks.switch(self.net, "off", ["n4"])
         self.net.do("n4", "node reset n4", seconds=90)
-        self.net["n4"].run(f"test ! -e {MARKER} && test ! -e {DIRECTORY}")
+        self.net["n4"].run(f"test ! -e {OFF_MARKER} && test ! -e {DIRECTORY}")
 
 
 @story
@@ -154,57 +145,62 @@ class Reported(Case):
         cls.net["n1"].run("echo 'metrics_listen: 127.0.0.1:7800' >> /etc/enfilade/node.yaml")
         renewing.restart(cls.net, "n1")
 
+    def page(self, name):
+        return self.net["n1"].run(f"curl --silent --include --noproxy '*' http://127.0.0.1:7800/{name}").out
+
     def metrics(self):
-        page = self.net["n1"].run("curl --silent --noproxy '*' http://127.0.0.1:7800/metrics").out
+        page = self.page("metrics")
         return {name: int(value) for name, value in re.findall(r"(?m)^enfilade_tpm_check_(\w+) (\d+)$", page)}
 
-    def step_1_a_secret_is_protected_until_enough_members_only_count(self):
+    def step_1_a_secret_is_protected_until_enough_members_are_off(self):
         protected = {"protected": True, "policy_checked": True, "not_enforcing": []}
         until(lambda: self.protection()[0] == protected, 30, "all nodes report that they enforce")
         self.assertIn("The nodes report this themselves", self.protection()[1])
         self.assertEqual(self.findings(), [])
-        self.assertEqual(self.metrics(), {"enforced": 1, "list_stale": 0, "disagreements_total": 0, "disagreed": 0})
+        self.assertEqual(self.metrics(), {"enforced": 1, "off": 0, "list_stale": 0})
 
         stages = json.loads(self.net.do("carol", f"secret show {setup_page.NAME} --json").out)["stages"]
         verdicts = []
         for count, node in enumerate(NODES, 1):
             off = list(NODES[:count])
             tpm_checks.switch(self.net, "off", [node])
-            until(lambda off=off: self.findings() == [("tpm-check-off", name, "ok") for name in off], 30, f"status notes {off}")
+            until(lambda off=off: self.findings() == [("tpm-check-off", name, "warning") for name in off], 30, f"status warns of {off}")
             verdicts.append(any(len(set(stage["members"]) & set(off)) < stage["need"] for stage in stages))
             self.assertEqual(self.protection()[0]["protected"], verdicts[-1], off)
         self.assertEqual((verdicts[0], verdicts[-1]), (True, False))
         self.assertIn("not protected, because n1, n2 and n3 do not report", self.protection()[1])
+        self.assertEqual(self.metrics(), {"enforced": 0, "off": 1, "list_stale": 0})
 
     @cures("tpm-check-off")
     def step_2_status_leads_to_switching_it_on(self):
-        Follower(self.net).clear("does not enforce the TPM check")
+        Follower(self.net).clear("does not enforce")
         self.assertEqual(self.modes(), {True})
 
     @cures("tpm-check-list-stale")
-    def step_3_status_leads_out_of_a_damaged_list(self):
+    def step_3_status_leads_out_of_a_list_whose_documents_are_damaged(self):
         shutdown.expects_disagreements = True
-        self.net["n1"].run(f"truncate --size 100 {DIRECTORY}/list")
-        until(lambda: self.net.opens() and tpm_checks.state(self.net, "n1")["disagreements"], 60, "a walk visits n1")
-        both = [("tpm-check-disagreement", "n1", "warning"), ("tpm-check-list-stale", "n1", "degraded")]
-        until(lambda: self.findings() == both, 30, "status reports both")
-        self.assertEqual(self.metrics() | {"disagreements_total": 0}, {"enforced": 1, "list_stale": 1, "disagreements_total": 0, "disagreed": 1})
+        self.net["n1"].run(f"truncate --size -1 {DIRECTORY}/list")
+        self.net.add_second_workload()
+        until(lambda: self.findings() == [("tpm-check-list-stale", "n1", "degraded")], 30, "status reports it")
+        self.assertEqual(self.metrics(), {"enforced": 1, "off": 0, "list_stale": 1})
+        self.assertIn(" 200 ", self.page("readyz"))
         self.assertNotIn("tpm-check off", Follower(self.net).status("alice"))
 
         Follower(self.net).clear("cannot update the list")
         self.assertEqual(self.modes(), {True})
 
-    def step_4_a_disagreement_ends_after_a_day(self):
-        self.assertEqual(self.findings(), [("tpm-check-disagreement", "n1", "warning")])
-        record = (5).to_bytes(8, "big") + (int(time.time() - DAY_S - 60) * 1000).to_bytes(8, "big")
-        self.net["n1"].run(f"cat > {DIRECTORY}/disagreements", stdin=record)
-        until(lambda: not self.findings(), 30, "the finding ends")
-        self.assertEqual(self.metrics(), {"enforced": 1, "list_stale": 0, "disagreements_total": 5, "disagreed": 0})
+    def step_4_an_idle_node_notices_a_damaged_list_and_replaces_a_deleted_one(self):
+        self.net["n1"].run(f"truncate --size 100 {DIRECTORY}/list")
+        until(lambda: " 503 " in self.page("readyz"), 15, "n1 is not ready")
+        self.assertIn('enfilade_refusing{code="unavailable"} 1', self.page("metrics"))
+
+        self.net["n1"].run(f"rm {DIRECTORY}/list")
+        until(lambda: " 200 " in self.page("readyz"), 15, "n1 is ready again")
 
     def step_5_a_workload_without_a_tpm_makes_the_policy_unchecked(self):
         net = self.net
-        net.notice(net.add("web-2", 200).run(f"enfilade enroll {net.invitation} --name web-2 --wait 0", code=None))
-        said = net.each(["alice", "carol"], "add --workloads web-2 --weaker-evidence web-2")
+        net.notice(net.add("soft", 210).run(f"enfilade enroll {net.invitation} --name soft --wait 0", code=None))
+        said = net.each(["alice", "carol"], "add --workloads soft --weaker-evidence soft")
         weaker = said.partition(wording.WEAKER_HEADING)[2].partition("\n\n")[0]
         self.assertIn(f"The TPM check no longer protects any secret of policy {self.policy()}", weaker)
 
@@ -213,34 +209,31 @@ class Reported(Case):
         self.assertEqual(shown, {"protected": False, "policy_checked": False, "not_enforcing": []})
         self.assertIn("can be passed without an enrolled TPM", text)
 
-        tpm_checks.switch(net, "off", ["n1"])
-        until(lambda: not self.metrics()["enforced"], 30, "n1 reports that it only counts")
-        self.assertEqual(self.findings(), [])
-
 
 @story
 class Upgraded(Case):
-    """A host that was set up before release 0.10 has neither the marker nor a list."""
+    """Under release 0.10, n1 is off and has a list, n2 is off and has none, and the others enforce."""
 
     @classmethod
     def setUpClass(cls):
-        cls.net = setup_page.Network()
+        with setup_page.programs_of("0.10"):
+            cls.net = setup_page.Network(setup_page.page_of("0.10"))
         cls.addClassCleanup(cls.net.close)
 
-    def step_1_such_a_host_only_counts(self):
-        for node in NODES:
-            self.net[node].run(f"enfilade node stop; rm -r {MARKER} {DIRECTORY}; enfilade node start", seconds=120)
-            renewing.await_node(self.net, node)
-        self.assertEqual(self.modes(), {False})
-        tpm_checks.await_lists(self.net, {self.policy(): ["web-1"]})
-        self.net.add_second_workload()
-        self.assert_opens("web-2")
-        self.assertEqual(self.disagreements(), 0)
+    def step_1_new_commands_warn_of_old_hosts_that_are_off(self):
+        net = self.net
+        tpm_checks.switch(net, "off", ["n1", "n2"])
+        net["n2"].run(f"enfilade node stop; rm -r {DIRECTORY}")
+        net.add_second_workload()
+        setup_page.replace_programs(net.programs, BIN)
+        until(lambda: self.findings() == [("tpm-check-off", "n1", "warning")], 10, "status names n1")
 
-    def step_2_it_is_switched_on_while_workloads_open(self):
-        with setup_page.Opening(self.net):
-            tpm_checks.switch(self.net, "on")
-        self.assertEqual((self.modes(), self.disagreements()), ({True}, 0))
+    def step_2_each_host_enforces_from_its_first_start_while_a_workload_opens(self):
+        with setup_page.Opening(self.net, workload="web-2"):
+            renewing.restart(self.net, "n2", "n1", "n3", "n4")
+        tpm_checks.await_lists(self.net, {self.policy(): ["web-1", "web-2"]})
+        until(lambda: self.protection()[0]["not_enforcing"] == [], 10, "all nodes report that they enforce")
+        self.assertEqual((self.modes(), self.findings()), ({True}, []))
 
 
 if __name__ == "__main__":

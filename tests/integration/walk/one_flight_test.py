@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # one_flight_test: a visit needs no Challenge, members share quotes, and a walk falls back where that would not be safe.
-"""Each stage asks for another PCR of a software TPM. The nodes run on a fake clock, and their tokends enforce the TPM check.
+"""Each stage asks for another PCR of a software TPM. The nodes run on a fake clock.
 
 A workload waits half a second for a slow member, and then makes another quote or connection, which rightly changes the counts.
 So the workloads' timers stand still, and the counts are the same on a busy machine."""
@@ -39,7 +39,6 @@ class OneFlight(unittest.TestCase):
         w.add_secret("once")
         w.seal(name="once", policy=w.served / "policy-once.note")
         w.make_patient()
-        tpm_checks.enforce(w)
         w.localnet("start")
         cls.reference = Client(w.config())
         cls.reference.fetch("unlock")
@@ -115,13 +114,13 @@ class OneFlight(unittest.TestCase):
 
     def test_one_quote_for_each_stage(self):
         walk = self.running_program("unlock")
-        with tpm_checks.passing(self.w, "plain", len(ASKED), ASKED):
-            self.assertEqual(self.count(walk), {"quotes": 3, "challenges": 0, "releases": 4})
+        self.assertEqual(self.count(walk), {"quotes": 3, "challenges": 0, "releases": 4})
+        tpm_checks.assert_checked(self.w, "plain", ASKED)
 
     def test_one_quote_for_the_walk_has_the_registers_of_every_stage(self):
         walk = self.running_program("once")
-        with tpm_checks.passing(self.w, "once", len(ASKED), ASKED):
-            self.assertEqual(self.count(walk), {"quotes": 1, "challenges": 0, "releases": 4})
+        self.assertEqual(self.count(walk), {"quotes": 1, "challenges": 0, "releases": 4})
+        tpm_checks.assert_checked(self.w, "once", ASKED)
 
     def test_the_quote_does_not_wait_long_for_a_member_that_does_not_connect(self):
         silent, has_second_quote = [self.w.pid("n3")], threading.Event()

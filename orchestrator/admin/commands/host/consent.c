@@ -127,8 +127,7 @@ static int consent_run(struct host *h, struct err *err)
     TRY(user_run(&h->token_user, &c, err));
 
     if (o->consent.show)
-        node_command_progress(o, "%s %s the TPM check", h->name,
-                              host_tpm_check_enforces(h) ? "enforces" : "does not enforce");
+        node_command_progress(o, "%s %s", h->name, host_tpm_check_describe(h));
     return 0;
 }
 
@@ -139,8 +138,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
 static const struct command_option options[] = {
     OPTION_FLAG(struct node_command, consent.show, "show",
-                "Print this node's NAME=KEY_HASH, which the other operators need, and whether its host enforces the "
-                "TPM check. The hash is not the fingerprint in network.yaml."),
+                "Print this node's NAME=KEY_HASH, which the other operators need, and whether its host enforces "
+                "tokend's own checks. The hash is not the fingerprint in network.yaml."),
     OPTION_TEXT(struct node_command, replace, "replace", "NAME",
                 "Consent to the replacement of this node. An earlier consent for it ends."),
     OPTION_TEXT(struct node_command, consent.successor, "successor", "PARTY",

@@ -153,10 +153,12 @@ static int join_run(struct host *h, struct err *err)
     if (h->command->post_quantum)
         TRY(post_quantum_add_key(h, err));
 
-    if (!host_has(h, "node.yaml"))
-        TRY(host_tpm_check_begin(h, err));
+    if (h->is_hsm && !host_has(h, "node.yaml")) /* an earlier node may have left a list, or switched the check off */
+        TRY(host_tpm_check_delete(h, err));
     TRY(host_save_entry(h, err));
     TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
+
+    TRY(host_tpm_check_test(h, err));
     return start_when_admitted(h, err);
 }
 

@@ -242,10 +242,7 @@ static int delete_token(const struct host *h, const struct host_token *t, struct
         TRY(user_write(u, path_in(h->vault.text, KEY_PLACES_RESET_FILE).text, bytes_str(h->name), err));
     }
 
-    struct host_tpm_check check;
-    TRY(host_tpm_check_locate(h, &check, err));
-    TRY(host_tpm_check_delete(&check, err));
-
+    TRY(host_tpm_check_delete(h, err));
     TRY(delete_matching(u, &h->run, "tokend.sock*", err)); /* with the workers' copies of the tokens */
     TRY(delete_matching(u, &h->vault, TOKEND_FILES, err));
     if (!is_own && path_is_file(t->identity.text))

@@ -283,7 +283,7 @@ static int forget_tpm_list(const struct host *h, struct err *err)
 {
     struct host_tpm_check check;
     TRY(host_tpm_check_locate(h, &check, err));
-    return host_tpm_check_reset(&check, err);
+    return host_tpm_list_request(&check, TPM_REQUEST_RESTORE, err);
 }
 
 int restore_host_apply(struct host *h, const char *backups, const struct change_signatures *s, struct err *err)

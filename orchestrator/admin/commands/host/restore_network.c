@@ -12,6 +12,7 @@
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/restore_host.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/control.h"
 #include "orchestrator/client/join/join_request.h"
@@ -202,8 +203,9 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
 
     char since[CLOCK_TEXT_LEN + 1];
     clock_text(r->change->restore_since_ms, since);
-    return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
-                               "repeat all revocations and removals since %s", since);
+    TRY(node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
+                            "repeat all revocations and removals since %s", since));
+    return host_tpm_check_test(h, err);
 }
 
 /* The paths are made absolute, because the programs that copy files run in another directory. */

@@ -396,7 +396,7 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
             h->name);
     TRY(put_counts(h, from, with_store, err));
     TRY(put_token(h, from, err));
-    return host_tpm_check_begin(h, err);
+    return host_tpm_check_delete(h, err);
 }
 
 static int put_node(struct host *h, const char *from, struct err *err)
@@ -462,7 +462,8 @@ static int restore_node(struct host *h, struct err *err)
 
     if (host_network_is_used(h))
         TRY(host_config_write_operator(h, err));
-    return start_when_admitted(h, err);
+    TRY(start_when_admitted(h, err));
+    return host_tpm_check_test(h, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

@@ -13,8 +13,6 @@
 struct facts {
     const struct host_tpm_check *check;
     const char *node;
-    bool enforces;
-    uint64_t disagreements, disagreed_ms;
     int list_code; /* of host_tpm_list_read */
     struct host_tpm_list stored;
     const struct document *root; /* the list's, or else the one from which the next list starts */
@@ -106,43 +104,16 @@ static void write_root(const struct document *root, struct buf *out)
 
 static void write_state(const struct facts *f, struct buf *out)
 {
+    buf_printf(out, "%s %s.\n", f->node, host_tpm_check_describe(f->check->host));
+
     char date[CLOCK_TEXT_LEN + 1];
-    if (f->enforces)
-        buf_printf(out, "%s enforces the TPM check.\n", f->node);
-    else
-        buf_printf(out, "%s does not enforce the TPM check, and only counts what it would refuse.\n", f->node);
-
-    buf_printf(out, "disagreements   %llu", (unsigned long long)f->disagreements);
-    clock_text(f->disagreed_ms, date);
-    if (f->disagreements > 0)
-        buf_printf(out, ", the last at %s", date);
-
     clock_text(f->stored.list.made_ms, date);
     if (f->list_code == 0)
-        buf_printf(out, "\nlist            made at %s, from version %llu of the status\n", date,
+        buf_printf(out, "list            made at %s, from version %llu of the status\n", date,
                    (unsigned long long)f->stored.list.status_version);
     else
-        buf_printf(out, "\nlist            %s\n", list_state(f));
+        buf_printf(out, "list            %s\n", list_state(f));
     write_root(f->root, out);
-}
-
-static void write_unused(const struct facts *f, struct buf *out)
-{
-    struct access_names unused = {.count = 0};
-    for (size_t i = 0; i < policy_count(f); i++) {
-        const struct tpm_list_policy p = tpm_list_policy_at(&f->stored.list, i);
-        name_text name;
-        copy_name(p.name, name);
-        if (p.kind == TPM_LIST_CHECKED && !host_tpm_check_has_used(f->check, p.name))
-            access_names_add(&unused, name);
-    }
-
-    if (unused.count > 0)
-        buf_printf(out,
-                   "The check has never seen a request here for %s %s. Try one of %s secrets, unless this node holds "
-                   "no share of them.\n",
-                   unused.count == 1 ? "the policy" : "the policies", access_names_describe(&unused).text,
-                   unused.count == 1 ? "its" : "each policy's");
 }
 
 static void write_consents(const struct facts *f, struct buf *out)
@@ -150,49 +121,26 @@ static void write_consents(const struct facts *f, struct buf *out)
     struct cursor rest = {buf_view(&f->successors)};
     for (struct bytes successor; cursor_line(&rest, &successor) == 0;)
         buf_printf(
-            out, "%s has consented to pass shares to %.*s. Ask that operator whether their host enforces the check.\n",
+            out, "%s has consented to pass shares to %.*s. Ask that operator whether their host enforces the checks.\n",
             f->node, PRINTF_BYTES(successor));
 }
 
-static bool has_recent_disagreement(const struct facts *f)
-{
-    return f->disagreements > 0 && tpm_check_is_recent(f->disagreed_ms, clock_system_now_ms());
-}
-
-/* Only this command, which reads nothing from the running node, mentions switching the check off. */
+/* Status never mentions switching the checks off, because it relies on what the nodes say. */
 static void write_advice(const struct facts *f, struct buf *out)
 {
-    if (str_equal(list_state(f), "damaged"))
-        buf_str(out, "The list is damaged: run " RESET ".\n");
-    else if (f->list_code != 0)
-        buf_str(out,
-                "tokend makes the list when the node hands over its documents. Both must be running, and be of the "
-                "same release: restart them with `enfilade node stop` and `enfilade node start`. If that does not "
-                "help, tokend's log says why.\n");
-    else if (has_recent_disagreement(f))
-        buf_str(
-            out,
-            "The node has asked for a release that this list does not allow, and tokend's log says why. It may "
-            "be compromised. If your own workloads are refused, restart the node and tokend with `enfilade node "
-            "stop` and `enfilade node start`, so that they are of the same release. If that does not help, run " RESET
-            ".\n");
-
-    if (f->enforces && has_recent_disagreement(f))
-        buf_str(out, "Switch the check off only as a last resort, because compromised nodes can fake such a fault.\n");
+    if (!str_equal(list_state(f), "ok"))
+        buf_printf(out,
+                   "The list is %s: run " RESET ", which makes a new one or says why it cannot. The last resort is "
+                   "`enfilade node tpm-check off`.\n",
+                   list_state(f));
 }
 
-static void write_text(const struct facts *f, enum node_change change, struct buf *out)
+static void write_text(const struct facts *f, struct buf *out)
 {
     write_state(f, out);
-    if (change == NODE_CHANGED)
-        buf_str(out,
-                "Compare that hash with the end of what `enfilade invite` prints on an administrator's machine.\n");
+    buf_str(out, "Compare that hash with the end of what `enfilade invite` prints on an administrator's machine.\n");
     write_policies(f, out);
-
-    if (change == NODE_CHANGED || !f->enforces) {
-        write_unused(f, out);
-        write_consents(f, out);
-    }
+    write_consents(f, out);
     write_advice(f, out);
 }
 
@@ -206,7 +154,6 @@ static void write_json_policy(const struct facts *f, const struct tpm_list_polic
     json_open(j, NULL, '{');
     json_text(j, "name", name);
     json_text(j, "state", kind_name(p->kind));
-    json_flag(j, "used", host_tpm_check_has_used(f->check, p->name));
 
     json_open(j, "keys", '[');
     for (size_t i = 0; i < l->key_count; i++) {
@@ -242,11 +189,10 @@ static void write_json(const struct facts *f, enum node_change change, struct bu
     json_start(&j, out);
     json_open(&j, NULL, '{');
     json_text(&j, "node", f->node);
-    json_flag(&j, "enforces", f->enforces);
+    json_flag(&j, "enforces", host_tpm_check_enforces(f->check->host));
+    json_flag(&j, "shares_user", host_tpm_check_shares_user(f->check->host));
     if (change != NODE_CHANGE_UNKNOWN)
         json_flag(&j, "changed", change == NODE_CHANGED);
-    json_number(&j, "disagreements", f->disagreements);
-    json_number(&j, "disagreed_ms", f->disagreed_ms);
 
     json_text(&j, "list", list_state(f));
     if (f->list_code == 0) {
@@ -274,8 +220,7 @@ static void write_json(const struct facts *f, enum node_change change, struct bu
 int tpm_check_report_print(const struct host_tpm_check *c, enum node_change change, struct err *err)
 {
     const struct host *h = c->host;
-    struct facts f = {.check = c, .node = h->name, .enforces = host_tpm_check_enforces(h)};
-    host_tpm_check_disagreements(c, &f.disagreements, &f.disagreed_ms);
+    struct facts f = {.check = c, .node = h->name};
     f.list_code = host_tpm_list_read(c, &f.stored, &(struct err){0});
     f.root = f.list_code == 0 ? f.stored.root : shelf_root(h->loaded.shelf);
     host_tokens_successors(h, &f.successors);
@@ -285,7 +230,7 @@ int tpm_check_report_print(const struct host_tpm_check *c, enum node_change chan
     if (h->command->json)
         write_json(&f, change, &out);
     else
-        write_text(&f, change, &out);
+        write_text(&f, &out);
 
     host_tpm_list_done(&f.stored);
     buf_done(&f.successors);

@@ -4,8 +4,7 @@
 
 #include "orchestrator/admin/host/host_tpm_check.h"
 
-/* Prints text or JSON on stdout. The host's documents must be loaded. `change` is for the key `changed`. After a
- * change, the text has the root to compare, and leaves out the table of policies. ERR_IO. */
+/* Prints text or JSON on stdout. The host's documents must be loaded. `change` is for the key `changed`. ERR_IO. */
 MUST_CHECK int tpm_check_report_print(const struct host_tpm_check *c, enum node_change change, struct err *err);
 
 #endif

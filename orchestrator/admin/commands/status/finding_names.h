@@ -43,14 +43,12 @@
       "[Look for a break-in](../emergencies/break-in.md), and enlarge the file.")                                      \
     X(TOKEND_RECORD_FAILING, WARNING, WARNING, "A tokend cannot keep its record of uses.",                             \
       "Give it a place for that file as its journal says, and restart it.")                                            \
-    X(TPM_CHECK_OFF, OK, OK, "A host does not enforce [the TPM check](../guides/maintenance.md#the-tpm-check).",       \
+    X(TPM_CHECK_OFF, WARNING, WARNING,                                                                                 \
+      "A host does not enforce [tokend's own checks](../guides/maintenance.md#the-tpm-check).",                        \
       "Run `enfilade node tpm-check on` there.")                                                                       \
-    X(TPM_CHECK_LIST_STALE, OK, DEGRADED,                                                                              \
-      "A tokend cannot update the list for its TPM check. The node is degraded if its host enforces the check.",       \
-      "Read tokend's log, and run `enfilade node tpm-check reset` there.")                                             \
-    X(TPM_CHECK_DISAGREEMENT, WARNING, WARNING,                                                                        \
-      "A node has allowed a request in the last day that failed the TPM check of its tokend.",                         \
-      "Run `enfilade node tpm-check` there, and [look for a break-in](../emergencies/break-in.md).")                   \
+    X(TPM_CHECK_LIST_STALE, DEGRADED, DEGRADED,                                                                        \
+      "A tokend cannot update the list for those checks, and serves from the old one.",                                \
+      "Make room on its disk, or fix the other cause that the finding gives.")                                         \
     X(CLOCK_DRIFTING, WARNING, WARNING,                                                                                \
       "A node's clock differs from this machine's by more than half of what the nodes accept.",                        \
       "Synchronise both clocks.")                                                                                      \

@@ -34,7 +34,7 @@ done
 enforces_tpm_check n1 n2 n3
 on n1 <<'S'
 for user in enfilade-{node,tokend}; do
-    runuser -u $user -- rm -f /etc/enfilade/enforce-tpm-check && exit 1
+    runuser -u $user -- touch /etc/enfilade/tpm-check-off && exit 1
 done
 enfilade node tpm-check off
 enfilade node tpm-check on
