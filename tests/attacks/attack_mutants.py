@@ -51,8 +51,8 @@ def known(marks, data):
 
 
 def switch(world, mutant):
-    """Nodes and clients look at this link whenever they come to a defence."""
-    (world.tmp / "next").symlink_to(mutant)
+    """Nodes and clients look at this link whenever they come to a defence. tokend must not stop an attack in the node's place."""
+    (world.tmp / "next").symlink_to(f"{mutant},TOKEND_TRUSTS_NODE")
     (world.tmp / "next").rename(world.env["ENFILADE_MUTANT"])
 
 
