@@ -33,7 +33,6 @@ struct tpm_list {
     struct bytes root;
     uint32_t key_count, policy_count;
     struct bytes keys, policies, rules;
-    bool has_rules; /* false only in a list of release 0.10 */
 };
 
 struct tpm_list_policy {

@@ -165,8 +165,7 @@ static int on_release(struct server *s, const struct message *m, struct message 
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
-    TRY(tpm_check_release(&m->token_release, &self, err));
-    TRY(request_check(&m->token_release, &self, &r, err));
+    TRY(tpm_check_release(&m->token_release, &self, &r, err));
     while (vault_sweep_one(&s->vault)) /* the token holds the objects of only one release for each worker */
         continue;
     if (r.input.use != KEY_USE_NONE)
@@ -257,7 +256,7 @@ static int on_public(struct server *s, const struct message *m, struct message *
     if (m->token_public_get.only_workers != 0) {
         reply->token_public = (struct msg_token_public){.workers = s->config->workers};
         reply->token_public.counts_fault = bytes_str(counts_fault());
-        tpm_files_report(&reply->token_public);
+        reply->token_public.tpm_check = tpm_files_report();
         return 0;
     }
 

@@ -86,7 +86,7 @@ class Request:
 
     def visits(self, given):
         self.walk.approvals = given
-        return self.walk.visits(self.walk.quoted_by(self.workload) if self.workload else lambda _: {"nonce": ZEROS})
+        return self.walk.visits(self.walk.quoted_by(self.workload) if self.workload else lambda _: None)
 
     def succeeds(self, given):
         visits = self.visits(given)[:2]

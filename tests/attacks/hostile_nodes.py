@@ -23,7 +23,6 @@ from world import LONG_S, until
 NETWORK = "example.net"
 TYPES = {"TokenRelease": 0x40, "TokenAnswer": 0x41, "TokenPublicGet": 0x46, "TokenPublic": 0x47, "TokenFailure": 0x48,
          "TokenRepair": 0x4b, "TokenRepaired": 0x4c}
-LAST_ATTEMPT = 2
 ZEROS = bytes(32)
 ATTACKER = note.seed_key(os.urandom(32), f"{NETWORK}/mallory")
 DOCUMENTS = "/etc/enfilade/documents"
@@ -236,17 +235,16 @@ class Walk:
         return lambda node: {"evidence": tpm_device.evidence(self.net.tpm(machine), self.bind(node, **changes))}
 
     def visit(self, node, quote):
-        """Returns None if the TPM check refuses. Any other failure is a mistake of the test."""
+        """Returns None if one of tokend's checks refuses. Any other failure is a mistake of the test."""
         e, member = self.envelope, self.members[node]
         fields = dict.fromkeys(("kem_hash", "nonce", "exporter", "client_leaf_hash", "server_key_hash"), ZEROS)
         name, answer = self.net.call(
             node, "TokenRelease", owner=e["owner"], policy_name=e["policy"], envelope_id=e["id"], generation=e["generation"], stage=1,
             slot=member["slot"], point=member["point"], sealed=member["sealed"], is_bound=1, chain=self.chain.text, tag_profile=2,
             session_key=wrap.key_point(self.key), client_key_hash=ZEROS, client_nonce=ZEROS, prevhash=walk.prevhash([]),
-            others=self.other_shares(node), approvals=self.approvals,
-            quote=quote and {"attempt": LAST_ATTEMPT, **fields, **quote})
+            others=self.other_shares(node), approvals=self.approvals, quote=quote and fields | quote)
         if name == "TokenFailure":
-            assert answer["text"].startswith("the TPM check refuses"), f"{node}: {answer}"
+            assert answer["text"].startswith(("the TPM check refuses", "the check of approvals refuses")), f"{node}: {answer}"
             self.refusals[node] = answer["text"]
             return None
 

@@ -64,4 +64,5 @@ end:
 ltl agreed { [] !agrees_blindly }
 ltl confined { [] ((stores[FORGED] & HONEST) == 0) }
 ltl accepted { [] ((stores[FORGED] & HONEST & ~has_accepted[FORGED]) == 0) }
+ltl rest { [] (!agrees_blindly && (stores[FORGED] & HONEST & ~has_accepted[FORGED]) == 0) }
 ltl reached { [] !(holders[GENUINE] == 24 && (stores[GENUINE] & 24) == 24) }
