@@ -141,6 +141,10 @@ static int check_fresh(const struct building *b, struct err *err)
                        "inventory is very old, replace them with the current ones, and " RESET_ADVICE ": %s",
                        b->refusal.text);
 
+    if (b->refusal.code != 0 && err_exit(b->refusal.code) == EXIT_INTEGRITY && b->in->has_list)
+        return err_set(err, b->refusal.code, "the node's documents contradict the list, so " RESET_ADVICE ": %s",
+                       b->refusal.text);
+
     /* Otherwise the node would believe that a list of the older documents is current. */
     if (b->refusal.code != 0)
         return err_set(err, b->refusal.code, "%s", b->refusal.text);
