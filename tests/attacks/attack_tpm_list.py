@@ -224,6 +224,7 @@ class FirstRoot(Case):
         self.envelope.fields = e.fields | {"stages": [e["stages"][0] | {"members": members}]}
 
     def step_5_no_documents(self):
+        self.assertEqual(self.net.hand_over([], self.FRESH), set())
         self.assertEqual([node for node in self.FRESH if self.net.path(node, f"{DIRECTORY}/list").exists()], [])
         self.assertEqual(shares(self.net, self.envelope, "web-1", self.FRESH), set())
         self.assert_needs("TPM_CHECK_NO_LIST", [], self.envelope, "stranger", self.FRESH)

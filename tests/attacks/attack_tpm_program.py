@@ -46,7 +46,8 @@ class Program(unittest.TestCase):
         for call, count in (*BEFORE_RENAME, *AFTER_RENAME):
             with self.subTest(call=call, count=count):
                 before = self.list()
-                tracer = self.net["n1"].start(f"echo $$ >tracer; exec strace -f -p {TOKEND} -e 'trace={call}' "
+                only = f"-P {DIRECTORY}/list.new" if call == "write" else ""  # tokend's own write is the line in its log
+                tracer = self.net["n1"].start(f"echo $$ >tracer; exec strace -f {only} -p {TOKEND} -e 'trace={call}' "
                                               f"-e 'inject={call}:signal=KILL:when={count}'")
                 until(lambda tracer=tracer: "attached" in tracer.output(), 10, "strace has attached")
                 accepted = self.net.hand_over(self.documents, ["n1"])
