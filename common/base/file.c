@@ -220,11 +220,19 @@ static bool is_credential(const struct stat *st)
     return belongs_to_root && is_read_by_acl && (st->st_mode & 0777) == 0440;
 }
 
-static int check_private(const struct stat *st, const char *path, struct err *err)
+/* Only root can choose the group of such a file, and no member can replace the key. */
+static bool is_shared_by_root(const struct stat *st)
+{
+    return st->st_uid == 0 && (st->st_mode & 077) == S_IRGRP;
+}
+
+typedef bool (*mode_exception)(const struct stat *st);
+
+static int check_private(const struct stat *st, const char *path, mode_exception is_allowed, struct err *err)
 {
     if (!S_ISREG(st->st_mode))
         return err_set(err, ERR_CONFIG, "%s: a private key must be a regular file", path);
-    if ((st->st_mode & 077) != 0 && !is_credential(st))
+    if ((st->st_mode & 077) != 0 && !is_allowed(st))
         return err_set(err, ERR_CONFIG, "%s: mode %03o gives other users access to a private key; run chmod 600", path,
                        (unsigned)st->st_mode & 0777);
     if (st->st_size <= 0 || st->st_size > FILE_PRIVATE_MAX)
@@ -233,13 +241,14 @@ static int check_private(const struct stat *st, const char *path, struct err *er
     return 0;
 }
 
-static int read_private(int fd, const char *path, struct secret **ret_text, unsigned *ret_uid, struct err *err)
+static int read_private(int fd, const char *path, mode_exception is_allowed, struct secret **ret_text,
+                        unsigned *ret_uid, struct err *err)
 {
     struct stat st;
     struct secret *text = NULL;
     if (fstat(fd, &st) != 0)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
-    TRY(check_private(&st, path, err));
+    TRY(check_private(&st, path, is_allowed, err));
     int rc = secret_new((size_t)st.st_size, &text);
     if (rc != 0)
         return err_set(err, rc, "%s: no memory for a private key", path);
@@ -255,16 +264,27 @@ static int read_private(int fd, const char *path, struct secret **ret_text, unsi
     return 0;
 }
 
-int file_read_private(const char *path, struct secret **ret_text, unsigned *ret_uid, struct err *err)
+static int open_and_read_private(const char *path, mode_exception is_allowed, struct secret **ret_text,
+                                 unsigned *ret_uid, struct err *err)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 && errno == ENOENT)
         return err_set(err, ERR_NOT_FOUND, "%s: %s; check the path", path, strerror(errno));
     if (fd < 0)
         return file_fault(path, errno, "opened", err);
-    int rc = read_private(fd, path, ret_text, ret_uid, err);
+    int rc = read_private(fd, path, is_allowed, ret_text, ret_uid, err);
     (void)close(fd);
     return rc;
+}
+
+int file_read_private(const char *path, struct secret **ret_text, unsigned *ret_uid, struct err *err)
+{
+    return open_and_read_private(path, is_credential, ret_text, ret_uid, err);
+}
+
+int file_read_workload_key(const char *path, struct secret **ret_text, unsigned *ret_uid, struct err *err)
+{
+    return open_and_read_private(path, is_shared_by_root, ret_text, ret_uid, err);
 }
 
 int file_write_private(const char *path, struct bytes text, struct err *err)

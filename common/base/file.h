@@ -13,6 +13,8 @@
  * ERR_NOT_FOUND, ERR_IO, ERR_CONFIG (not plain, others may read or write it, empty, larger than FILE_PRIVATE_MAX),
  * ERR_NOMEM; the text names the file and the remedy. */
 MUST_CHECK int file_read_private(const char *path, struct secret **ret_text, unsigned *ret_uid, struct err *err);
+/* The same for a workload's key, which its group may read too if it belongs to root. */
+MUST_CHECK int file_read_workload_key(const char *path, struct secret **ret_text, unsigned *ret_uid, struct err *err);
 /* Makes the file with mode 0600 and syncs it; what is there already stays. On an error no file is left. ERR_CONFIG
  * (there is one, or the path leads nowhere), ERR_IO. */
 MUST_CHECK int file_write_private(const char *path, struct bytes text, struct err *err);

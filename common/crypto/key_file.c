@@ -121,12 +121,10 @@ static int check_kind(const char *path, enum key_file_kind kind, const EVP_PKEY 
                    group, kinds[kind].name, kinds[kind].make);
 }
 
-int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
-                         unsigned *ret_uid, struct err *err)
+/* Frees `file`. */
+static int take_key(struct secret *file, const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
+                    struct err *err)
 {
-    struct secret *file = NULL;
-    TRY(file_read_private(path, &file, ret_uid, err));
-
     struct asking a = {.path = path, .ask = ask, .err = err};
     EVP_PKEY *key = parse_private(file, kind, &a);
     secret_free(a.passphrase);
@@ -141,6 +139,21 @@ int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask
     else
         EVP_PKEY_free(key);
     return rc;
+}
+
+int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
+                         unsigned *ret_uid, struct err *err)
+{
+    struct secret *file = NULL;
+    TRY(file_read_private(path, &file, ret_uid, err));
+    return take_key(file, path, kind, ask, ret_pkey, err);
+}
+
+int key_file_load_workload(const char *path, void **ret_pkey, unsigned *ret_uid, struct err *err)
+{
+    struct secret *file = NULL;
+    TRY(file_read_workload_key(path, &file, ret_uid, err));
+    return take_key(file, path, KEY_FILE_P256, NULL, ret_pkey, err);
 }
 
 int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, unsigned *ret_uid, struct err *err)

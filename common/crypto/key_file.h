@@ -18,6 +18,8 @@ MUST_CHECK int key_file_load(const char *path, enum key_file_kind kind, void **r
 typedef int (*key_file_ask)(const char *path, struct secret **ret_passphrase, struct err *err);
 MUST_CHECK int key_file_load_asking(const char *path, enum key_file_kind kind, key_file_ask ask, void **ret_pkey,
                                     unsigned *ret_uid, struct err *err);
+/* Reads a workload's P-256 key, with the rules of file_read_workload_key. */
+MUST_CHECK int key_file_load_workload(const char *path, void **ret_pkey, unsigned *ret_uid, struct err *err);
 /* Parses an unencrypted private key of one of the types in key_type.h. The caller frees *ret_pkey. ERR_CONFIG. */
 MUST_CHECK int key_file_parse_any(const struct secret *file, void **ret_pkey, enum key_type *ret_type,
                                   uint8_t ret_public[KEY_TYPE_PUBLIC_MAX], struct err *err);
