@@ -6,7 +6,7 @@ endif()
 add_subdirectory(attest)
 add_subdirectory(fields)
 
-add_library(enf_orchestrator STATIC base/config.c base/loop.c base/notices.c)
+add_library(enf_orchestrator STATIC base/config.c base/loop.c base/notices.c base/workload_files.c)
 foreach(room documents seal walk)
   add_subdirectory(${room})
 endforeach()

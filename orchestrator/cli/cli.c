@@ -2,6 +2,7 @@
 #include "orchestrator/cli/cli.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "orchestrator/base/workload_files.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/warnings.h"
 #include <limits.h>
@@ -10,7 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define HOST_CONFIG "/etc/enfilade/client.yaml"
 #define NODE_HOST_CONFIG "/etc/enfilade/operator.yaml"
 
 const struct cli_keys cli_first_of_each_key = {.first_counts = true}, cli_last_of_each_key = {.first_counts = false};
@@ -80,7 +80,7 @@ const char *cli_named_config(const char *given)
 const char *cli_workload_config(const char *given)
 {
     const char *named = cli_named_config(given);
-    return named != NULL ? named : HOST_CONFIG;
+    return named != NULL ? named : WORKLOAD_FILES_CONFIG;
 }
 
 const char *cli_user_config(void)
@@ -100,7 +100,7 @@ const char *cli_user_config(void)
 const char *cli_config(const char *given)
 {
     const char *named = cli_named_config(given);
-    const char *const defaults[] = {cli_user_config(), HOST_CONFIG, NODE_HOST_CONFIG};
+    const char *const defaults[] = {cli_user_config(), WORKLOAD_FILES_CONFIG, NODE_HOST_CONFIG};
     for (size_t i = 0; named == NULL && i < sizeof(defaults) / sizeof(defaults[0]); i++)
         if (defaults[i] != NULL && access(defaults[i], F_OK) == 0)
             return defaults[i];

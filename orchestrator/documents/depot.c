@@ -11,6 +11,7 @@
 #include "common/documents/shelf_roots.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/base/workload_files.h"
 #include "orchestrator/documents/change_stamp.h"
 #include "orchestrator/documents/depot_inside.h"
 #include "orchestrator/documents/depot_teams.h"
@@ -386,7 +387,7 @@ static int read_device(const struct client_config *c, struct buf *leaf, void **k
                        struct err *err)
 {
     TRY(identity_cert_load(c->device_certificate, leaf, err));
-    TRY(identity_key_load(c->device_key, key, err));
+    TRY(workload_files_load_key(c->device_key, key, err));
     if (certificate_summarize(buf_view(leaf), *key, device) != 0)
         return err_set(err, ERR_CONFIG, "%s is not the key of %s; name the two files that were enrolled together",
                        c->device_key, c->device_certificate);
@@ -441,14 +442,17 @@ static int load_all(struct depot *d, bool device, struct err *err)
 {
     const struct client_config *c = d->config;
     struct buf root;
+    if (device && c->device_key != NULL) /* its remedy also opens the other files */
+        TRY(workload_files_check_access(c->device_key, err));
     if (c->state != NULL)
         TRY(check_folder("state", c->state, err));
     if (c->documents != NULL && c->host == NULL)
         TRY(check_folder("documents", c->documents, err));
 
     buf_init(&root, NOTE_MAX);
-    d->keeps = c->state != NULL && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
-    if (c->state != NULL && !d->keeps)
+    const bool has_state = c->state != NULL && !workload_files_is_roots_state(c);
+    d->keeps = has_state && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
+    if (has_state && !d->keeps)
         err_set(&d->unsaved, ERR_IO, "%s: cannot be created: %s", c->state, strerror(errno));
 
     int rc = file_read(c->root, NOTE_MAX, &root, err);

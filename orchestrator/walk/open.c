@@ -6,6 +6,7 @@
 #include "common/dial/keepalive.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/base/workload_files.h"
 #include "orchestrator/documents/recheck.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/expiry_notice.h"
@@ -65,6 +66,7 @@ static int make_loop_and_pool(struct enf *e, struct err *err)
 
 int open_load(const char *config_path, struct enf **ret, struct err *err)
 {
+    TRY(workload_files_check_access(config_path, err));
     struct enf *e = calloc(1, sizeof(*e));
     if (e == NULL)
         return err_nomem(err);

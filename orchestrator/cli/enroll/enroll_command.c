@@ -74,6 +74,14 @@ static const char *caution_of(const struct enrolment *e)
            "that those have now. PCR 11 has another value in an initramfs.";
 }
 
+/* What the signers give to `enfilade add`, which also finds it inside the JSON. */
+static struct description line_of(const struct enrolment *e)
+{
+    struct description line = {""};
+    description_add(&line, "", "- {name: %s, fingerprint: %s}", e->me.row.id, e->fingerprint);
+    return line;
+}
+
 /* The rows are for the JSON. People read `text`, unless that is NULL. */
 static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *text,
                       struct err *err)
@@ -87,6 +95,8 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
         json_open(&j, NULL, '{');
         for (size_t i = 0; i < count; i++)
             json_text(&j, rows[i][0], rows[i][1]);
+        if (e->fingerprint[0] != '\0')
+            json_text(&j, "line", line_of(e).text);
         if (caution_of(e)[0] != '\0')
             json_text(&j, "caution", caution_of(e));
         json_flag(&j, "changed", has_changed_files(e));
@@ -177,7 +187,7 @@ static struct description text_of(const struct enrolment *e, const char *state, 
     if (has_line && caution_of(e)[0] != '\0')
         description_add(&text, "", "%s\n", caution_of(e));
     if (has_line)
-        description_add(&text, "", "\nworkloads:\n  - {name: %s, fingerprint: %s}\n", e->me.row.id, e->fingerprint);
+        description_add(&text, "", "\nworkloads:\n  %s\n", line_of(e).text);
     return text;
 }
 
@@ -473,21 +483,24 @@ static bool has_host_options(const struct enrollee_options *o)
 {
     const struct tpm_proof_options *tpm = &o->tpm;
     const bool has_tpm = tpm->tcti != NULL || tpm->ak != NULL || tpm->ek != NULL || tpm->ek_cert != NULL;
-    return o->name != NULL || o->for_image != NULL || o->pcrs != NULL || has_tpm;
+    return o->name != NULL || o->group != NULL || o->for_image != NULL || o->pcrs != NULL || has_tpm;
 }
 
 static int check_guest_options(const struct enrollee_options *o, struct err *err)
 {
     if (o->dir == NULL || has_host_options(o))
-        return err_set(err, ERR_USAGE, "--guest requires --dir, and takes no --name, --for-image or TPM options");
+        return err_set(err, ERR_USAGE,
+                       "--guest requires --dir, and takes no --name, --group, --for-image or TPM options");
     return 0;
 }
 
 static int check_image_options(const struct enrollee_options *o, struct err *err)
 {
     const char *host = o->for_image;
-    if (o->dir == NULL || o->name != NULL || o->pcrs != NULL || o->tpm.ek != NULL || o->tpm.ek_cert != NULL)
-        return err_set(err, ERR_USAGE, "--for-image requires --dir, and takes no --name, --pcrs, --ek or --ek-cert");
+    const bool is_for_one_host = o->name != NULL || o->group != NULL || o->pcrs != NULL;
+    if (o->dir == NULL || is_for_one_host || o->tpm.ek != NULL || o->tpm.ek_cert != NULL)
+        return err_set(err, ERR_USAGE,
+                       "--for-image requires --dir, and takes no --name, --group, --pcrs, --ek or --ek-cert");
     if (host[0] != '/' || host[strlen(host) - 1] == '/' || host[strcspn(host, "\"\\\n")] != '\0')
         return err_set(err, ERR_USAGE, "--for-image: give a full path without a final slash, such as /efi/enfilade");
     return 0;
@@ -642,6 +655,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
 static const struct command_option options[] = {
     OPTION_TEXT(struct enrolment, options.name, "name", "NAME",
                 "The workload's name. The default is the host name up to its first dot."),
+    OPTION_TEXT(struct enrolment, options.group, "group", "GROUP",
+                "Let this group's members read the workload's key, and so open all its secrets. Later keys get the "
+                "same group. `--group root` undoes it."),
     OPTION_TEXT(struct enrolment, options.tpm.tcti, "tcti", "TCTI",
                 "Its TPM, such as device:/dev/tpmrm0. The default is the `tpm2` attester of an existing client.yaml. "
                 "Otherwise it is $ENFILADE_TCTI or the kernel's TPM. A machine that is enrolled without a TPM gets one "
@@ -695,7 +711,8 @@ const struct command command_enroll = {
         "and stays as it is. With an INVITATION, the machine also forgets the documents of a restored copy of the "
         "network. If its TPM is enrolled, an INVITATION or --pcrs also makes it post its present measurements and "
         "print a new line, without waiting. The command fails if the machine has another TPM than the enrolled one.",
-    .notes = "With --json, the request and the result are one line each.",
+    .notes = "With --json, the request and the result are one line each. `enfilade add` reads them as they are, and "
+             "finds the workload's `line` there.",
     .example = "sudo enfilade enroll \"$INVITATION\"",
     .exit_codes = "0 done, 1 internal, 2 usage or configuration, 3 the workload is revoked, or its TPM is refused or "
                   "not the enrolled one, 4 unavailable or --wait has run out, 5 integrity.",

@@ -7,6 +7,8 @@
 #include "common/net/identity.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/attest/tpm.h"
+#include "orchestrator/base/workload_files.h"
+#include "orchestrator/cli/enroll/key_group.h"
 #include "orchestrator/client/join/identity_files.h"
 #include "orchestrator/client/join/join_defaults.h"
 #include <errno.h>
@@ -262,7 +264,8 @@ int enrollee_read_keys(struct enrollee *e, struct err *err)
     if (e->asks_for_tpm)
         TRY(read_requested_tpm(e, err));
 
-    TRY(identity_files_load_or_make_key(e->key.text, &key, err));
+    TRY(key_group_prepare_key((struct key_group_files){&e->key, &e->documents, &e->directory}, e->options->group, err));
+    TRY(workload_files_load_key(e->key.text, &key, err));
     int rc = identity_spki(key, &e->workload.keys.spki);
     identity_key_free(key);
     if (rc != 0)
@@ -360,7 +363,7 @@ int enrollee_sign_certificate(struct enrollee *e, struct err *err)
         return 0;
 
     CLEANUP(buf_done) struct buf der = {0};
-    TRY(identity_key_load(e->key.text, &key, err));
+    TRY(workload_files_load_key(e->key.text, &key, err));
     const int rc = identity_enrolled(key, e->row.id, CERTIFICATE_INVENTORY_UNIT, &der, err);
     identity_key_free(key);
     TRY(rc);

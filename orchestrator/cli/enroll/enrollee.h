@@ -9,7 +9,7 @@
 #include "orchestrator/client/remote/remote.h"
 
 struct enrollee_options { /* each may be NULL */
-    const char *dir, *name, *pcrs, *for_image;
+    const char *dir, *name, *group, *pcrs, *for_image;
     struct tpm_proof_options tpm;
     bool is_guest, is_key_only;
 };

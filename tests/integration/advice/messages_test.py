@@ -20,9 +20,7 @@ class Messages(unittest.TestCase):
         cls.net = setup_page.Network()
 
     def step_1_a_command_lacks_sudo(self):
-        for host, command in (("web-1", f"secret get {NAME}"), ("c1", "network status")):
-            with self.subTest(command):
-                self.assertIn("run this command with sudo", self.net[host].run(f"cd /; {AS_USER} enfilade {command}", code=2).err)
+        self.assertIn("run this command with sudo", self.net["c1"].run(f"cd /; {AS_USER} enfilade network status", code=2).err)
 
         own = f"install -o 65534 -m 0 /dev/null /tmp/own.yaml; cd /; {AS_USER} enfilade secret get {NAME} --config /tmp/own.yaml"
         self.assertRegex(self.net["web-1"].run(own, code=2).err, "denied; check its mode and owner")

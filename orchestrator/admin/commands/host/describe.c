@@ -2,6 +2,7 @@
 #include "common/net/identity.h"
 #include "orchestrator/admin/join/chip_option.h"
 #include "orchestrator/attest/tpm.h"
+#include "orchestrator/base/workload_files.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
 
@@ -15,7 +16,7 @@ struct given {
 static int read_key(const char *path, struct device *to, struct err *err)
 {
     void *key = NULL;
-    TRY(identity_key_load(path, &key, err));
+    TRY(workload_files_load_key(path, &key, err));
     identity_spki_hash(key, to->key_hash);
     identity_key_free(key);
     return 0;

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/edit/add_input.h"
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
+#include "common/base/prefix.h"
 #include <poll.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -51,8 +52,10 @@ int add_input_read(json_t *lines, bool takes_lines, struct err *err)
         return err_errno(err, ERR_IO, "the terminal");
     TRY(join_lines_parse(buf_view(&text), lines, err));
 
-    /* In a script's loop, that input was the rest of the loop's list. */
-    if (!is_typed && text.len > 1 && json_object_size(lines) == 0)
+    /* A playbook that runs again passes on the JSON of an enrolled workload, which needs no line. Any other input
+     * without a line may be the rest of the list of a script's loop. */
+    const bool is_from_enroll = bytes_contain(buf_view(&text), "\"enrolled\"");
+    if (!is_typed && !is_from_enroll && text.len > 1 && json_object_size(lines) == 0)
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because standard input had no key or fingerprint. If this command needs "
                        "no lines, give it </dev/null, so that it does not read the input of a loop or script");
