@@ -3,6 +3,7 @@
 #include "orchestrator/api/engine.h"
 #include "orchestrator/api/process.h"
 #include "orchestrator/api/simple_call.h"
+#include "orchestrator/base/workload_files.h"
 #include "orchestrator/fields/fields.h"
 #include <stdlib.h>
 #include <string.h>
@@ -75,8 +76,11 @@ int enf_open(const char *config_path, struct enf **ret)
 {
     int state;
     early = (struct err){0};
-    if (config_path == NULL || ret == NULL)
+    if (ret == NULL)
         return err_set(&early, ERR_USAGE, "enf_open: an argument is NULL");
+    if (config_path == NULL)
+        config_path = workload_files_default_config();
+
     (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &state);
     int rc = open_on_own_thread(config_path, ret, &early);
     (void)pthread_setcancelstate(state, NULL);

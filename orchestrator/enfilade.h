@@ -1,7 +1,7 @@
 /* enfilade.h: the orchestrator as a library, for workloads that open sealed secrets.
  *
  *     struct enf *e;
- *     if (enf_open("/etc/enfilade/client.yaml", &e) != 0) { fprintf(stderr, "%s\n", enf_error(NULL)); … }
+ *     if (enf_open(NULL, &e) != 0) { fprintf(stderr, "%s\n", enf_error(NULL)); … }
  *     struct enf_secret *s;
  *     int rc = enf_unseal(e, "unlock-db", NULL, &s);
  *     if (rc == 0) { use(enf_secret_data(s), enf_secret_len(s)); enf_secret_free(s); }
@@ -99,7 +99,8 @@ ENF_API int enf_setup(unsigned allow, size_t locked_bytes);
 
 struct enf;
 
-/* When it fails there is no `struct enf`: enf_error(NULL) says why. client.yaml is read once. The documents
+/* With config_path NULL, it reads $ENFILADE_CONFIG, or else /etc/enfilade/client.yaml. A setuid program ignores that
+ * variable. When it fails there is no `struct enf`: enf_error(NULL) says why. client.yaml is read once. The documents
  * directory and the device's certificate and key are read again whenever they change. */
 ENF_API int enf_open(const char *config_path, struct enf **ret);
 /* Running requests end with ENF_ERR_CANCELLED. You must still free requests and secrets. NULL is fine. */
@@ -272,6 +273,9 @@ ENF_API void enf_request_free(struct enf_request *r);
 ENF_API int enf_set_need(struct enf_request *r, const char *key, const char *value);
 ENF_API int enf_set_chain(struct enf_request *r, const char *path); /* as in enf_unseal */
 ENF_API int enf_set_deadline(struct enf_request *r, uint64_t ms);   /* for one attempt; replaces deadline_s */
+/* Uses this version of the secret or key, from 1, in place of the current one. It must not be withdrawn or removed.
+ * Only for a request that opens or uses one secret. Such a request has no effect on watches. */
+ENF_API int enf_set_version(struct enf_request *r, uint64_t version);
 /* Retries after temporary failures (see `retry`), for this long in total or for ENF_FOREVER. Other requests can run
  * between the attempts. */
 ENF_API int enf_set_wait(struct enf_request *r, uint64_t ms);

@@ -439,7 +439,8 @@ static void succeed(const struct execution *t, const struct document *envelope)
     struct outcome *o = t->outcome;
     struct secret_hashes now = current_hashes(t, envelope);
     o->err = (struct err){0};
-    o->changed = remember(t, &now);
+    if (t->r->order.wanted.generation == 0) /* an earlier version says nothing about the current one */
+        o->changed = remember(t, &now);
 
     if (o->secret != NULL) {
         o->secret->generation = o->generation;

@@ -59,6 +59,18 @@ int enf_set_deadline(struct enf_request *r, uint64_t ms)
     return 0;
 }
 
+int enf_set_version(struct enf_request *r, uint64_t version)
+{
+    TRY(check(r));
+    if (r->items != NULL || r->kind != REQUEST_UNSEAL)
+        return refuse(r, ERR_USAGE, "enf_set_version: only a request that opens or uses one secret takes a version");
+    if (version == 0 || version > INT64_MAX)
+        return refuse(r, ERR_USAGE, "enf_set_version: a version is a number from 1");
+
+    r->order.wanted.generation = version;
+    return 0;
+}
+
 int enf_set_wait(struct enf_request *r, uint64_t ms)
 {
     TRY(check(r));

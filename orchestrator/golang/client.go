@@ -1,6 +1,6 @@
 // Package enfilade opens secrets that a chain of attesting HSM nodes releases. It is libenfilade for Go.
 //
-//	client, err := enfilade.Open("/etc/enfilade/client.yaml")
+//	client, err := enfilade.Open("")
 //	…
 //	defer client.Close()
 //	secret, err := client.Unseal(ctx, "unlock-db")
@@ -20,9 +20,8 @@ package enfilade
 #cgo pkg-config: enfilade
 #include <enfilade.h>
 #include <stdlib.h>
-#ifndef ENF_FIELD_MAX
-#error "this package needs libenfilade 0.5 or later"
-#endif
+// If the compiler stops here, libenfilade is from an older release than this package.
+enum { needs_a_newer_libenfilade = sizeof(&enf_set_version) };
 */
 import "C"
 
@@ -73,11 +72,15 @@ type Client struct {
 	handle *C.struct_enf
 }
 
-// Open reads client.yaml and the documents that it names. It does not use the network.
+// Open reads client.yaml and the documents that it names. It does not use the network. With "", it reads $ENFILADE_CONFIG, or else
+// /etc/enfilade/client.yaml.
 func Open(config string) (*Client, error) {
 	var strings cStrings
 	defer strings.free()
-	path := strings.of(config)
+	var path *C.char
+	if config != "" {
+		path = strings.of(config)
+	}
 	if strings.err != nil {
 		return nil, strings.err
 	}

@@ -26,6 +26,14 @@ func Need(key string, values ...string) Option {
 	}
 }
 
+// Version uses this version of one secret or key in place of the current one.
+func Version(version uint64) Option {
+	return func(r *request) error {
+		C.enf_set_version(r.pointer, C.uint64_t(version))
+		return nil
+	}
+}
+
 // Chain names a file with the chain to walk.
 func Chain(path string) Option {
 	return func(r *request) error {

@@ -6,13 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DEFAULT_CONFIG "/etc/enfilade/client.yaml"
-
 static struct enf *open_handle(void)
 {
-    const char *given = secure_getenv("ENFILADE_CONFIG");
     struct enf *e = NULL;
-    int rc = enf_open(given != NULL && given[0] != '\0' ? given : DEFAULT_CONFIG, &e);
+    int rc = enf_open(NULL, &e);
     if (rc != 0)
         (void)fprintf(stderr, "enfilade-pkcs11: no keys: %s (%s)\n", enf_error(NULL), enf_error_name(rc));
     return rc == 0 ? e : NULL;

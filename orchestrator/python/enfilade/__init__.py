@@ -1,6 +1,6 @@
 """Secrets released by a chain of attesting HSM nodes: libenfilade for Python.
 
-    with enfilade.Client("/etc/enfilade/client.yaml") as client, client.unseal("unlock-db") as secret:
+    with enfilade.Client() as client, client.unseal("unlock-db") as secret:
         use(secret.data)
 
 AsyncClient offers the same calls for asyncio. The manual's page "libraries" has an introduction.

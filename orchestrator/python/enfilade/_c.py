@@ -57,6 +57,7 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "enf_set_need": (c_int, c_void_p, c_char_p, c_char_p),
     "enf_set_chain": (c_int, c_void_p, c_char_p),
     "enf_set_deadline": (c_int, c_void_p, c_uint64),
+    "enf_set_version": (c_int, c_void_p, c_uint64),
     "enf_set_wait": (c_int, c_void_p, c_uint64),
     "enf_set_output": (c_int, c_void_p, c_int),
     "enf_set_reason": (c_int, c_void_p, c_char_p),

@@ -38,11 +38,9 @@ class Handle:
 
     def __init__(self, config: str | os.PathLike[str] | None = None) -> None:
         """config is the path of client.yaml. The default is $ENFILADE_CONFIG, or else /etc/enfilade/client.yaml. Uses no network."""
-        if config is None:
-            config = os.environ.get("ENFILADE_CONFIG") or "/etc/enfilade/client.yaml"
         self._pointer, self._pid = ctypes.c_void_p(), os.getpid()
         self._lock = threading.RLock()  # keeps a request from starting while the client is being closed
-        check(lib.enf_open(string(config), ctypes.byref(self._pointer)))
+        check(lib.enf_open(None if config is None else string(config), ctypes.byref(self._pointer)))
         self._free = weakref.finalize(self, lib.enf_close, self._pointer)
         names: list[str] = []
         while name := lib.enf_name(self._pointer, len(names)):

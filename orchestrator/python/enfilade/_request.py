@@ -46,6 +46,7 @@ class Cancel:
 class Options:
     """Times are in seconds, and math.inf means forever. Callbacks run in the caller's thread or task. If one raises, the request ends."""
     needs: Mapping[str, str | int | Sequence[str]] = dataclasses.field(default_factory=dict)
+    version: int | None = None  # of one secret or key, in place of the current one
     chain: str | os.PathLike[str] | None = None  # the path of a chain file
     deadline: float | None = None  # for one attempt; replaces deadline_s in client.yaml
     wait: float | None = None  # retry temporary failures for this long
@@ -86,6 +87,8 @@ class Request:
         options, pointer = self.options, self.pointer
         for key, value in options.needs.items():
             lib.enf_set_need(pointer, string(key), string(str(value) if isinstance(value, (str, int)) else ",".join(value)))
+        if options.version is not None:
+            lib.enf_set_version(pointer, options.version if 0 < options.version < 2**64 else 0)  # ctypes would wrap it
         if options.chain is not None:
             lib.enf_set_chain(pointer, string(options.chain))
         if options.deadline is not None:

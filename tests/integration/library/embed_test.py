@@ -216,7 +216,7 @@ def misused(said, config, chain):
         lib.enf_close(enf)
         said.append(workload.unseal()[0])
 
-    said += [name(lib.enf_open(None, ctypes.byref(secret))), name(lib.enf_unseal(None, b"unlock-db", None, ctypes.byref(secret))),
+    said += [name(lib.enf_open(None, None)), name(lib.enf_unseal(None, b"unlock-db", None, ctypes.byref(secret))),
              name(lib.enf_unseal(enf, None, None, ctypes.byref(secret))), name(lib.enf_unseal(enf, b"unlock-db", None, None))]
     lib.enf_observe(enf, observer, None)
     said.append(workload.unseal()[0])  # after one word from each door
