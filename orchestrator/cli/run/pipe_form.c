@@ -1,6 +1,7 @@
 /* pipe_form: feeds the pipe from the job's loop, because the command need not read all of it. */
 #include "orchestrator/cli/run/pipe_form.h"
 #include "common/base/io.h"
+#include "orchestrator/cli/run/export.h"
 #include "orchestrator/cli/run/job.h"
 #include "orchestrator/cli/run/program.h"
 #include "orchestrator/cli/secret_value.h"
@@ -129,7 +130,8 @@ int pipe_form_run(const struct pipe_form *form, struct walk_call *call)
     struct err err = {0};
 
     reserve_descriptors();
-    int result = secret_value_open(call, form->reference, &feed.secret);
+    int result = form->is_export ? export_open(call, form->reference, &feed.secret, &err)
+                                 : secret_value_open(call, form->reference, &feed.secret);
     if (result == EXIT_DONE)
         result = run_command(form, &job, &feed, &err);
 

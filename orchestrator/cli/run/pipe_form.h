@@ -7,11 +7,12 @@
 #define PIPE_FORM_FD 3 /* the default */
 
 struct pipe_form {
-    const char *reference; /* NAME or NAME#FIELD */
+    const char *reference; /* NAME or NAME#FIELD, or the prefix of an export */
     char **command;
     int fd; /* on which the command finds the pipe */
     bool exec;
     uint64_t stop_ms;
+    bool is_export;
 };
 
 /* Prints all errors. Returns the command's exit code, or that of the reason why it was not started. */

@@ -3,6 +3,7 @@
 #include "orchestrator/cli/run/pipe_form.h"
 #include "orchestrator/cli/run/supervisor.h"
 #include <string.h>
+#include <unistd.h>
 
 /* Returns the number of operands before "--". Those after it belong to the command. */
 static size_t split(struct operands operands)
@@ -28,19 +29,24 @@ struct arguments {
     struct supervisor_options supervisor;
     struct walk_call call;
     const char *fd, *stop_timeout;
+    bool is_export;
 };
 
 static int run_with_pipe(struct arguments *a, const char *reference, char **command, struct err *err)
 {
     const struct supervisor_options *o = &a->supervisor;
-    uint64_t fd = PIPE_FORM_FD;
+    uint64_t fd = a->is_export ? STDIN_FILENO : PIPE_FORM_FD;
     bool names_user = o->user != NULL || o->file_owner != NULL;
     if (o->on_change != NULL || o->check_every != NULL || names_user || o->directory != NULL)
         return cli_usage("run: --on-change, --user, --file-owner and --dir need --file, --template or --env");
 
+    const bool is_for_one = a->call.version != NULL || a->call.chain != NULL || a->call.report != NULL;
+    if (a->is_export && is_for_one)
+        return cli_usage("run: --export takes no --version, --chain or --report");
+
     if (a->fd != NULL)
         TRY(cli_value(text_u64(a->fd, "--fd", 0, 1023, &fd, err), err));
-    const struct pipe_form form = {reference, command, (int)fd, o->exec, o->stop_ms};
+    const struct pipe_form form = {reference, command, (int)fd, o->exec, o->stop_ms, a->is_export};
     return pipe_form_run(&form, &a->call);
 }
 
@@ -65,7 +71,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     char **command = o->write_to == NULL ? (char **)(operands.at + ours + 1) : NULL; /* execvp does not change them */
     if (has_variables)
-        return run_with_variables(o, &a->call, ours > 0 || a->fd != NULL, command);
+        return run_with_variables(o, &a->call, ours > 0 || a->fd != NULL || a->is_export, command);
     return run_with_pipe(a, operands.at[0], command, err);
 }
 
@@ -110,6 +116,9 @@ static const struct command_option options[] = {
                 "Replace this process with the command. Not with files or --on-change."),
     OPTION_TEXT(struct arguments, fd, "fd", "N",
                 "With NAME: use descriptor N, for example because socket activation uses 3."),
+    OPTION_FLAG(struct arguments, is_export, "export",
+                "NAME is a prefix. Read the output of `enfilade secret list NAME --export`, open those secrets, and "
+                "write them to the command's stdin as `enfilade secret import` reads them."),
     WALK_CALL_ROWS(struct arguments, call),
 };
 

@@ -3,6 +3,7 @@ enf_test(names.commands PYTHON commands_test.py LABELS integration quick TIMEOUT
 enf_test(names.claim PYTHON claim_test.py TIMEOUT 180)
 enf_test(names.fitted PYTHON fitted_test.py TIMEOUT 300)
 enf_test(names.import PYTHON import_test.py TIMEOUT 300 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(names.export PYTHON export_test.py TIMEOUT 600 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(names.dotenv PYTHON dotenv_test.py TIMEOUT 300 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(names.values PYTHON values_test.py TIMEOUT 300)
 enf_test(names.costs PYTHON costs_test.py UNSANITIZED TIMEOUT 900)

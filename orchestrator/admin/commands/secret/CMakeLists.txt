@@ -7,6 +7,7 @@ target_sources(enfilade-admin PRIVATE
   fence.c
   inherited.c
   listing.c
+  listing_export.c
   named.c
   protection.c
   put.c

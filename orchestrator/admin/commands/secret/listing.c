@@ -13,7 +13,7 @@
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/secret/adopt.h"
-#include "orchestrator/admin/commands/secret/named.h"
+#include "orchestrator/admin/commands/secret/listing_inside.h"
 #include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/admin/versions/versions_lists.h"
@@ -27,38 +27,6 @@
 #define OUTPUT_MAX ((size_t)1024 * 1024 * 1024)
 #define REMARK_ROWS_MAX 20u
 #define SET_ASIDE_LISTED 256u /* by `list`; `history` has no limit */
-
-struct row {
-    char name[SECRET_NAME_MAX + 1];
-    name_text policy, operation, weakest; /* weakest is empty if the policy has no templates */
-    const char *sealing;
-    char signer[NOTE_NAME_MAX + 1];
-    char first_signer[NOTE_NAME_MAX + 1]; /* of the earliest stored copy of this version */
-    enum recovery_state recovery;
-    uint8_t owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
-    char bridge_key[BRIDGE_KEY_ID_LEN + 1];
-    uint64_t version, origin, size, issued_ms, expires_ms;
-    enum secret_access access;
-    uint64_t delete_ms; /* 0: the nodes keep it */
-    bool is_current;
-    bool is_unverified; /* it has a rebuilt share that no walk has verified */
-};
-
-struct listing {
-    struct named_options options;
-    const char *name;   /* for `history`; else NULL */
-    const char *prefix; /* for `list` */
-    bool is_of_all_owners, is_of_removed;
-    bool is_full;
-    bool shows_access; /* for `show`, which is `history` with more */
-    struct remote *remote;
-    struct remote_secret secret; /* for `history` */
-    struct row *rows;            /* first `count` readable versions, and then `closed_count` others */
-    size_t count, closed_count;
-    struct document **set_aside; /* versions and records whose signer has left the team */
-    size_t set_aside_count;
-    size_t blocked_count; /* for `list`: the secrets that it leaves out, because a status has withdrawn them */
-};
 
 /* ---- collecting */
 
@@ -94,10 +62,13 @@ static int add_row(void *arg, const struct stored_version *v, struct err *err)
                         .expires_ms = d->expires_ms,
                         .access = v->listed->access,
                         .delete_ms = v->listed->delete_ms,
-                        .is_current = v->state == VERSION_CURRENT};
+                        .is_current = v->state == VERSION_CURRENT,
+                        .is_token_key = e->key.use != KEY_USE_NONE};
 
     if (secret_kind_of(e) == SECRET_KIND_ENCRYPTING)
         WORDS_COPY(row->bridge_key, e->bridge_key);
+    const struct root_owner *owner = named_root_owner(l->remote, name);
+    row->is_foreign = owner != NULL && !root_owner_has_key(owner, e->owner);
     row->is_unverified = holders_have_unverified(e);
     WORDS_COPY(row->name, name);
     WORDS_COPY(row->policy, e->policy_name);
@@ -215,7 +186,7 @@ static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *
         return versions_each(&q, add_row, err);
     }
 
-    q.scope = VERSIONS_CURRENT;
+    q.scope = l->is_export ? VERSIONS_NOT_SET_ASIDE : VERSIONS_CURRENT;
     q.is_repeated = true;
     TRY(versions_each(&q, add_row, err));
     TRY(count_blocked(l, &q, err));
@@ -283,22 +254,20 @@ static int find(struct listing *l, struct err *err)
 
 /* ---- printing */
 
-/* Any owner can seal any name under their own key, but workloads ask only for that of the owner in the root. */
-static const char *state_of(const struct listing *l, const struct row *row)
+static const char *state_of(const struct row *row)
 {
     static const char *const closed[] = {
         [SECRET_REMOVED] = "removed", [SECRET_WITHDRAWN] = "withdrawn", [SECRET_BLOCKED] = "blocked"};
-    const struct root_owner *owner = named_root_owner(l->remote, row->name);
     if (row->access != SECRET_READABLE)
         return closed[row->access];
-    if (owner != NULL && memcmp(owner->key.public, row->owner, sizeof(row->owner)) != 0)
+    if (row->is_foreign)
         return "foreign";
     if (row->expires_ms <= now_ms())
         return "expired";
     return row->is_current ? "current" : "older";
 }
 
-static void write_row(const struct listing *l, const struct row *row, struct json *j)
+static void write_row(const struct row *row, struct json *j)
 {
     char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
     clock_text(row->issued_ms, issued);
@@ -309,7 +278,7 @@ static void write_row(const struct listing *l, const struct row *row, struct jso
     json_text(j, "name", row->name);
     json_number(j, "version", row->version);
     json_number(j, "value_of", row->origin);
-    json_text(j, "state", state_of(l, row));
+    json_text(j, "state", state_of(row));
     json_number(j, "size", row->size);
     json_text(j, "policy", row->policy);
     json_text(j, "operation", row->operation);
@@ -397,12 +366,12 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
 
     json_open(&j, l->name != NULL ? "versions" : "secrets", '[');
     for (size_t i = 0; i < l->count; i++)
-        write_row(l, &l->rows[i], &j);
+        write_row(&l->rows[i], &j);
     json_close(&j, ']');
     if (l->name != NULL || l->is_of_removed) {
         json_open(&j, "removed", '[');
         for (size_t i = l->count; i < l->count + l->closed_count; i++)
-            write_row(l, &l->rows[i], &j);
+            write_row(&l->rows[i], &j);
         json_close(&j, ']');
     }
 
@@ -469,7 +438,7 @@ static void write_readable(const struct listing *l, struct buf *out)
         char issued[CLOCK_TEXT_LEN + 1];
         clock_text(row->issued_ms, issued);
         buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  ", w.name, row->name, w.version,
-                   row->version, state_of(l, row), row->size, issued, row->sealing);
+                   row->version, state_of(row), row->size, issued, row->sealing);
         if (l->name != NULL)
             write_policy_and_signer(row, w.policy, out);
         else
@@ -503,7 +472,7 @@ static void write_closed_table(const struct listing *l, struct buf *out)
         if (row->delete_ms != 0)
             clock_text(row->delete_ms, until);
 
-        buf_printf(out, "%*" PRIu64 "  %-9s  %-20s  %-20s  ", w.version, row->version, state_of(l, row), issued, until);
+        buf_printf(out, "%*" PRIu64 "  %-9s  %-20s  %-20s  ", w.version, row->version, state_of(row), issued, until);
         write_policy_and_signer(row, w.policy, out);
     }
 }
@@ -515,7 +484,7 @@ static void write_closed_lines(const struct listing *l, struct buf *out)
     for (size_t i = l->count; i < l->count + l->closed_count; i++) {
         const struct row *row = &l->rows[i];
         clock_text(row->delete_ms, until);
-        buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(l, row));
+        buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(row));
         if (row->access == SECRET_BLOCKED)
             buf_str(out, " by a withdrawal in the status, which only the administrators can lift.\n");
         else if (is_being_deleted(row))
@@ -659,7 +628,9 @@ static int find_and_print(struct listing *l, struct err *err)
 
     CLEANUP(buf_done) struct buf out;
     buf_init(&out, OUTPUT_MAX);
-    if (l->options.json)
+    if (l->is_export)
+        TRY(listing_write_export(l, &out, err));
+    else if (l->options.json)
         TRY(write_json(l, &out, err));
     else
         TRY(write_table(l, &out, err));
@@ -685,6 +656,7 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
 {
     struct listing *l = arguments;
     l->prefix = operands.count > 0 ? operands.at[0] : "";
+    TRY(listing_check_export(l, err));
     if (!secret_name_is_valid(l->prefix) && !secret_name_is_prefix(l->prefix) && !l->options.json)
         (void)fprintf(stderr, "enfilade: warning: no name can begin with that: %s\n",
                       secret_name_fault(l->prefix).text);
@@ -695,6 +667,12 @@ static const struct command_option list_options[] = {
     OPTION_FLAG(struct listing, is_of_all_owners, "all", "List the secrets of all owners."),
     OPTION_FLAG(struct listing, is_of_removed, "removed",
                 "List the removed and withdrawn versions instead, and until when they can be restored."),
+    OPTION_FLAG(struct listing, is_export, "export",
+                "Print the list for `enfilade run --export`. This fails if the export would leave something out, and "
+                "names it."),
+    OPTION_TEXT(struct listing, left_kinds, "leave", "KIND,...",
+                "Let the export leave out `keys` that stay in an HSM, `large` values, `older` versions, or `closed` "
+                "secrets, which are expired, foreign or set aside."),
     NAMED_ROWS(struct listing, options),
 };
 

@@ -2,8 +2,10 @@
 #include "orchestrator/admin/commands/secret/import/entries.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "orchestrator/admin/commands/secret/import/dialects.h"
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
+#include "orchestrator/cli/export_format.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +19,7 @@ struct collector {
     struct entries_rules rules;
     struct buf found;      /* an array of struct entry */
     bool has_certain_keys; /* only in JSON */
+    bool is_export;        /* its values were secrets before, even if they look like a mistake */
 };
 
 struct place { /* of an entry */
@@ -37,32 +40,57 @@ static struct place place_of(const struct collector *c, const struct entry *e)
 
 /* ---- values */
 
-/* Kubernetes accepts line ends in base64. The decoder copies the text before it writes, so this can work in place. */
-static int decode_base64(struct secret *value, size_t *ret_len)
+struct base64_text {
+    uint8_t *p;
+    size_t len;
+};
+
+/* Kubernetes accepts line ends in base64. */
+static void append_base64(void *arg, struct bytes piece)
 {
-    uint8_t *p = secret_write(value);
-    size_t len = 0;
-    for (size_t i = 0; i < secret_len(value); i++)
-        if (p[i] != '\n' && p[i] != '\r')
-            p[len++] = p[i];
-    return base64_decode(BYTES(p, len), p, len, ret_len);
+    struct base64_text *text = arg;
+    for (size_t i = 0; i < piece.len; i++)
+        if (piece.p[i] != '\n' && piece.p[i] != '\r')
+            text->p[text->len++] = piece.p[i];
+}
+
+/* The decoder copies the text before it writes, so this can work in place. */
+static int decode_base64(const struct field *f, struct secret *room, size_t *ret_len, struct err *err)
+{
+    struct base64_text text = {.p = secret_write(room)};
+    TRY(field_write(f, append_base64, &text, err));
+
+    const int rc = base64_decode(BYTES(text.p, text.len), text.p, text.len, ret_len);
+    if (rc == ERR_NOMEM)
+        return err_nomem(err);
+    if (rc != 0)
+        return err_set(err, ERR_CONFIG, "line %zu is not base64, as the `data` of a Kubernetes Secret must be",
+                       f->line);
+    return 0;
 }
 
 int entries_value(const struct entry *e, struct secret **ret_value, size_t *ret_len, struct err *err)
 {
-    struct secret *value = NULL;
-    TRY(field_copy(&(struct field){.line = e->line, .kind = e->kind, .raw = e->raw}, &value, err));
-    *ret_len = secret_len(value);
-    int rc = e->is_base64 ? decode_base64(value, ret_len) : 0;
-    if (rc == 0) {
-        *ret_value = value;
+    const struct field f = {.line = e->line, .kind = e->kind, .raw = e->raw};
+    if (!e->is_base64) {
+        TRY(field_copy(&f, ret_value, err));
+        *ret_len = secret_len(*ret_value);
         return 0;
     }
 
-    secret_free(value);
-    if (rc == ERR_NOMEM)
-        return err_set(err, rc, "out of memory");
-    return err_set(err, ERR_CONFIG, "line %zu is not base64, as the `data` of a Kubernetes Secret must be", e->line);
+    /* The base64 of the largest value is longer than field_copy allows. */
+    struct secret *room = NULL;
+    if (f.raw.len > 2 * (size_t)SECRET_MAX)
+        return err_plain(err, ERR_TOO_LONG);
+    if (secret_new_long(f.raw.len, &room) != 0)
+        return secret_fault(f.raw.len, err);
+
+    const int rc = decode_base64(&f, room, ret_len, err);
+    if (rc == 0)
+        *ret_value = room;
+    else
+        secret_free(room);
+    return rc;
 }
 
 /* SOPS writes a newline this way, and the other readers of dotenv files keep both characters. */
@@ -74,7 +102,6 @@ static bool has_unquoted_newline_escape(const struct entry *e)
 
 static int check_value(const struct collector *c, struct entry *e, struct err *err)
 {
-    const size_t marker_len = strlen(SOPS_CIPHERTEXT);
     struct secret *value = NULL;
     size_t len = 0;
     int rc = e->is_empty ? 0 : entries_value(e, &value, &len, err);
@@ -82,7 +109,8 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
     if (rc == ERR_TOO_LONG || len > c->rules.value_max)
         rc = err_set(err, ERR_TOO_LONG, "%s has a value of about 256 KiB or more: store that with `secret put`",
                      place_of(c, e).text);
-    else if (rc == 0 && len >= marker_len && memcmp(secret_borrow(value).p, SOPS_CIPHERTEXT, marker_len) == 0)
+    else if (rc == 0 && len > 0 && !c->is_export &&
+             bytes_start_with(BYTES(secret_borrow(value).p, len), SOPS_CIPHERTEXT))
         rc = err_set(err, ERR_CONFIG, "%s is still encrypted: pipe the file through `sops -d`", place_of(c, e).text);
     else if (rc == 0 && has_unquoted_newline_escape(e))
         rc = err_set(err, ERR_CONFIG,
@@ -276,6 +304,7 @@ static int collect_kubernetes_item(struct collector *c, const struct field *item
 static int collect_kubernetes(struct collector *c, struct fields all, struct err *err)
 {
     struct field f;
+    c->is_export = find(all, "type", FIELD_STRING, &f) && bytes_is(f.raw, EXPORT_QUOTED_TYPE);
     if (!is_of_kind(all, "\"List\"") || !find(all, "items", FIELD_ARRAY, &f))
         return collect_kubernetes_secret(c, all, c->rules.prefix, err);
 

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/secret/import/import_store.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
+#include "orchestrator/cli/export_format.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -17,6 +18,8 @@
 #define OUTPUT_MAX ((size_t)64 * 1024 * 1024)
 
 enum { EXIT_INCOMPLETE = 6 };
+
+static_assert(TEXT_MAX == EXPORT_TEXT_MAX && ENTRIES_MAX == EXPORT_COUNT_MAX, "every export can be imported");
 
 struct import_command {
     struct named_options options;

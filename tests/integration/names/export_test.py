@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+# export_test: follows guides/export.md on the network of setup.md, and imports the result into a development network.
+import base64
+import json
+import os
+import re
+import unittest
+
+import machines
+import setup_page
+from story import story
+from world import TOP
+
+(_, EXPORT), (_, IMPORT) = setup_page.steps((TOP / "deploy/manual/guides/export.md").read_text())
+LIST, RUN = EXPORT.split(" | ssh root@web-1 ")
+LARGEST = 262080
+SPECIAL = {"api": b"a name that is also a directory", "api/token": b"two lines\r\nand an end\n", "binary": bytes(range(256)), "blank": b" \n",
+           "largest": os.urandom(LARGEST), "sops": b"ENC[AES256_GCM,data:AA==]", "json": b'{"kind": "Secret", "a": "\\u0000"}'}
+MANY = {f"many/{number}": f"value {number}".encode() for number in range(260)}  # more than one portion
+VALUES = {"db": setup_page.VALUE.encode(), **SPECIAL, **MANY}
+
+
+@story
+class Export(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = setup_page.Network()
+        cls.recipient = cls.net["carol"].run("age-keygen -o key.txt; age-keygen -y key.txt").out.strip()
+        for name, value in SPECIAL.items():
+            cls.put(name, value)
+        cls.net.do("carol", "secret import shop/", stdin=json.dumps({name: value.decode() for name, value in MANY.items()}).encode(), seconds=120)
+
+    @classmethod
+    def put(cls, name, value, options=""):
+        cls.net["carol"].run(f"cat >value; enfilade secret put shop/{name} --from value {options}", stdin=value)
+
+    def listed(self, options="", code=0):
+        return self.net["carol"].run(f"{LIST} {options}", code=code)
+
+    def run_export(self, listed, code=0):
+        return self.net["web-1"].run("rm -f shop.age; " + RUN.replace("RECIPIENT", self.recipient), stdin=listed.encode(), code=code, seconds=120)
+
+    def assert_no_output(self, listed, code, words):
+        self.assertIn(words, self.run_export(listed, code).err)
+        self.net["web-1"].run("test ! -e shop.age")
+
+    def values_in(self, text):
+        return {name: base64.b64decode(value) for name, value in json.loads(text)["data"].items()}
+
+    def step_1_another_network_takes_the_values_back(self):
+        carol = self.net["carol"]
+        self.run_export(self.listed().out)
+        self.net.carry("web-1", "shop.age", "carol")
+        self.assertEqual(self.values_in(carol.run("age -d -i key.txt shop.age").out), VALUES)
+
+        other = carol.run("enfilade dev start other", seconds=120).out
+        carol.run(other + IMPORT, seconds=120)
+        self.assertEqual(self.values_in(carol.run(f"{other}{LIST} | enfilade run --export shop -- cat", seconds=120).out), VALUES)
+        carol.run("enfilade dev stop other")
+
+    def step_2_the_nodes_have_logged_it(self):
+        self.assertIn("web-1", self.net.do("carol", "audit report --secret shop/binary", seconds=120).out)
+
+    def step_3_a_bad_list_gives_no_output(self):
+        whole = self.listed().out
+        for listed in ("", whole.removesuffix("end\n"), whole + whole, self.net.do("carol", "secret list --json").out):
+            self.assert_no_output(listed, 2, "not the whole output")
+        self.assert_no_output("pay/db 1 5\nend\n", 2, "does not begin with shop/")
+        self.assert_no_output("".join(f"shop/{number} 1 {LARGEST}\n" for number in range(100, 149)) + "end\n", 2, "in parts")
+
+        self.put("api", b"A NAME THAT IS ALSO A DIRECTORY")
+        self.assert_no_output(whole, 2, "shop/api has changed")
+
+    def step_4_it_names_what_it_would_leave_out(self):
+        net = self.net
+        self.put("large", os.urandom(LARGEST + 1))
+        self.put("expired", b"soon", "--expires 600s")
+        net.each(("bob", "carol"), "add --team release/=carol,bob --signing-keys --workloads web-1 --for release/")
+        line = net.do("n3", "node key release/app --policy release").out.strip()
+        net.do("carol", f"secret put release/app --token-key '{line}'")
+        net.pass_time(1200)
+
+        for options in ("", "--leave large,older"):
+            done = self.listed(options, code=2)
+            self.assertEqual(done.out, "")
+            self.assertEqual(re.findall(r"\((\w+)\): version (\d+) of shop/(\S+)", done.err),
+                             [("older", "1", "api"), ("closed", "1", "expired"), ("large", "1", "large")])
+        advised = re.search("--leave .*", done.err)[0]
+        self.assertEqual(re.findall(r"(?m)^shop/(\S+)", self.listed(advised).out), sorted(VALUES))
+        self.assertIn("(keys): version 1 of release/app", net.do("carol", "secret list release/ --export", code=2).err)
+
+        net.do("carol", "secret withdraw shop/api --before 2")
+        self.listed("--leave large,closed")
+
+    def step_5_one_refusal_gives_no_output(self):
+        """The last secret's policy does not admit web-1, and the first portion has opened by then."""
+        net = self.net
+        net.add_second_workload()
+        net.each(("bob", "carol"), "add --team tax/=carol,bob --workloads web-2 --for tax/")
+        net.do("carol", "secret put tax/card", stdin=b"1234")
+        net["web-1"].run("enfilade enroll")
+        listed = net.do("carol", "secret list --export --leave large,closed,keys").out
+        done = net["web-1"].run("enfilade run --export '' -- touch started", stdin=listed.encode(), code=3, seconds=120)
+        self.assertIn("tax/card", done.err)
+        net["web-1"].run("test ! -e started")
+
+
+if __name__ == "__main__":
+    machines.isolate()
+    unittest.main()
