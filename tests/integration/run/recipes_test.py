@@ -49,6 +49,16 @@ END
 """,
 }
 CHECKS = {
+    "New versions": r"""
+printf one | enfilade secret put shop/tls
+mkdir mounted && touch mounted-alone
+enfilade run --dir /run/mounted --file TLS=shop/tls --on-change HUP --check-every 2s -- unshare --mount bash -ec '
+    trap "" HUP
+    mount --bind /run/mounted mounted && mount --bind "$TLS" mounted-alone
+    printf two | enfilade secret put shop/tls
+    until test "$(cat mounted/TLS)" = two; do sleep 0.2; done
+    test "$(cat mounted-alone)" = one'
+""",
     "PostgreSQL": r"""
 server=$!
 test "$(stat -c '%U %a' /run/db-secrets/TLS)" = 'postgres 400'
@@ -56,6 +66,31 @@ refused setpriv --reuid=www-data --regid=www-data --clear-groups cat /run/db-sec
 refused psql --no-password 'host=localhost user=postgres' -c 'select 1'
 test "$(enfilade run --env PGPASSWORD=shop/db-password -- psql -wAt -h localhost -U postgres \
     -c 'select ssl from pg_stat_ssl where pid = pg_backend_pid()')" = t
+""",
+    "Rotate a database's password": r"""
+cat > client <<'END'
+trap '' HUP
+until test -e finished; do
+    read -r PGUSER PGPASSWORD < "$LOGIN"
+    export PGUSER PGPASSWORD
+    psql -wAt -h localhost -d postgres -c 'select session_user, current_user' >> connections || echo failed >> connections
+    sleep 0.1
+done
+END
+echo '{{ shop/db-login#user }} {{ shop/db-login#password }}' > login.in
+enfilade run --template LOGIN=login.in --on-change HUP --check-every 2s -- bash client &
+client=$!
+await_connection_as() { until test "$(tail -n 1 connections)" = "$1|shop"; do sleep 0.2; done; }
+await_connection_as shop_a
+first=$(enfilade secret get shop/db-login#password)
+for role in shop_b shop_a; do
+    rotate_to $role
+    await_connection_as $role
+done
+touch finished
+wait $client
+refused grep failed connections
+PGPASSWORD=$first refused psql -w -h localhost -U shop_a -d postgres -c 'select 1'
 kill $server
 wait $server
 test ! -e /run/db-secrets
