@@ -19,7 +19,7 @@ enf_test(sites.alone.later_name.yes PYTHON alone_test.py ARGS Sites.test_later_n
 enf_test(sites.alone.later_name.script PYTHON alone_test.py ARGS Sites.test_later_name_without_terminal TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(sites.alone.start_over PYTHON alone_test.py ARGS Sites.test_start_over TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(sites.alone.enroll_first PYTHON alone_test.py ARGS Sites.test_enroll_before_join TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(sites.alone.third_machine PYTHON alone_test.py ARGS Sites.test_third_machine TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
+enf_test(sites.alone.own_hsm PYTHON alone_test.py ARGS Sites.test_trial_after_failures_with_an_hsm_and_no_tpm TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(sites.alone.name_server PYTHON alone_test.py ARGS Sites.test_nat_and_dead_name_server TIMEOUT 900 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(sites.alone PYTHON alone_test.py ARGS Sites.test_page TIMEOUT 1800 PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(sites.other_system COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other_system UNSANITIZED LABELS machine release TIMEOUT 7200

@@ -1,59 +1,62 @@
 #!/usr/bin/python3
-# alone_test: follows guides/alone.md to its end, on terminals, with host names and a first name server that is off, and after the usual mistakes.
+# alone_test: one person sets up two hosts on terminals, with the trial of guides/alone.md, and with setup's own commands after the usual mistakes.
 import json
 import os
-import pathlib
 import re
 import shutil
-import sys
 import termios
 import unittest
 
 import internet
 import machines
-import page_output
 import setup_page
 from finding_names import findings_named
 from setup_page import NAME, ROW, VALUE
 from terminal import Terminal
 from world import TOP, Result, until
 
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "applications"))
-from each_person_test import Backup, documents, note, read_with  # noqa: E402
-
-PAGE = (TOP / "deploy/manual/guides/alone.md").read_text()
-SET_UP, START_OVER, GROWTH = re.split(r"\n## (?:Start over|Grow it)", PAGE)
+TRIAL, THROW_AWAY, _, OWN_HSM = (TOP / "deploy/manual/guides/alone.md").read_text().split("\n## ")
+ADD = ("enfilade add --admins alice,spare-1,spare-2 --team shop/=alice,spare-1 --nodes c1=alice,n1=alice --signers c1 --workloads app "
+       "--weaker-evidence app <lines")
+LAST_SIGNATURE = f"{ADD} --config ~/spare-1/client.yaml"
+SET_UP = f"""```sh host
+# on c1, n1
+apt-get install ./enfilade_*.deb ./enfilade-node_*.deb softhsm2
+# on c1
+enfilade network found example.net --address c1.example.net --listen 0.0.0.0 --region central --operator alice
+enfilade connect INVITATION --name alice --no-passphrase
+enfilade connect INVITATION --name spare-1 --no-passphrase --config ~/spare-1/client.yaml
+enfilade connect INVITATION --name spare-2 --no-passphrase --config ~/spare-2/client.yaml
+# on n1
+enfilade node join INVITATION --address n1.example.net --listen 0.0.0.0 --region west --operator alice
+enfilade enroll INVITATION --name app --key-only
+# on c1
+cat >lines
+{ADD} --config /etc/enfilade/operator.yaml
+{ADD}
+{LAST_SIGNATURE}
+enfilade secret put shop/db
+# on n1
+enfilade secret get shop/db
+```
+"""
+DELETE_WORKLOAD = re.search("`(rm -rf /etc/enfilade/.*?)`", (TOP / "deploy/manual/guides/maintenance.md").read_text())[1]
+START_OVER = f"```sh host\n# on c1\nenfilade node reset c1\n# on n1\nenfilade node reset n1\n{DELETE_WORKLOAD}\n```\n"
 STATUS_ON_HOST = "network status --json --config /etc/enfilade/operator.yaml"
-NEW_VALUE = "a value for the grown network"
-LAST_SIGNATURE = re.search(r"(?m)^enfilade add .* --config ~.*", SET_UP)[0]
 NOWHERE = "10.0.0.99"  # no machine on the test's bridge has it
 QUESTION = r"\[y/N\] $"
-PROMPT = rf"Ctrl-D\.\n$|{QUESTION}|(?i:passphrase|value)[^\n]*: $"
+PROMPT = rf"{QUESTION}|(?i:value)[^\n]*: $"
 
 
 def before_last_signature(address_of_n1="n1.example.net"):
     return SET_UP.split(LAST_SIGNATURE)[0].replace("n1.example.net", address_of_n1) + "```\n"
 
 
-def fitting():
-    """The steps of policies.md to which the page leads, with the page's people and policy. The workload then opens the new value."""
-    text = "".join(setup_page.blocks_of("Fit a policy to the network", "guides/policies")[:2])
-    for theirs, ours in (("on alice,", "on bob,"), ("on carol", "on bob"), ("--before N", "--before 2"), ("policy/carol", "policy/alice")):
-        text = text.replace(theirs, ours)
-    return f"```sh host\n{text}# on web-1\nenfilade secret get {NAME}\n```\n"
-
-
-def warnings_in(said):
-    """Returns the lines that are marked as warnings, and those of a description's two sections that warn."""
-    sections = "".join(re.findall(r"(?m)^(?:Warnings|What becomes weaker)\n((?:  .*\n)+)", said))
-    return re.findall(r"(?m)^.*warning: .*", said) + sections.splitlines()
-
-
 class Alone(internet.Network):
-    """Every command runs on a terminal. `said` has what the terminals have shown, and `prompts` what they have asked."""
+    """Every command runs on a terminal. `said` has what the terminals have shown."""
 
     def __init__(self, page, **site):
-        self.value, self.said, self.prompts = VALUE, "", []
+        self.value, self.said = VALUE, ""
         super().__init__(page, **site)
 
     def follow_page(self):
@@ -65,16 +68,10 @@ class Alone(internet.Network):
                 self.follow(self.machines.get(name) or self.add(name, setup_page.ADDRESSES.get(name, 100 + len(self.machines))), line)
 
     def follow(self, machine, step):
-        if machine.name in ("bob", "carol") and " connect " in step:  # without a terminal, so that `do` needs no passphrase
-            super().follow(machine, step)
-            return
-
         self.commands.append(step)
         if " secret " in step:
             self.finish_enrolling()
         if " enroll " in step:
-            if machine.name != "n1":
-                self.tpm_of(machine)
             self.enrolling.append(self.open_terminal(machine, step))
             self.enrolling[-1].shows(ROW)
             self.take(self.enrolling[-1])
@@ -102,24 +99,14 @@ class Alone(internet.Network):
     def type(self, name, step, code=0, answer="y"):
         terminal = self.open_terminal(self[name], step)
         if step.startswith("cat >"):
-            self.prompts.append("Ctrl-D")
             terminal.types("".join(self.messages.values()) + "\x04")
         while terminal.read():
             if prompt := re.compile(PROMPT).search(terminal.seen, terminal.at):
                 terminal.at = prompt.end()
-                self.prompts.append(prompt[0])
-                terminal.types(self.answer_to(prompt[0], step, answer))
+                terminal.types((answer if "y/N" in prompt[0] else self.value) + "\n")
         ended, text = terminal.ends(), self.take(terminal)
         assert ended == code, f"{name}: {step}\nexit code {ended}, not {code}:\n{text}"
         return text
-
-    def answer_to(self, prompt, step, answer):
-        if "Ctrl-D" in prompt:
-            names = re.sub(r"--config .*|(?<=n\d=)\w+", "", step)
-            return self.typed_for(names).decode() + "\x04"
-        if "y/N" in prompt:
-            return answer + "\n"
-        return ("a long passphrase" if "assphrase" in prompt else self.value) + "\n"
 
     def finish_enrolling(self):
         while self.enrolling:
@@ -133,16 +120,32 @@ class Alone(internet.Network):
         terminal.ends()
 
 
-class Sites(unittest.TestCase):
-    def envelope(self, net, version):
-        net.do("bob", "policy lint alice", code=None, seconds=90)  # it fills the cache
-        for path in (net["bob"].disk / "root/.config/enfilade/cache/envelopes").glob("*.note"):
-            envelope = documents.parse(note.parse(path.read_bytes())[0])
-            envelope.note = path.read_bytes()
-            if envelope["generation"] == version:
-                return envelope
-        raise AssertionError(f"no version {version}")
+class Trial(Alone):
+    """The line of `enroll` is pasted into the terminal on which the trial starts."""
 
+    def __init__(self, page, has_tpm):
+        self.has_tpm, self.starting = has_tpm, None
+        super().__init__(page)
+
+    def follow(self, machine, step):
+        if step.startswith("enfilade-trial start"):
+            self.commands.append(step)
+            self.starting = self.open_terminal(machine, step)
+            self.starting.shows("here:\n")
+            self.advised = re.search("enfilade enroll .*", self.take(self.starting))[0]
+        elif " enroll " in step:
+            assert step.replace("INVITATION", self.invitation) == self.advised
+            if self.has_tpm:
+                self.tpm_of(machine)
+            super().follow(machine, step)
+            self.starting.types(self.messages[machine.name].splitlines()[-1] + "\n")
+            assert self.starting.ends() == 0, self.starting.seen
+            self.take(self.starting)
+        else:
+            super().follow(machine, step)
+
+
+class Sites(unittest.TestCase):
     def await_end_of_founding(self, net):
         link = net["c1"].disk / "etc/enfilade/operator.key"
         until(lambda: os.readlink(link) == "keys/status.pem" and not link.with_name("founding.pem").exists(), 15, "c1 deletes the temporary key")
@@ -261,13 +264,6 @@ class Sites(unittest.TestCase):
         net.follow_text(SET_UP, only=" (join|secret) |lines")
         self.assertEqual(net.opened, VALUE)
 
-    def test_third_machine(self):
-        page = re.sub(r"(?m)^(?=enfilade (enroll|secret get) )", "# on laptop\n", SET_UP)
-        page = page.replace(" --key-only", "").replace(" --weaker-evidence app", "")
-        net = Alone(page)
-        self.assertEqual(net.opened, VALUE)
-        self.assertIn("kind: tpm2", net["laptop"].run("cat /etc/enfilade/client.yaml").out)
-
     def test_nat_and_dead_name_server(self):
         hosts = "```sh host\n# on c1, n1\necho 127.0.0.1 $(hostname).example.net >>/etc/hosts\n```\n"
         net = Alone(hosts + SET_UP, has_nat=True, name_servers=(internet.SILENT, internet.WORKING))
@@ -276,74 +272,43 @@ class Sites(unittest.TestCase):
         self.assertNotRegex(net.said, "cannot look up|no answer")
 
     def test_page(self):
-        net = Alone(SET_UP)
+        net = Trial(TRIAL, has_tpm=True)
+        self.assertEqual((net.opened, len(net.commands), set(net.machines)), (VALUE, 6, {"c1", "web-1"}))
+        self.assertIn("with its TPM", net.said)
+        self.assertIn("kind: tpm2", net["web-1"].run("cat enfilade-trial/client.yaml").out)
+        words = re.sub(r"(?ms)^```.*?^```$", "", TRIAL).split() + net.said.split()
+        self.assertLessEqual(len(words), 200, net.said)
+
+        net["c1"].run("enfilade-trial start c1.example.net", code=2)
+        net.type("c1", "enfilade network found example.net --address c1.example.net --listen 0.0.0.0 --region central --operator alice")
+        net.follow_text(TRIAL, only=" get ")
+        self.assertEqual(net.opened, VALUE, "a real node and the trial run side by side")
+        net.type("c1", "enfilade node reset c1")
+
+        net["web-1"].run("enfilade-trial stop", code=2)
+        net.follow_text(THROW_AWAY)
+        self.assert_nothing_is_left(net["c1"], "/root")
+        self.assert_nothing_is_left(net["web-1"], "/root /etc/enfilade /var/lib/enfilade*")
+
+    def assert_nothing_is_left(self, machine, places):
+        self.assertEqual(machine.run(f"shopt -s nullglob; find {places} ! -type d; pgrep -a enfilade || true").out, "")
+
+    def test_trial_after_failures_with_an_hsm_and_no_tpm(self):
+        net = Trial(TRIAL.split("# on c1\nenfilade-trial")[0] + "```\n", has_tpm=False)
+        for address, reason in (("no_such..name", "has failed"), ("c1.example.net", "without a line")):
+            self.assertIn(reason, net["c1"].run(f"enfilade-trial start {address}", code=1, stdin=b"no line\n", seconds=90).err)
+            self.assert_nothing_is_left(net["c1"], "/root /etc/enfilade /var/lib/enfilade*")
+
+        net["c1"].environment |= {"MODULE": "/usr/lib/softhsm/libsofthsm2.so", "TOKEN": "spare"}
+        net["c1"].run("mkdir -p /var/lib/softhsm/tokens; softhsm2-util --init-token --free --label spare --pin 123456 --so-pin 654321; "
+                      "umask 077; printf 123456 >pin")
+        net.follow_text(OWN_HSM, only=" probe ")
+        self.assertIn("without a line", net["c1"].run("enfilade-trial start c1.example.net luna hsm.yaml", code=1).err)
+        net.follow_text(OWN_HSM, only=" start ")
+        net.follow_text(TRIAL, only=" (enroll|secret) ")
         self.assertEqual(net.opened, VALUE)
-        self.assertEqual(set(net.machines), {"c1", "n1"})
-        self.assertLessEqual(len(net.commands), 14)
-        self.assertEqual([sum(word in prompt for prompt in net.prompts) for word in ("Ctrl-D", "assphrase")], [1, 0])
-        self.assertLessEqual(len(net.said.split()), 1000, net.said)
-        self.assertLessEqual(len(warnings_in(net.said)), 9, warnings_in(net.said))
-        self.assertEqual([block for block in page_output.blocks(SET_UP) if not page_output.is_printed(block, net.said)], [])
-        status = net.do("c1", "network status", code=None, seconds=90).out
-        self.assertEqual([status.count(words) for words in ("alice alone can read a secret", "only one HSM node", "at risk")], [1, 1, 0], status)
-        with self.subTest("no message contradicts the page"):
-            self.assertNotRegex(net.said, "invitation to four nodes|Put no value|does not serve it yet|cannot look up|no answer|Start over")
-        self.await_end_of_founding(net)
-        kept = [Backup(net["n1"], net.top)]
-
-        net.value = NEW_VALUE
-        net.do("c1", "invite")
-        net["c1"].run("mkdir kept; cp -r .config/enfilade spare-1 spare-2 kept")
-        net.follow_text(GROWTH)
-        old = self.envelope(net, 1)
-        net.follow_text(fitting())
-        self.assertEqual(net.opened, NEW_VALUE)
-        self.assertEqual(re.findall(r"trying (\d) new address", net.said), ["1", "3"])
-
-        new = self.envelope(net, 2)
-        backups = {"alice": [*kept, Backup(net["n1"], net.top)], "bob": [Backup(net["n2"], net.top)],
-                   "carol": [Backup(net[node], net.top) for node in ("n3", "n4")]}
-        self.assertEqual({person: read_with(own, new) for person, own in backups.items()}, dict.fromkeys(backups))
-        self.assertEqual(read_with(backups["alice"] + backups["bob"], new), NEW_VALUE, "two can")
-        self.assertEqual(read_with(kept, old), VALUE, "as the page says, the founder still reads the old value")
-
-        self.assertEqual(net.opens("n1").code, 3)
-        for key in ("enfilade", "spare-1", "spare-2"):
-            self.assertEqual(net.do("c1", f"secret list --config kept/{key}/client.yaml", code=None).code, 3, "no key without a passphrase is left")
-        self.assertIn("ENCRYPTED", net["alice"].run("cat .config/enfilade/key.pem").out)
-        report = net.report("carol")
-        self.assertEqual([row["bears"] for row in report["secrets"]], [1])
-        self.assertEqual(findings_named(report, "access-single-person"), [])
-        self.assertEqual(report["access"]["alone"], [])
-        self.assertRegex(net.printed["carol", "cat check/network.yaml"], r"(?s)name: carol.*name: n1.*name: app")
-        self.assertNotRegex(net.printed["carol", "enfilade add --fit shop/"], r"\bapp\b")
-        self.check_the_wording_of_growth(net)
-        self.check_the_withdrawn_version(net)
-
-    def check_the_wording_of_growth(self, net):
-        with self.subTest("a removed workload causes no warning"):
-            self.assertIn("Policy alice admits app without checking a TPM", net.said)
-            self.assertNotIn("can pass without evidence", net.printed["carol", "enfilade add --fit shop/"])
-        with self.subTest("two keys of one person are told apart"):
-            self.assertNotRegex(net.said, r"Still to sign: (.*); and \1\.")
-        with self.subTest("a removal lists only the exceptions that exist"):
-            self.assertRegex(net.said, r"spare-1 has signed or will sign for shop/\*, except: the signature on policy alice\.")
-        with self.subTest("the advice can be pasted"):
-            self.assertIn("`enfilade secret withdraw shop/db --before 2`", net.said)
-
-    def check_the_withdrawn_version(self, net):
-        net.do("bob", "secret withdraw shop/db --before 2")
-        audit = net.do("bob", "audit report", seconds=90)
-        self.assertIn("withdraw", audit.out)
-        self.assertNotRegex(audit.out + audit.err, "rollback|may be missing")
-        self.assertRegex(net.do("bob", "secret history shop/db").out, r" alice .*\n.*policy is halted or removed: version 1\.")
-
-        net.do("bob", "secret restore shop/db", code=3)
-        [change] = json.loads(net.do("carol", "change list --json").out)["secrets"]
-        self.assertIn("no workload can open this version", change["report"])
-        status = net.do("carol", "network status --full", code=None, seconds=90).out
-        self.assertIn("1 change waits for the policy role", status)
-        self.assertNotIn("Pending changes: none", status)
+        self.assertIn("without a TPM, so a copy of its key", net.said)
+        self.assertIn("label:      kem", net["c1"].run('pkcs11-tool --module "$MODULE" --token-label spare --pin 123456 --list-objects').out)
 
     def test_join_on_the_wrong_host(self):
         net = Alone(SET_UP)
