@@ -46,6 +46,7 @@ struct remote_node {
     unsigned roles;         /* enum node_role */
     bool is_voter;          /* see remote_voters.h; only voters are asked by remote_ask_all */
     bool was_reached;       /* it has finished a handshake, even if its release is too old */
+    unsigned level;         /* of its last connection (proto/level.h); 0 if it had none */
     uint64_t rights;        /* enum login_right, as it reported at the login */
     struct message *view;   /* its View at the last remote_sync, or NULL */
     struct message *answer; /* to the last remote_ask_all or remote_ask_each, or NULL; take it by setting it to NULL */

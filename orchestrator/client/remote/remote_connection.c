@@ -206,6 +206,7 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     }
 
     c->is_ready = c->node->was_reached = true;
+    c->node->level = tls_level(conn_tls(dial_conn(c->dial)));
     c->silent_until_ms = 0;
 }
 
