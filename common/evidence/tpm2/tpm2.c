@@ -1,6 +1,7 @@
 /* tpm2: verifies a TPM 2.0 quote, and defines the format's claims and policy keys. */
 #include "common/evidence/tpm2/tpm2.h"
 #include "common/evidence/kit/x509.h"
+#include "common/evidence/machine_name.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -8,12 +9,6 @@
 /* TCG OID registry: tcg-kp-AIKCertificate, tcg-cap-verifiedTPMRestricted. */
 #define AK_USAGE_OID "2.23.133.8.3"
 #define RESTRICTED_POLICY_OID "2.23.133.11.1.3"
-
-static const char *const pins[] = {
-    "594759594b9b61524f6c8ef668f7177f7b9066bc0674f2f49fe9e052be78beb2", /* Google: EK/AK CA Root */
-    "9bd5285f8fb18502a7947e621ffd470266f49fcd3b73e19a190f690ad32a7caf", /* and the one before it */
-    NULL,
-};
 
 struct quote {
     struct bytes attest, signature, public, certificate;
@@ -176,7 +171,7 @@ static int read_certificate(struct verification *q, struct bytes certificate, EV
 {
     struct x509_given given = {
         .texts = {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")},
-        .pins = pins};
+        .pins = machine_name_cloud_roots};
     struct x509_chain chain;
     TRY(x509_chain(q, &given, &chain));
     TRY(x509_in_date(q, &chain));
@@ -192,6 +187,11 @@ static int read_certificate(struct verification *q, struct bytes certificate, EV
     q->is_out_of_memory |= X509_pubkey_digest(chain.at[0], EVP_sha256(), key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "machine_id", BYTES_OF(key_hash));
     describe_google(q, chain.at[0]);
+
+    name_text name;
+    machine_name_make(x509_name(chain.at[0]), key_hash, name);
+    if (!machine_name_is_cloud_root(BYTES_OF(chain.root)))
+        field_text(q, q->claims.fields, MACHINE_NAME_CLAIM, bytes_str(name));
 
     *key = certified;
     return 0;
