@@ -155,7 +155,7 @@ static void refuse(struct visit *v, int code)
                              .is_guest = v->peer.is_guest,
                              .address = v->peer.address,
                              .address_text = v->peer.address_text,
-                             .device = v->device != NULL ? v->device->id : "",
+                             .device = v->device != NULL ? v->device->id : v->machines[0],
                              .stage = v->begin->begin.stage,
                              .slot = v->begin->begin.slot,
                              .walk_id = v->has_sid ? v->secrets[position].walk_id : NULL,

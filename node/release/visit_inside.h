@@ -90,7 +90,8 @@ struct visit {
         struct msg_document_version named[BUILDS_USED_MAX]; /* views of `used`, for the entry */
     } * builds;                                             /* owned; NULL unless signers admitted the workload */
 
-    struct buf subjects;         /* of its verified tokens */
+    struct buf subjects;         /* of its verified tokens and certified TPMs */
+    name_text machines[2];       /* of those TPMs (machine_name.h); the unused ones are "" */
     bool has_unknown_signer;     /* no trusted key has signed one of its tokens */
     bool is_evidence_unexamined; /* it was refused because no evidence could have helped */
     struct evidence_summary summary;
@@ -167,7 +168,7 @@ void visit_outcome_note_denial(const struct visit *v);
 /* ---- visit_evidence.c */
 
 MUST_CHECK int visit_evidence_verify(struct visit *v);  /* worker */
-MUST_CHECK int visit_evidence_recheck(struct visit *v); /* its builds, against the current status */
+MUST_CHECK int visit_evidence_recheck(struct visit *v); /* its machines and builds, against the current status */
 void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry);
 
 /* ---- visit_approvals.c. Except for the first, these do nothing if the stage has no approvers. */
