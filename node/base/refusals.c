@@ -46,6 +46,7 @@ struct refusal {
     uint64_t time_ms;
     name_text policy;
     char cause[REFUSALS_CAUSE_MAX];
+    name_text machine; /* or ""; the rows in a file of release 0.10 end before it */
 };
 
 /* The file has this header, the refusals and then the grants, all in this host's byte order. */
@@ -270,6 +271,7 @@ static void note_refusal(const struct node *n, const struct refusal_party *p, en
         return;
 
     WORDS_COPY(f.policy, p->policy);
+    WORDS_COPY(f.machine, p->machine != NULL ? p->machine : "");
     if (p->key_hash != NULL)
         memcpy(f.key_hash, p->key_hash, HASH_LEN);
     if (p->owner != NULL)
@@ -513,9 +515,9 @@ void refusals_report(const struct node *n, const struct caller *who, struct refu
                        cause_of(n, f));
 
         struct device d;
-        const bool is_named = may_see_name(n, who, f) && find_workload(n, f->key_hash, &d) != NOT_ENROLLED;
+        const char *known = find_workload(n, f->key_hash, &d) != NOT_ENROLLED ? d.id : f->machine;
         char *name = ret->names[ret->count];
-        words_copy(name, sizeof(name_text), is_named ? d.id : "");
+        words_copy(name, sizeof(name_text), may_see_name(n, who, f) ? known : "");
         ret->at[ret->count++] = (struct msg_refusal){.policy = bytes_str(f->policy),
                                                      .cause = bytes_str(cause),
                                                      .workload = bytes_str(name),
@@ -624,16 +626,18 @@ static void load(struct refusals *r, struct bytes file)
     uint8_t hash[HASH_LEN];
     hash_file(file, hash);
     memcpy(&header, file.p, sizeof(header));
-    if (!hash_equal(hash, header.hash) || header.refusal_len != sizeof(r->at[0]))
+    const size_t row_len = header.refusal_len, short_len = offsetof(struct refusal, machine);
+    if (!hash_equal(hash, header.hash) || row_len < short_len || row_len > sizeof(r->at[0]))
         return;
 
-    const size_t rows_len = file.len - sizeof(header), refusals_len = header.refusal_count * sizeof(r->at[0]);
+    const size_t rows_len = file.len - sizeof(header), refusals_len = header.refusal_count * row_len;
     if (header.refusal_count > REFUSALS_MAX || refusals_len > rows_len || rows_len - refusals_len > sizeof(r->grants))
         return;
 
     r->count = header.refusal_count;
     r->grant_count = (rows_len - refusals_len) / sizeof(r->grants[0]);
-    memcpy(r->at, file.p + sizeof(header), refusals_len);
+    for (size_t i = 0; i < r->count; i++)
+        memcpy(&r->at[i], file.p + sizeof(header) + i * row_len, row_len == sizeof(r->at[0]) ? row_len : short_len);
     memcpy(r->grants, file.p + sizeof(header) + refusals_len, rows_len - refusals_len);
 }
 

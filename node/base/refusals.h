@@ -31,7 +31,8 @@ struct refusal_party {
     uint64_t stage;             /* 0 in that case */
     unsigned level;             /* of its connection; only for a grant */
     bool is_enrolled;
-    bool is_named; /* only for a denial: the stage admits it because of its name, if it meets the other factors */
+    bool is_named;       /* only for a denial: the stage admits its name or its TPM, if it meets the other factors */
+    const char *machine; /* NULL, or the name of a guest with a certified TPM */
     const char *issuer_keys; /* NULL, or the name of those that a hint is about */
 };
 

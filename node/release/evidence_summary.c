@@ -77,6 +77,7 @@ static const struct shown_claim {
     {"tpm2", "pcr4", "pcrs/sha256/4", PREFIX},
     {"tpm2", "pcr11", "pcrs/sha256/11", PREFIX},
     {"tpm2", "chip", "machine_id", PREFIX},
+    {"tpm2", "root", "ak_root", PREFIX},
     {"nvidia", "chip", "device_id", PREFIX},
     {"nvidia", "model", "chip", PREFIX},
     {"nvidia", "driver", "driver", PREFIX},

@@ -5,11 +5,13 @@
 #include "common/base/mutant.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/documents/voucher.h"
+#include "common/evidence/machine_name.h"
 #include "common/evidence/token_rules.h"
 #include "common/factors/evidence.h"
 #include "common/factors/evidence_set.h"
 #include "node/release/visit_inside.h"
 #include "proto/refusal_cause.h"
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -92,8 +94,18 @@ static int keep_builds(struct visit *v, struct appraise_facts facts)
     return 0;
 }
 
+/* This holds for an enrolled caller too, which could otherwise show a revoked machine's quote. */
+static int check_machines(struct visit *v)
+{
+    for (size_t i = 0; i < COUNT_OF(v->machines) && !mutant("REVOKED_MACHINE"); i++)
+        if (v->machines[i][0] != '\0' && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->machines[i])))
+            return err_set(&v->err, ERR_REVOKED, "the machine is revoked by the status document");
+    return 0;
+}
+
 int visit_evidence_recheck(struct visit *v)
 {
+    TRY(check_machines(v));
     if (v->builds == NULL)
         return 0;
 
@@ -107,6 +119,25 @@ void visit_evidence_add_to_entry(const struct visit *v, struct msg_entry *entry)
     entry->builds.count = v->builds != NULL ? v->builds->used.count : 0;
 }
 
+/* evidence_set verifies at most two quotes. */
+static void keep_machines(struct visit *v, const struct evidence_set *p)
+{
+    size_t count = 0;
+    for (const struct appraise_evidence *e = p->at; e < p->at + p->count; e++) {
+        const char *name = claims_text(&e->claims, MACHINE_NAME_CLAIM);
+        if (e->code != 0 || !e->format->is_enrolled || name == NULL)
+            continue;
+
+        assert(count < COUNT_OF(v->machines));
+        words_copy(v->machines[count++], sizeof(name_text), name);
+    }
+}
+
+static void add_subject(struct visit *v, const char *subject)
+{
+    buf_printf(&v->subjects, "%s%.*s", v->subjects.len > 0 ? ", " : "", VISIT_SUBJECT_MAX, subject);
+}
+
 /* Keeps all of them, so that a workload cannot hide the token that admitted it behind another one. */
 static void keep_subjects(struct visit *v, const struct evidence_set *p)
 {
@@ -118,8 +149,14 @@ static void keep_subjects(struct visit *v, const struct evidence_set *p)
         if (e->format->subject == OF_CALLER)
             visit_outcome_keep_token(v, &e->claims);
         if (subject != NULL)
-            buf_printf(&v->subjects, "%s%.*s", v->subjects.len > 0 ? ", " : "", VISIT_SUBJECT_MAX, subject);
+            add_subject(v, subject);
     }
+
+    /* The log has a caller's SPIFFE id only if there is no other subject. */
+    const bool has_spiffe_id = !v->peer.is_guest && spiffe_id_of(v->peer.uri) != NULL;
+    for (size_t i = 0; i < COUNT_OF(v->machines); i++)
+        if (v->machines[i][0] != '\0' && !has_spiffe_id)
+            add_subject(v, v->machines[i]);
 }
 
 /* What is known about the caller without its evidence. `facts` points to the other members. */
@@ -231,6 +268,7 @@ int visit_evidence_verify(struct visit *v)
     TRY(refuse_before_evidence(v, &caller.facts));
 
     evidence_set_verify(&p, a->evidence.at, a->evidence.count);
+    keep_machines(v, &p);
     keep_subjects(v, &p);
     int rc = visit_secret_keep_evidence(v, p.at, p.count);
     for (size_t i = 0; i < p.count; i++)
@@ -239,6 +277,8 @@ int visit_evidence_verify(struct visit *v)
     measurement_pin_filter(&envelope_stage_of(&v->envelopes[0]->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
                            p.at, p.count);
 
+    if (rc == 0)
+        rc = check_machines(v);
     if (rc == 0)
         rc = evaluate_factors(v, caller.facts, &p);
     evidence_set_done(&p);

@@ -19,8 +19,10 @@ static struct refusal_party party_of(const struct visit *v)
                               .owner = v->envelopes[0]->envelope.owner,
                               .policy = v->policy->name,
                               .stage = v->begin->begin.stage};
-    if (v->peer.is_guest)
+    if (v->peer.is_guest) {
+        p.machine = v->machines[0][0] != '\0' ? v->machines[0] : NULL;
         return p;
+    }
 
     p.is_enrolled = v->device != NULL;
     p.key_hash = v->peer.key_hash;
@@ -173,11 +175,13 @@ void visit_outcome_note_denial(const struct visit *v)
     char cause[ERR_TEXT_MAX + APPRAISE_NAME_MAX + 16];
     const char *factor = failed_factor(v);
     const bool has_public_text = v->err.code == ERR_REVOKED || v->err.code == ERR_EXPIRED || v->err.code == ERR_TLS;
-    if (factor != NULL)
+    if (p.machine != NULL && v->err.code == ERR_EVIDENCE) /* `plan --admit` takes no values from a guest */
+        WORDS_COPY(cause, "the evidence does not meet the policy; to admit a new image, see the manual: Fleets");
+    else if (factor != NULL && p.machine == NULL)
         (void)snprintf(cause, sizeof(cause), "%s " REFUSAL_CAUSE_FACTOR "%s)", v->err.text, factor);
     else
         WORDS_COPY(cause, has_public_text ? v->err.text : err_advice_text(v->err.code));
 
-    p.is_named = p.is_enrolled && is_named(v);
+    p.is_named = p.machine != NULL || (p.is_enrolled && is_named(v));
     refusals_note_denial(v->node, &p, cause);
 }

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "node/release/visit_inside.h"
 #include "tests/lib/visit_case.h"
 #include <stdlib.h>
 
@@ -16,6 +17,16 @@ static void revoked_device_at_hand_over(void **state)
     (void)state;
     case_hold_at_token();
     visit_world_status(&world, "revocations:", "  - {kind: device, id: web-1}\n");
+    case_refused_at_hand_over(ERR_REVOKED);
+}
+
+/* devices/fleet_test.py gets the name from a certificate, but cannot hold a visit at the token. */
+static void revoked_machine_at_hand_over(void **state)
+{
+    (void)state;
+    case_hold_at_token();
+    WORDS_COPY(world.visits.first->machines[1], "web-7.525544ad73df");
+    visit_world_status(&world, "revocations:", "  - {kind: device, id: web-7.525544ad73df}\n");
     case_refused_at_hand_over(ERR_REVOKED);
 }
 
@@ -218,6 +229,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(revoked_device_at_hand_over),
+        STORY(revoked_machine_at_hand_over),
         STORY(halted_at_hand_over),
         STORY(superseded_policy_at_hand_over),
         STORY(unenrolled_at_hand_over),
