@@ -2,11 +2,13 @@
 #include "orchestrator/admin/publish/renew.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/mutant.h"
 #include "common/base/word_list.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/status_order.h"
 #include "common/documents/write.h"
+#include "common/evidence/machine_name.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/hold_back.h"
@@ -406,11 +408,13 @@ static bool lifts_device(const struct renew_changes *c, const char *id)
     return c->lift_revocations;
 }
 
-/* Nodes know a device's id only from the inventory, and accept no inventory older than the status names. */
+/* Nodes know a device's id only from the inventory, and accept no inventory older than the status names. They know a
+ * machine's name from its certificate. */
 static bool drops_device(void *arg, const char *id)
 {
     const struct revoking *r = arg;
-    return lifts_device(r->changes, id) || (r->changes->compacts && !is_enrolled(r, id) && !revoked_is_hash_id(id));
+    const bool needs_no_row = revoked_is_hash_id(id) || (machine_name_is_valid(id) && !mutant("MACHINE_COMPACTED"));
+    return lifts_device(r->changes, id) || (r->changes->compacts && !is_enrolled(r, id) && !needs_no_row);
 }
 
 static bool lifts_withdrawal(struct revoking *r, const struct withdrawal *w)
@@ -445,7 +449,7 @@ static int check_compacting(const struct revoking *r, struct err *err)
 static int revoke_device(struct revoking *r, const char *id)
 {
     static const struct status none;
-    const bool is_known = r->changes->are_devices_checked || is_enrolled(r, id);
+    const bool is_known = r->changes->are_devices_checked || is_enrolled(r, id) || machine_name_is_valid(id);
     if (!is_known && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
         TRY(check_name((struct names){.f = r->f, .last = &none, .wanted = id}, "device", add_devices, r->next.err));
     return next_revocations_device(&r->next, id);

@@ -43,9 +43,9 @@ struct renew_changes {
     size_t lifted_withdrawal_count;
     bool lists_lifts; /* prints all that it lifts on stderr */
 
-    /* Compacting drops the revocations of devices that the inventory does not list, and the withdrawals of envelopes
-     * that have expired according to `expired`, which may be NULL. It also moves the rows of a long text into parts. It
-     * needs the root threshold. */
+    /* Compacting drops the revocations of devices that the inventory does not list, except a fleet's machines, and the
+     * withdrawals of envelopes that have expired according to `expired`, which may be NULL. It also moves the rows of a
+     * long text into parts. It needs the root threshold. */
     bool compacts;
     const struct issued_archive *expired;
 

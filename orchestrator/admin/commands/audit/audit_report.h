@@ -16,7 +16,7 @@
         OPTION_TEXT(struct audit_given, device, "workload", "PATTERN", "Only walks of these workloads."),              \
         OPTION_TEXT(struct audit_given, device, "device", "PATTERN", "Another name for --workload."),                  \
         OPTION_TEXT(struct audit_given, subject, "subject", "PATTERN",                                                 \
-                    "Only walks with these subjects of a token, such as a service account."),                          \
+                    "Only walks with these subjects, such as a service account or a fleet's machine."),                \
         OPTION_TEXT(struct audit_given, operation, "operation", "PATTERN", "Only walks for these operations."),        \
         OPTION_TEXT(struct audit_given, node, "node", "PATTERN", "Only walks that visited these nodes."),              \
         OPTION_TEXT(struct audit_given, count, "count", "N", "List the newest N walks. Default: 20000."),              \

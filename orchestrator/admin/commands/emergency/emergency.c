@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/emergency/emergency.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/commands/emergency/closed_secrets.h"
+#include "orchestrator/admin/commands/emergency/machines.h"
 #include "orchestrator/admin/commands/emergency/old_policies.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
@@ -120,6 +121,10 @@ static int publish(struct job *j, struct err *err)
 
     if (j->result.status == NULL)
         return err_set(err, rc, "%s", why.text);
+
+    struct err ignoring = {0};
+    if (machines_check_nodes(&j->documents, &j->changes, &ignoring) != 0)
+        return err_set(err, rc, "%.400s. Run this command again until it succeeds. Also, %s", why.text, ignoring.text);
     return err_set(err, rc,
                    "%.600s. The nodes that have this status already enforce it. Run this command again until it "
                    "succeeds. If a node will not come back, revoke it with `enfilade revoke NODE`",
@@ -193,6 +198,7 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
                        "at most %d policies can be halted at once, so old ones such as %s are still open. Run this "
                        "command again with fewer names",
                        RENEW_CHANGES_MAX, j->unhalted);
+    TRY(machines_check_nodes(&j->documents, &j->changes, err));
     TRY(old_policies_check(j->documents.shelf, &j->changes, err));
     return exit_code;
 }

@@ -1,9 +1,11 @@
 /* revoke: `enfilade revoke`, which finds out what each name is, and revokes it. */
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/emergency/emergency.h"
+#include "orchestrator/admin/commands/emergency/machines.h"
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
+#include "orchestrator/cli/warnings.h"
 
 struct arguments {
     struct emergency_options common;
@@ -47,6 +49,10 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
 
     if (count == 1)
         return 0;
+    if (count == 0 && machines_is_name(s, name)) {
+        *ret = REVOKE_WORKLOAD;
+        return 0;
+    }
     if (count > 1)
         return err_set(err, ERR_USAGE,
                        "nothing was revoked, because '%.70s' has several meanings: add %s. To revoke more than one of "
@@ -55,7 +61,8 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
     return err_set(
         err, ERR_NOT_FOUND,
         "nothing was revoked, because no workload, node, member, approver, signer or build has the name '%.70s'. "
-        "`enfilade device list` and `enfilade network status` show the names. A hash needs --standing or "
+        "`enfilade device list` and `enfilade network status` show the names. A fleet's machine needs its whole name "
+        "from `enfilade audit report`, like web-7.525544ad73df. A hash needs --standing or "
         "--pcr11, and an administrator's key is replaced with `enfilade plan`",
         name);
 }
@@ -98,6 +105,10 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
                            : "");
     else
         (void)snprintf(ret->undo, sizeof(ret->undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
+
+    if (kind == REVOKE_WORKLOAD && machines_is_name(s, name))
+        warnings_add("no document lists a fleet's machines, so a mistyped name revokes nothing. Compare it with "
+                     "`enfilade audit report`");
     return revoke_names_add(s, kind, name, changes, err);
 }
 
@@ -116,7 +127,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 }
 
 static const struct command_option options[] = {
-    OPTION_FLAG(struct arguments, is_kind[REVOKE_WORKLOAD], "workload", "NAME is a workload."),
+    OPTION_FLAG(struct arguments, is_kind[REVOKE_WORKLOAD], "workload", "NAME is a workload, or a machine of a fleet."),
     OPTION_FLAG(struct arguments, is_kind[REVOKE_NODE], "node", "NAME is a node."),
     OPTION_FLAG(struct arguments, is_kind[REVOKE_MEMBER], "member",
                 "NAME is a holder or writer of a team, or its whole key."),
