@@ -13,6 +13,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/analysis/members.h"
+#include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -233,8 +234,8 @@ static bool gives_rule(const struct reference *want, enum rule_kind kind, const 
     return false;
 }
 
-/* The owner of a TPM extends its PCRs to any value, and anybody can buy a certified one. In a cloud project only its
- * members can start one. The host of a TEE that may be debugged reads the secret from its memory. */
+/* The owner of a TPM extends its PCRs to any value, and anybody can rent one that a cloud has certified. In a cloud
+ * project only its members can start one. The host of a TEE that may be debugged reads the secret from its memory. */
 static bool can_show(const struct access *a, const struct access_powers *h, const struct reference *want,
                      bool has_enrolled_tpm)
 {
@@ -274,6 +275,8 @@ static bool can_meet(const struct access *a, const struct access_powers *h, cons
                      bool has_enrolled_tpm)
 {
     /* These factors depend on particular keys. */
+    if (policy_fleet_is_factor(leaf))
+        return h->has_fleet_key && policy_fleet_each_key(leaf, NULL, NULL) > 0;
     if (leaf->type == &evidence_factor)
         return evidence_of(leaf) != NULL && can_show(a, h, leaf->terms, has_enrolled_tpm);
     if (leaf->type == &vouched_factor)

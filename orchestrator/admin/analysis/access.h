@@ -55,6 +55,7 @@ struct access_powers {
     bool has_root;                    /* can free the name of any workload, and appoint the inventory role */
     bool has_verifier;                /* a key that the policy trusts to sign evidence */
     bool has_issuer;                  /* can issue any signed token */
+    bool has_fleet_key;               /* can certify any TPM for a fleet */
     const struct note_key *voucher;   /* NULL, or a key that signs vouchers */
     bool has_all_vouchers;            /* all keys that sign vouchers */
     const struct access_group *group; /* NULL, or people with their keys for approvals, vouchers and tokens */

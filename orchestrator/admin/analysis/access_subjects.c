@@ -1,4 +1,4 @@
-/* access_subjects: reads the patterns of a policy's token factors. */
+/* access_subjects: reads the patterns of a policy's token factors, and the keys of its fleet. */
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "common/base/prefix.h"
 #include "common/evidence/token_rules.h"
@@ -6,10 +6,12 @@
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/policy_fleet.h"
 #include <jansson.h>
 #include <string.h>
 
 #define SERVICE_ACCOUNT "system:serviceaccount:"
+#define FLEET "the fleet of key "
 
 /* Returns NULL unless the factor asks for a token. */
 static const struct token_rule *subject_rule(const struct factor *f)
@@ -32,8 +34,15 @@ static void visit_once(const struct listing *l, const char *subject)
     (void)json_object_set_new(l->seen, subject, json_true());
 }
 
+static void visit_fleet_key(void *listing, const char *fingerprint)
+{
+    struct description subject = {""};
+    description_add(&subject, "", FLEET "%s", fingerprint);
+    visit_once(listing, subject.text);
+}
+
 /* `own` is the factor that restricts the token f, or NULL. */
-static void list_subjects(const struct listing *l, const struct factor *f, const struct own_secrets_terms *own)
+static void list_subjects(struct listing *l, const struct factor *f, const struct own_secrets_terms *own)
 {
     const struct token_rule *rule = subject_rule(f);
     if (rule != NULL && own != NULL) {
@@ -44,6 +53,7 @@ static void list_subjects(const struct listing *l, const struct factor *f, const
         for (size_t i = 0; i < rule->patterns.count; i++)
             visit_once(l, rule->patterns.at[i]);
     }
+    (void)policy_fleet_each_key(f, visit_fleet_key, l);
 
     const struct own_secrets_terms *among_children = NULL;
     for (size_t i = 0; i < f->child_count; i++) {
@@ -57,10 +67,31 @@ static void list_subjects(const struct listing *l, const struct factor *f, const
 
 void access_subjects_each(const struct policy *p, const char *secret_name, access_workloads_visit visit, void *arg)
 {
-    const struct listing l = {secret_name, visit, arg, json_object()};
+    struct listing l = {secret_name, visit, arg, json_object()};
     for (size_t i = 0; i < p->stage_count; i++)
         list_subjects(&l, &p->stages[i].factors, NULL);
     json_decref(l.seen);
+}
+
+struct key_search {
+    const char *subject;
+    bool is_found;
+};
+
+static void compare_fleet_key(void *search, const char *fingerprint)
+{
+    struct key_search *s = search;
+    s->is_found |= str_starts_with(s->subject, FLEET) && str_equal(s->subject + strlen(FLEET), fingerprint);
+}
+
+static bool accepts(const struct factor *leaf, const char *subject)
+{
+    if (subject_rule(leaf) != NULL)
+        return !str_starts_with(subject, FLEET) && token_rule_accepts(subject_rule(leaf), subject);
+
+    struct key_search search = {subject, false};
+    (void)policy_fleet_each_key(leaf, compare_fleet_key, &search);
+    return search.is_found;
 }
 
 bool access_subjects_include(const struct policy *p, const char *subject)
@@ -69,7 +100,7 @@ bool access_subjects_include(const struct policy *p, const char *subject)
         const struct factor *leaves[FACTOR_LEAVES_MAX];
         const size_t count = factors_leaves(&p->stages[s].factors, leaves);
         for (size_t i = 0; i < count; i++)
-            if (subject_rule(leaves[i]) != NULL && token_rule_accepts(subject_rule(leaves[i]), subject))
+            if (accepts(leaves[i], subject))
                 return true;
     }
     return false;
@@ -83,15 +114,15 @@ static bool is_passable(const struct policy *p, bool (*may_meet)(const struct fa
     return false;
 }
 
-static bool needs_no_token(const struct factor *leaf, const void *arg)
+static bool needs_no_subject(const struct factor *leaf, const void *arg)
 {
     (void)arg;
-    return subject_rule(leaf) == NULL;
+    return subject_rule(leaf) == NULL && !policy_fleet_is_factor(leaf);
 }
 
 bool access_subjects_are_required(const struct policy *p)
 {
-    return !is_passable(p, needs_no_token, NULL);
+    return !is_passable(p, needs_no_subject, NULL);
 }
 
 struct description access_subjects_describe(const char *subject)
@@ -101,7 +132,10 @@ struct description access_subjects_describe(const char *subject)
     const char *namespace = is_account ? subject + strlen(SERVICE_ACCOUNT) : "";
     const int len = (int)strcspn(namespace, ":");
 
-    if (namespace[len] == '\0')
+    if (str_starts_with(subject, FLEET))
+        description_add(&text, "", "The holder of the provisioning key %s and each machine that it has certified",
+                        subject + strlen(FLEET));
+    else if (namespace[len] == '\0')
         description_add(&text, "", "A caller with a token for %s", subject);
     else if (str_equal(namespace + len, ":*"))
         description_add(&text, "", "Each service account of the namespace %.*s", len, namespace);

@@ -119,6 +119,11 @@ static bool by_issuer(const struct access_question *q)
     return passes(q, (struct access_powers){.has_ca = true, .has_issuer = true});
 }
 
+static bool by_fleet_key(const struct access_question *q)
+{
+    return passes(q, (struct access_powers){.has_ca = true, .has_fleet_key = true});
+}
+
 static bool by_verifier(const struct access_question *q)
 {
     return passes(q, (struct access_powers){.has_ca = true, .has_verifier = true});
@@ -342,6 +347,9 @@ static const struct access_way ways[] = {
      "Name the workloads in the policy, and require their evidence", by_device_ca},
     {"issuer", ACCESS_READS, "the issuer of the signed tokens", "by issuing a token to themselves",
      "Also require an enrolled workload or evidence from hardware", by_issuer},
+    {"fleet", ACCESS_READS, "the holder of the fleet's provisioning key", "by certifying a TPM of their own",
+     "Keep that key on the provisioning host, and limit the addresses with `policy new --fleet --networks`",
+     by_fleet_key},
     {"verifier", ACCESS_READS, "the holder of a key in `keys`", "by signing false evidence",
      "Also require an enrolled workload", by_verifier},
     {"pcr11-keys", ACCESS_READS, "the holder of a key in `pcr11_keys`",
@@ -419,7 +427,8 @@ bool access_ways_is_intended(const struct access_way *way)
     static bool (*const intended[])(const struct access_question *q) = {
         by_issuer,       by_verifier,  by_pcr11_key,         by_own_keys,
         by_build,        by_recovery,  by_erasing_own_stage, by_erasing_token_key,
-        by_single_share, by_token_key, by_next_shares,       by_next_shares_beside_keys};
+        by_single_share, by_token_key, by_next_shares,       by_next_shares_beside_keys,
+        by_fleet_key};
     for (size_t i = 0; i < COUNT_OF(intended); i++)
         if (way->is_open == intended[i])
             return true;

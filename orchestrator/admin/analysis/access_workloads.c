@@ -9,6 +9,7 @@
 #include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/policy_fleet.h"
 #include <stdio.h>
 #include <strings.h>
 
@@ -80,6 +81,9 @@ static bool may_meet(const struct factor *leaf, const void *arg)
         return false;
     if (own_secrets_of(leaf) != NULL && c->secret_name != NULL)
         return may_own(leaf->terms, c);
+
+    if (policy_fleet_is_factor(leaf)) /* an enrolled workload's TPM has no such certificate */
+        return c->device == NULL && policy_fleet_each_key(leaf, NULL, NULL) > 0;
 
     if (c->less_than != NULL && leaf->type == &evidence_factor && !lists_part_of(leaf->terms, *c->less_than))
         return false;

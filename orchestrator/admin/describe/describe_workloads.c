@@ -9,6 +9,7 @@
 #include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_devices.h"
@@ -357,6 +358,13 @@ static void describe_last_workload(const struct compared *both, const struct com
 {
     const struct document *policy = p->version[AFTER];
     const struct description secrets = secrets_of(policy, p->prefixes[AFTER]);
+    const struct document *before = p->version[BEFORE];
+    const bool loses_fleet =
+        policy_fleet_is_in(&before->policy) && admits_unenrolled(before) && !admits_unenrolled(policy);
+    if (loses_fleet && d->granted.count == 0)
+        change_words_add(w, WORDS_SECRETS,
+                         "The stored values of %s become unavailable, because its fleet has no key left.",
+                         secrets.text);
     if (d->lost.count == 0)
         return;
 
@@ -435,12 +443,23 @@ static void describe_returning_name(const struct compared *both, const struct co
         describe_policy_unchecked(p->version[AFTER], w);
 }
 
+/* Where the check has protected the policy until now, the change says that it no longer does. */
+static void describe_unchecked_fleet(const struct compared *both, const struct compared_policy *p,
+                                     struct change_words *w)
+{
+    const bool was_checked = p->version[BEFORE] != NULL && is_checked(both, p, BEFORE);
+    if (policy_fleet_is_in(&p->version[AFTER]->policy) && p->has_new_rules && !was_checked)
+        change_words_add(w, WORDS_ACCESS, "The TPM check does not protect policy %s, because it admits a fleet.",
+                         p->version[AFTER]->name);
+}
+
 static void describe_policy_difference(const struct compared *both, struct compared_policy *p,
                                        const struct difference *d, struct change_words *w)
 {
     if (p->version[AFTER] != NULL) {
         describe_gains(both, p, d, w);
         describe_step(both, p, &d->enrolled, w);
+        describe_unchecked_fleet(both, p, w);
     }
     if (p->version[AFTER] != NULL && p->has_new_rules)
         describe_evidence(both, p, w);

@@ -12,6 +12,7 @@ target_sources(enfilade-admin PRIVATE
   plan_leaving_keys.c
   plan_targets.c
   plan_first_policy.c
+  plan_fleets.c
   plan_fit.c
   plan_hardware.c
   plan_inventory.c

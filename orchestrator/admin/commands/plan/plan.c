@@ -8,6 +8,7 @@
 #include "common/documents/policy_end.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/change/change_guard.h"
+#include "orchestrator/admin/commands/plan/plan_fleets.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 #include "orchestrator/admin/commands/plan/plan_leaving_keys.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
@@ -56,6 +57,7 @@ static int compare(struct planning *p, struct err *err)
         TRY(plan_approvers(p, err));
         TRY(plan_enter(p, err));
         TRY(plan_leave(p, err));
+        TRY(plan_fleets_check(p, err));
     }
 
     TRY(plan_hardware_forms(p, err));

@@ -16,6 +16,7 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
+#include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
@@ -227,6 +228,10 @@ static void check_refusal(struct admission *a, const char *workload, const char 
     struct refusal r = {NULL, 0};
     struct err why = {0};
     const struct document *draft = plan_find_policy(a->plan, policy)->document;
+    if (policy_fleet_is_in(&draft->policy)) {
+        leave_out(a, workload, policy, "it admits a fleet, and no enrolled workload");
+        return;
+    }
     if (find_refusal(a, json_object_get(by_policy, policy), &r, &why) != 0) {
         leave_out(a, workload, policy, advise_enrolling(draft, workload, why.text).text);
         return;

@@ -15,6 +15,8 @@
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
+#include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/commands/plan/plan_fleets.h"
 #include "orchestrator/admin/commands/plan/plan_lookup.h"
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
@@ -306,6 +308,10 @@ static int enter(const struct newcomer *n, const json_t *source, struct planned_
 
 static int enter_policy(const struct newcomer *n, struct planned_policy *draft, struct err *err)
 {
+    if (policy_fleet_is_in(&draft->document->policy))
+        return err_set(err, ERR_CONFIG, "%s cannot enter policy %s, which admits a fleet. " PLAN_FLEETS_RULE,
+                       n->device.id, draft->document->name);
+
     json_auto_t *entries = n->reported == NULL ? policy_entries_list(draft->document) : NULL;
     const json_t *own = json_object_get(entries, n->device.id);
     if (own != NULL && n->chosen[0] == '\0' && !ignores_tpm(n, draft->document)) {

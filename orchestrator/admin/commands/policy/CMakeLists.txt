@@ -5,6 +5,7 @@ target_sources(enfilade-admin PRIVATE
   new_approvers.c
   new_checks.c
   new_defaults.c
+  new_fleet.c
   new_quota.c
   object.c
   test.c

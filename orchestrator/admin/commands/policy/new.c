@@ -17,6 +17,7 @@
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_checks.h"
+#include "orchestrator/admin/commands/policy/new_fleet.h"
 #include "orchestrator/admin/commands/policy/new_quota.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/shell_word.h"
@@ -57,7 +58,7 @@ enum {
 
 struct arguments {
     const char *given[QUESTION_COUNT], *out, *config;
-    struct cli_list evidence_files;
+    struct cli_list evidence_files, fleet_keys;
     bool admits_guests, takes_defaults;
 };
 
@@ -104,9 +105,13 @@ static const struct command_option options[] = {
            "With --repair, the seconds in which an owner can object to a replacement."),
     OPTION_FLAG(struct arguments, admits_guests, "guests",
                 "Admit workloads that nobody enrolled, on their evidence alone. Requires --evidence."),
+    OPTION_LIST(struct arguments, fleet_keys, "fleet", "FILE",
+                "The certificate of a provisioning key, which may admit machines to the prefix that --owners names. "
+                "Repeat it for each key that is to stay. With none, the prefix is closed."),
     OPTION_FLAG(struct arguments, takes_defaults, "defaults", "Ask only the questions that have no default."),
     OPTION_TEXT(struct arguments, out, "out", "FILE",
-                "Write the policy to FILE, which must not exist. Default: stdout."),
+                "Write the policy to FILE, which must not exist. Default: stdout. With --fleet, the directory of the "
+                "policies. Default: policies"),
     OPTION_CONFIG(struct arguments, config),
     OPTION_TEXT(struct arguments, given[DEVICES], "devices", "LIST", "Another name for --workloads."),
 };
@@ -584,6 +589,32 @@ static int deliver(const struct answers *a, const char *path, struct err *err)
     return rc;
 }
 
+static int write_fleet(const struct arguments *a, struct answers *answers, struct err *err)
+{
+    const char *const *given = a->given;
+    for (int i = 0; i < QUESTION_COUNT; i++)
+        if (given[i] != NULL && i != OWNERS && i != EVIDENCE && i != NETWORKS)
+            return err_set(err, ERR_USAGE, "--fleet cannot be combined with --%s", options[i].name);
+    if (given[OWNERS] == NULL)
+        return err_set(err, ERR_USAGE, "--fleet needs --owners PREFIX");
+
+    answers->network.is_connected = true;
+    WORDS_COPY(answers->at[EVIDENCE], given[EVIDENCE] != NULL ? given[EVIDENCE] : "none");
+    TRY(read_evidence(answers, err));
+
+    json_auto_t *networks = NULL;
+    if (given[NETWORKS] != NULL)
+        networks = split_list(str_equal(given[NETWORKS], "none") ? "" : given[NETWORKS]);
+
+    const struct new_fleet_order order = {.config = a->config,
+                                          .prefix = given[OWNERS],
+                                          .directory = a->out != NULL ? a->out : "policies",
+                                          .certificates = &a->fleet_keys,
+                                          .evidence = buf_view(&answers->evidence),
+                                          .networks = networks};
+    return new_fleet_write(&order, err);
+}
+
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct arguments *a = arguments;
@@ -592,6 +623,12 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct stat st;
     (void)operands;
     given[EVIDENCE] = select_evidence_files(&a->evidence_files, &answers.evidence_files);
+
+    if (a->fleet_keys.count > 0) {
+        const int rc = write_fleet(a, &answers, err);
+        buf_done(&answers.evidence);
+        return rc;
+    }
 
     if (a->admits_guests) {
         if (given[EVIDENCE] == NULL || str_equal(given[EVIDENCE], "none") || given[DEVICES] != NULL)
@@ -633,7 +670,9 @@ const struct command command_policy_new = {
                    "Without --evidence or --guests, the policy keeps the workloads of the prefix's policy, and all "
                    "that they must meet there except approvals and quotas. If you own several prefixes, name one with "
                    "--owners. A workload from --workloads that this policy lacks keeps the evidence that another "
-                   "prefix asks of it. Where nothing is copied, give --workloads or --guests.",
+                   "prefix asks of it. Where nothing is copied, give --workloads or --guests.\n\n"
+                   "With --fleet, it asks nothing, and rewrites the files of the prefix's policies from their versions "
+                   "in force. Only the keys change, and the evidence and the networks if you give those.",
     .example = "enfilade policy new --defaults --name shop --workloads 'web-*' --out shop.yaml",
     .run = run,
 };
