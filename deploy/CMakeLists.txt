@@ -70,6 +70,9 @@ if(LOWDOWN)
   endif()
   from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" configuration.md client.yaml Attesters)
   from_manual(enfilade-agent.yaml 5 "who may have which secret of the agent" configuration.md agent.yaml)
+  generated(man/enfilade-fleet.1 ${CMAKE_INSTALL_MANDIR}/man1
+            COMMAND ${here}/man/from-manual enfilade-fleet.1 "admit machines with a provisioning key" ${here}/manual/guides/fleets.md
+            DEPENDS man/from-manual manual/guides/fleets.md)
   from_manual(enfilade-documents 5 "the signed documents of a network" documents.md)
   from_manual(enfilade-network 5 "the file that describes a network" network.md)
   from_manual(enfilade-policy 5 "who may open a secret" policy.md)
@@ -93,6 +96,7 @@ foreach(file ${examples}) # the first example in its section
             DEPENDS manual/reference/configuration.md)
 endforeach()
 
+install(PROGRAMS enfilade-fleet DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(DIRECTORY manual/ DESTINATION ${doc})
 add_subdirectory(boot)
 
