@@ -121,6 +121,18 @@ GROUPS = {
         Row("Subjects.step_3", "READER_SECOND_OPINION", "subject, code=5", EXIT_0)]),
     "rules": ("attacks/attack_rules.py", [
         Row("Rules.step_1", "RULES_STATEMENTS", "len(hidden), 1", "0 != 1")]),
+    "fleet": ("integration/devices/fleet_test.py", [
+        Row("Fleet.step_2"),
+        Row("Fleet.step_4", "MACHINE_DIGITS", 'grants[-1]["subject"]', "not found in 'web-1'"),
+        Row("Fleet.step_7", "REVOKED_MACHINE", 'self.refusal("vm-1")', EXIT_0),
+        Row("Fleet.step_9", "REVOKED_MACHINE", 'self.refusal("web-1"', EXIT_0),
+        Row("Fleet.step_8", "REVOKED_MACHINE", 'self.refusal("vm-2"', EXIT_0),
+        Row("Fleet.step_a", "MACHINE_COMPACTED", '"compacted").read_text()', "not found in"),
+        Row("Fleet.step_c", "FLEET_MIXED", "conditions.append(", EXIT_0),
+        Row("Fleet.step_d", "FLEET_LAST_KEY", '.pop("ak_roots")', EXIT_0),
+        Row("Fleet.step_e", "FLEET_CLOUD_ROOT", "ANYBODY in", "False is not true"),
+        Row("Fitted.step_1", "FLEET_OLD_POLICY", 'self.refusal("vm-1")]', EXIT_0),
+        Row("OldNode.step_1", "MACHINE_OLD_NODE", "self.revoke(name, code=4)", EXIT_0)]),
     "hsm": ("integration/key_attestation/offline_test.py", [
         Row("Offline.test_the_signers_cannot_lend", "ATTESTED_KEYS", "moved, code=5", EXIT_0)]),
     "claim": ("integration/names/claim_test.py", [
