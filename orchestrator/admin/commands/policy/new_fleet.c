@@ -1,7 +1,7 @@
 /* new_fleet: replaces the factors that say who is admitted, in each stage of a prefix's policies.
  *
- * The stages stay, because the stored versions have their shares there. The old policies get the same keys, or a
- * removed key could still open the versions under them. */
+ * The stages stay, because the stored versions have their shares there. The old and further policies get the same keys,
+ * or a removed key could still open the versions under them. */
 #include "orchestrator/admin/commands/policy/new_fleet.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
@@ -9,6 +9,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/secret_name.h"
 #include "common/evidence/machine_name.h"
+#include "orchestrator/admin/analysis/access_subjects.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
@@ -228,6 +229,44 @@ static int edit_policy(struct fleet *f, const struct document *policy, struct er
 
 /* ---- the prefix */
 
+struct overlap {
+    const struct policy *own;
+    bool is_found;
+};
+
+static void compare_subject(void *overlap, const char *subject)
+{
+    struct overlap *o = overlap;
+    o->is_found |= access_subjects_include(o->own, subject);
+}
+
+/* `policy new` copies a prefix's fleet into a further policy, such as one with approvers. */
+static bool has_same_fleet(const struct prefix_policies *s, const struct prefix_policy *p, const struct root_owner *o,
+                           const struct document *own)
+{
+    if (!prefix_policies_is_further(s, p, o->key.public) || !prefix_policies_is_signed(s, p, o))
+        return false;
+
+    struct overlap overlap = {&own->policy, false};
+    access_subjects_each(&p->document->policy, NULL, compare_subject, &overlap);
+    return overlap.is_found && policy_fleet_is_in(&p->document->policy);
+}
+
+/* A further policy gets only the keys, because its other conditions may be stricter on purpose. */
+static int edit_if_of_prefix(struct fleet *f, const struct prefix_policies *s, const struct prefix_policy *p,
+                             const struct root_owner *o, const struct document *own, struct err *err)
+{
+    if (p->document != own && mutant("FLEET_OLD_POLICY"))
+        return 0;
+    if (p->document == own || prefix_policies_is_old(s, p->document, o))
+        return edit_policy(f, p->document, err);
+    if (!has_same_fleet(s, p, o, own))
+        return 0;
+
+    struct fleet only_keys = {&(struct new_fleet_order){0}, .roots = f->roots, .drafts = f->drafts};
+    return edit_policy(&only_keys, p->document, err);
+}
+
 /* Halted policies count, because a stolen key must leave them before the halt is lifted. */
 static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *err)
 {
@@ -243,11 +282,10 @@ static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *e
                        f->order->prefix);
 
     for (size_t i = 0; i < s.count; i++) {
-        const struct document *policy = s.at[i].document;
-        const bool is_old = prefix_policies_is_old(&s, policy, o) && !mutant("FLEET_OLD_POLICY");
-        const int rc = policy == own || is_old ? edit_policy(f, policy, err) : 0;
+        const int rc = edit_if_of_prefix(f, &s, &s.at[i], o, own, err);
         if (rc != 0)
-            return err_wrap(err, rc, "nothing was written for policy %s of the names %s*", policy->name, o->prefix);
+            return err_wrap(err, rc, "nothing was written for policy %s of the names %s*", s.at[i].document->name,
+                            o->prefix);
     }
     return 0;
 }
