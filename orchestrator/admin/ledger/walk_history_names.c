@@ -6,6 +6,7 @@
 #include "common/base/unicode_line.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "common/evidence/machine_name.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/denials.h"
@@ -391,8 +392,11 @@ static void take_record(void *naming, const struct msg_explain *x)
     p->message = message_of(n->walks, x);
     if (p->address == NULL)
         p->address = walk_history_batch_text(n->walks, x->address);
-    if (p->device == NULL)
-        p->device = walk_history_batch_text(n->walks, x->device);
+
+    /* A fleet's machine is not enrolled, and is the walk's subject. */
+    const char *device = p->device == NULL ? walk_history_batch_text(n->walks, x->device) : NULL;
+    if (device != NULL && !machine_name_is_valid(device))
+        p->device = device;
 }
 
 struct denials_source {

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
+#include "common/evidence/machine_name.h"
 #include "common/ledger/entry.h"
 #include "common/walk/context.h"
 #include "orchestrator/admin/commands/audit/follow.h"
@@ -338,7 +339,7 @@ static void put_denial(struct json *j, const struct follow_entry *e)
 
     json_hex(j, "denial", BYTES_OF(e->denial.id));
     put_number(j, "stage", e->denial.stage);
-    put_text(j, "workload", bytes_str(e->denial.device));
+    put_text(j, machine_name_is_valid(e->denial.device) ? "subject" : "workload", bytes_str(e->denial.device));
     put_text(j, "address", bytes_str(e->denial.address));
 
     CLEANUP(buf_done) struct buf text;

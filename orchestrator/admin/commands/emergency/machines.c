@@ -4,6 +4,7 @@
 #include "common/documents/devices.h"
 #include "common/evidence/machine_name.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/remote/remote_voters.h"
 #include "proto/level.h"
 
@@ -26,13 +27,18 @@ int machines_check_nodes(const struct loader *l, const struct renew_changes *cha
     bool has_machine = false;
     for (size_t i = 0; i < changes->revoke_device_count; i++)
         has_machine |= machines_is_name(l->shelf, changes->revoke_devices[i]);
+    if (!has_machine)
+        return 0;
+
+    warnings_add("no document lists a fleet's machines, so a mistyped name shuts out nothing. Compare it with "
+                 "`enfilade audit report`");
 
     struct access_names old = {.count = 0};
     for (size_t i = 0; i < l->remote->count; i++)
         if (ignores_machines(l->remote, l->remote->nodes[i]))
             access_names_add(&old, l->remote->nodes[i]->name);
 
-    if (!has_machine || old.count == 0)
+    if (old.count == 0)
         return 0;
     return err_set(err, ERR_UNAVAILABLE,
                    "the revocation is published, but release 0.10 ignores it for a fleet's machine. Upgrade %s, which "

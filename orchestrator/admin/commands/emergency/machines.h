@@ -6,7 +6,8 @@
 
 /* Does this have the form of a machine's name, without being an enrolled workload's? */
 bool machines_is_name(const struct shelf *s, const char *name);
-/* Call it after the status was sent. ERR_UNAVAILABLE names the nodes that ignore such a revocation in `changes`. */
+/* Call it after the status was sent. It warns that the names could not be checked. ERR_UNAVAILABLE names the nodes that
+ * ignore such a revocation in `changes`. */
 MUST_CHECK int machines_check_nodes(const struct loader *l, const struct renew_changes *changes, struct err *err);
 
 #endif

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/publish/revoke_names.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
-#include "orchestrator/cli/warnings.h"
 
 struct arguments {
     struct emergency_options common;
@@ -105,10 +104,6 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
                            : "");
     else
         (void)snprintf(ret->undo, sizeof(ret->undo), "This is permanent. If it was a mistake, %s.", kinds[kind].remedy);
-
-    if (kind == REVOKE_WORKLOAD && machines_is_name(s, name))
-        warnings_add("no document lists a fleet's machines, so a mistyped name revokes nothing. Compare it with "
-                     "`enfilade audit report`");
     return revoke_names_add(s, kind, name, changes, err);
 }
 
