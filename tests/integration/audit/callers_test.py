@@ -23,7 +23,7 @@ ACCOUNT = "system:serviceaccount:shop:web"
 LINES = {"snp": rf"measurement={M} (host_data={HASH} )?chip={HASH}", "tdx": rf"mrtd={M} .*chip={HASH}", "sgx": rf"mrenclave={M[:64]} chip={HASH}",
          "nitro": rf"module=i-\S+ pcr0={M}", "nitrotpm": r"module=i-\S+ pcr4=[0-9a-f]{96}.*", "cca": rf"rim=[0-9a-f]{{64,}} chip={HASH}",
          "psa": rf"software=[0-9a-f]{{64}}\S* chip={HASH}", "ear": r"policy=\S+ submods=\S+ verifier=\S+",
-         "azure": rf"vm=\S+ measurement={M} .*chip={HASH}", "tpm2": rf"pcr_digest={HASH} .*chip={HASH}",
+         "azure": rf"vm=\S+ measurement={M} .*chip={HASH}", "tpm2": rf"pcr_digest={HASH} .*chip={HASH} root={HASH}",
          "nvidia": rf"chip={HASH} model=\S+ driver=\S+"}
 
 

@@ -74,6 +74,7 @@ Policy %s passes from %s* to %s*, so %s can open each new se
 Revocations, halts, changes and removals of secrets since %s
 The %s is valid for %u days instead of %u.
 The %s no longer expires after %u days.
+The TPM check does not protect policy %s, because it admits
 The change keeps %zu document%s by %s, which could not be ch
 The change keeps %zu document%s that no node has now, and th
 The change keeps versions by %s that only one node has, of %

@@ -168,6 +168,9 @@ class Fleet(Case):
         self.assertEqual(self.refusal("vm-2", "--config", config), "revoked")
 
         self.assertRegex(w.on("alice", "audit", "explain", "--workload", self.names["vm-2"]).out, r"revoked(?s:.*)stage 2 slot")
+        self.assertNotIn("workload vm-", w.on("alice", "audit", "report", "--outcome", "refused").out)
+        world.until(lambda: following.select(following.once(w, "--since", "1h"), stage=2, code="revoked", subject=self.names["vm-2"]),
+                    10, "the feed has the denial")
 
     def step_9_an_enrolled_key_does_not_hide_a_revoked_machine(self):
         config = self.w.etc("web-1") / "borrowed.yaml"
@@ -249,13 +252,13 @@ class Fleet(Case):
 
 @story
 class Fitted(Case):
-    """The network of setup.md gains an operator, so the prefix gets a new policy and keeps an old one."""
+    """The network of setup.md gains an operator, so the prefix gets a new policy and keeps an old one. It also gets a further policy."""
 
     @classmethod
     def setUpClass(cls):
         cls.make_fleet(ThreePeople("fitted-fleet"))
 
-    def step_1_a_removed_key_leaves_the_old_policy_too(self):
+    def step_1_a_removed_key_leaves_the_other_policies_too(self):
         w = self.w
         self.admit_new("vm-1")
         w.places["n5"] = ["--region", "r5", "--operator", "dave"]
@@ -265,10 +268,16 @@ class Fitted(Case):
         w.on("alice", "secret", "put", "web/new", stdin=b"new")
         self.assertEqual(w.on("vm-1", "secret", "get", "web/new").out, "new")
 
+        self.fleet.export()
+        further = "enfilade policy new --defaults --name further --owners web/ --networks 127.0.0.0/8 --out policies/further.yaml"
+        self.fleet.follow([("alice", further), *fleets.CHANGE_KEYS[1:]])
+        w.on("alice", "secret", "put", "web/further", "--policy", "further", stdin=b"further")
+
         self.fleet.set_keys("fleet-2")
-        self.assertEqual([self.refusal("vm-1", secret="web/new"), self.refusal("vm-1")], ["evidence"] * 2)
+        self.assertEqual([self.refusal("vm-1", secret=name) for name in ("web/new", SECRET, "web/further")], ["evidence"] * 3)
         self.fleet.admit("vm-1", "fleet-2")
         self.assert_opens("vm-1")
+        self.assertEqual(w.on("vm-1", "secret", "get", "web/further").out, "further")
 
     def step_2_the_old_policy_cannot_get_enrolled_workloads(self):
         self.fleet.export()
@@ -277,6 +286,23 @@ class Fitted(Case):
         policy["stages"][0]["factors"] = {"device_name": {"patterns": ["web-1"]}}
         file.write_text(yaml.safe_dump(policy, sort_keys=False, width=1000))
         self.assertIn("only one admits a fleet", self.w.on("alice", "plan", "--dry-run", code=2).err)
+
+    def step_3_files_from_other_tools_give_the_same_policy_and_wrong_ones_none(self):
+        def write(arguments, code=0):
+            done = self.fleet.run("alice", f"enfilade policy new --owners web/ {arguments} && cat policies/*.yaml", code)
+            return done.err if code else done.out
+
+        self.fleet.run("alice", r"""openssl x509 -in fleet-2.pem -outform DER -out fleet.der
+            for file in fleet-2.pem image.yaml; do (printf '\xef\xbb\xbf'; sed 's/$/\r/' $file) >windows-$file; done""")
+        expected = write("--fleet fleet-2.pem --evidence image.yaml")
+        for arguments in ("--fleet fleet.der --fleet fleet-2.pem", "--fleet windows-fleet-2.pem --evidence windows-image.yaml"):
+            self.assertEqual(write(arguments), expected)
+
+        self.fleet.run("alice", f"openssl x509 -in {self.w.etc('vm-1')}/fleet.pem -out leaf.pem; cat fleet-?.pem >both.pem")
+        for arguments, words in (("--fleet leaf.pem", "self-signed CA"), ("--fleet both.pem", "exactly one"), ("--fleet image.yaml", "image.yaml"),
+                                 ("--fleet fleet-2.pem --fleet none", "none"), ("--fleet fleet-2.pem --workloads web-1", "combined"),
+                                 ("--fleet fleet-2.pem --networks everywhere", "nothing was written")):
+            self.assertIn(words, write(arguments, 2))
 
 
 @story
