@@ -94,7 +94,8 @@ class Fleet(Case):
         shown = self.w.on("alice", "secret", "show", SECRET).out
         self.assertIn(key, shown)
         self.assertNotIn("web-1", shown)
-        for said in (shown, self.w.on("alice", "network", "status").out, self.fleet.run("alice", "enfilade policy lint policies/alice.yaml 2>&1").out):
+        linted = self.fleet.run("alice", "enfilade policy lint policies/alice.yaml 2>&1").out
+        for said in (shown, linted, self.w.on("alice", "network", "status").out):
             self.assertIn(HOLDER, said.replace("The holder", "the holder"))
             self.assertNotIn(ANYBODY, said.lower())
         self.assertEqual((self.fleet.hosts.directory / "fleet-1.key").stat().st_mode & 0o77, 0)
