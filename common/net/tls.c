@@ -281,13 +281,19 @@ static bool exchange_nonce(SSL_CTX *c)
     return SSL_CTX_add_custom_ext(c, NONCE_EXTENSION, places, on_write_nonce, NULL, NULL, on_read_nonce, NULL) == 1;
 }
 
-/* OpenSSL 3.5 has the hybrid group; older ones refuse the first list. A server prefers the groups before the slash.
- * A client sends a key share for each group with a star, so a peer without the hybrid costs no further round trip.
- * Source: SSL_CTX_set1_groups_list(3). */
+/* OpenSSL refuses a list with a group that it lacks. The hybrid group needs 3.5, and that release's FIPS provider has
+ * it without the plain X25519. A server prefers the groups before the slash. A client sends a key share for each group
+ * with a star, so a peer without the hybrid costs no further round trip. Source: SSL_CTX_set1_groups_list(3). */
 static bool set_groups(SSL_CTX *c)
 {
-    return SSL_CTX_set1_groups_list(c, "*" HYBRID_GROUP "/*X25519:P-256") == 1 ||
-           SSL_CTX_set1_groups_list(c, "X25519:P-256") == 1;
+    static const char *const lists[] = {"*" HYBRID_GROUP "/*X25519:P-256", "X25519:P-256", "*" HYBRID_GROUP "/*P-256",
+                                        "P-256"};
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        if (SSL_CTX_set1_groups_list(c, lists[i]) == 1)
+            return true;
+        ERR_clear_error();
+    }
+    return false;
 }
 
 static bool set_parameters(SSL_CTX *c, bool server)
@@ -323,6 +329,13 @@ static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct 
     return 0;
 }
 
+static int explain_setup(struct err *err)
+{
+    const char *reason = ERR_reason_error_string(ERR_peek_error());
+    return err_set(err, ERR_CONFIG, "this host's OpenSSL offers no TLS 1.3 with P-256 (%s); check its openssl.cnf",
+                   reason != NULL ? reason : "unknown group");
+}
+
 int tls_context_new(const struct tls_settings *s, struct tls_context **ret, struct err *err)
 {
     struct tls_context *c = calloc(1, sizeof(*c));
@@ -333,7 +346,7 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     c->ssl = SSL_CTX_new(s->server ? TLS_server_method() : TLS_client_method());
     int rc = 0;
     if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || !negotiate_levels(c->ssl) || !exchange_nonce(c->ssl))
-        rc = err_set(err, ERR_TLS, "OpenSSL refuses our TLS parameters");
+        rc = explain_setup(err);
     ERR_clear_error();
     if (rc == 0 && s->any_server && !s->server)
         SSL_CTX_set_verify(c->ssl, SSL_VERIFY_NONE, NULL);
