@@ -2,16 +2,20 @@
 #include "common/base/yaml.h"
 #include "common/base/normalize.h"
 #include "common/base/yaml_trace.h"
+#include "common/base/yaml_typed.h"
 #include <stdio.h>
 #include <string.h>
 
-static int load(struct bytes text, bool typed, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
-                struct err *err)
+static int scan(struct bytes text, bool typed, const char *source, struct err *err)
 {
     struct err inner = {0};
     int rc = yaml_scan(text, typed, &inner);
-    if (rc != 0)
-        return err_set(err, rc, "%s: %s", source, inner.text);
+    return rc == 0 ? 0 : err_set(err, rc, "%s: %s", source, inner.text);
+}
+
+static int load(struct bytes text, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
+                struct err *err)
+{
     struct trace t = {0};
     cyaml_config_t config = yaml_trace_config(&t);
     cyaml_data_t *data = NULL;
@@ -27,7 +31,16 @@ static int load(struct bytes text, bool typed, const char *source, const cyaml_s
 int yaml_load_signed(struct bytes text, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
                      struct err *err)
 {
-    return load(text, false, source, schema, ret_data, err);
+    TRY(scan(text, false, source, err));
+    return load(text, source, schema, ret_data, err);
+}
+
+static int load_typed(struct buf *plain, const char *source, const cyaml_schema_value_t *schema, void **ret_data,
+                      struct err *err)
+{
+    TRY(scan(buf_view(plain), true, source, err));
+    TRY(yaml_typed_drop_nulls(plain, schema, err));
+    return load(buf_view(plain), source, schema, ret_data, err);
 }
 
 /* Perhaps it is another program's: adds what the file says of itself. */
@@ -48,8 +61,7 @@ int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t 
     struct buf plain;
     struct err inner = {0};
     int rc = normalize_text(text, &plain, NULL, &inner);
-    rc = rc == 0 ? load(buf_view(&plain), true, source, schema, ret_data, err)
-                 : err_set(err, rc, "%s: %s", source, inner.text);
+    rc = rc == 0 ? load_typed(&plain, source, schema, ret_data, err) : err_set(err, rc, "%s: %s", source, inner.text);
     if (rc == ERR_FORMAT)
         say_kind(buf_view(&plain), err);
     buf_done(&plain);

@@ -140,7 +140,8 @@ static int check_scalar(const yaml_event_t *e, size_t line, bool typed, struct e
     if (style == YAML_LITERAL_SCALAR_STYLE || style == YAML_FOLDED_SCALAR_STYLE)
         return err_set(err, ERR_FORMAT, "line %zu: block text (| or >) is not supported; write the value on one line",
                        line);
-    if (e->end_mark.line != e->start_mark.line) /* "1\, newline, 0" would read as 10 */
+    /* A signer would not read "1\, newline, 0" as 10. In a configuration, YAML libraries fold long values. */
+    if (!typed && e->end_mark.line != e->start_mark.line)
         return err_set(err, ERR_FORMAT, "line %zu: write the value on one line", line);
 
     struct cursor c = {BYTES(e->data.scalar.value, e->data.scalar.length)};

@@ -67,12 +67,12 @@ static const struct {
     {"Load: Expecting ENUM", "must be one word", false, false},
 };
 
-static const cyaml_schema_value_t *schema_entry(const cyaml_schema_value_t *schema)
+const cyaml_schema_value_t *yaml_trace_entry(const cyaml_schema_value_t *schema)
 {
     return schema->type == CYAML_SEQUENCE || schema->type == CYAML_SEQUENCE_FIXED ? schema->sequence.entry : NULL;
 }
 
-static const cyaml_schema_value_t *schema_field(const cyaml_schema_value_t *schema, const char *key)
+const cyaml_schema_value_t *yaml_trace_field(const cyaml_schema_value_t *schema, const char *key)
 {
     const cyaml_schema_field_t *f = schema->type == CYAML_MAPPING ? schema->mapping.fields : NULL;
     while (f != NULL && f->key != NULL && !str_equal(f->key, key))
@@ -87,9 +87,9 @@ static void trace_choices(const struct trace *t, const cyaml_schema_value_t *sch
     ret[0] = '\0';
     for (size_t i = t->count; schema != NULL && i-- > 0;) {
         if (t->step[i].entry)
-            schema = schema_entry(schema);
+            schema = yaml_trace_entry(schema);
         else if (t->step[i].key[0] != '\0')
-            schema = schema_field(schema, t->step[i].key);
+            schema = yaml_trace_field(schema, t->step[i].key);
     }
 
     if (schema == NULL || schema->type != CYAML_ENUM)

@@ -1,4 +1,4 @@
-/* yaml_trace: turns libcyaml's error log into a one-line message. Only yaml.c uses it. */
+/* yaml_trace: turns libcyaml's error log into a one-line message. Only the YAML reader uses it. */
 #ifndef ENFILADE_BASE_YAML_TRACE_H
 #define ENFILADE_BASE_YAML_TRACE_H
 
@@ -24,5 +24,8 @@ cyaml_config_t yaml_trace_config(struct trace *t);
 /* Sets a message such as "SOURCE: line 3: stages[0].audit: …". Returns ERR_FORMAT or ERR_NOMEM. */
 int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
                     const char *source, struct err *err);
+/* The schema of a list's entries, and of a key's value. NULL if it has none. */
+const cyaml_schema_value_t *yaml_trace_entry(const cyaml_schema_value_t *schema);
+const cyaml_schema_value_t *yaml_trace_field(const cyaml_schema_value_t *schema, const char *key);
 
 #endif

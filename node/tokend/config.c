@@ -1,6 +1,7 @@
 /* config: tokend's configuration file. */
 #include "node/tokend/config.h"
 #include "common/base/cleanup.h"
+#include "common/base/yaml_typed.h"
 #include "common/walk/derive.h"
 #include "node/tokend/pkcs11_slots.h"
 #include "node/tokend/waiver.h"
@@ -149,10 +150,7 @@ static int take_dialect(const struct raw *raw, struct dialect *d, struct err *er
     if (d->is_point_der && strcasecmp(raw->ecdh_point, "der") != 0)
         return err_set(err, ERR_CONFIG, "ecdh_point: must be raw or der");
 
-    d->has_unwrap_len = raw->unwrap_value_len != NULL && strcasecmp(raw->unwrap_value_len, "false") != 0;
-    if (d->has_unwrap_len && strcasecmp(raw->unwrap_value_len, "true") != 0)
-        return err_set(err, ERR_CONFIG, "unwrap_value_len: must be true or false");
-
+    TRY(yaml_typed_bool(raw->unwrap_value_len, "unwrap_value_len", &d->has_unwrap_len, err));
     TRY(tokend_config_number(raw->ecdh_kdf, "ecdh_kdf", &d->kdf, err));
     TRY(tokend_config_number(raw->ecdh_mechanism, "ecdh_mechanism", &d->ecdh, err));
     TRY(tokend_config_number(raw->eddsa_mechanism, "eddsa_mechanism", &d->eddsa, err));

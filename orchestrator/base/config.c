@@ -2,6 +2,7 @@
 #include "orchestrator/base/config.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/yaml_typed.h"
 #include "common/documents/secret_name.h"
 #include "common/net/address.h"
 #include <arpa/inet.h>
@@ -290,23 +291,9 @@ static int convert_owners(const struct raw *raw, struct client_config *c, struct
     return 0;
 }
 
-static bool is_yes(const char *word)
-{
-    return strcasecmp(word, "yes") == 0 || strcasecmp(word, "true") == 0;
-}
-
-static bool is_no(const char *word)
-{
-    return strcasecmp(word, "no") == 0 || strcasecmp(word, "false") == 0;
-}
-
 static int convert_connected(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
-    const char *word = raw->connected != NULL ? raw->connected : "no";
-    c->is_connected = is_yes(word);
-    if (!c->is_connected && !is_no(word))
-        return err_set(err, ERR_CONFIG, "connected: write yes or no, not '%s'", word);
-
+    TRY(yaml_typed_bool(raw->connected, "connected", &c->is_connected, err));
     if (c->is_connected && c->documents == NULL)
         return err_set(err, ERR_CONFIG, "connected: add `documents`, the directory for the fetched documents");
 
@@ -380,10 +367,9 @@ static int convert_spread(const char *given, struct client_config *c, struct err
     if (word == NULL || word[0] == '\0')
         return 0;
 
-    c->keeps_order = is_no(word);
-    if (!c->keeps_order && !is_yes(word))
-        return err_set(err, ERR_CONFIG, "%s: write yes or no, not '%s'", given != NULL ? "spread" : "ENFILADE_SPREAD",
-                       word);
+    bool spreads = true;
+    TRY(yaml_typed_bool(word, given != NULL ? "spread" : "ENFILADE_SPREAD", &spreads, err));
+    c->keeps_order = !spreads;
     return 0;
 }
 

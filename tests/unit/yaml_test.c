@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/yaml.h"
+#include "common/base/yaml_typed.h"
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -175,6 +176,37 @@ static void what_people_typed(void **state)
         if (strncmp(err.text, bad[i].expect, strlen(bad[i].expect)) != 0)
             fail_msg("%s\n got:    %s\n wanted: %s", bad[i].text, err.text, bad[i].expect);
     }
+}
+
+static void what_tools_write_reads_like_a_clean_file(void **state)
+{
+    (void)state;
+    static const char *const texts[] = {
+        "version: \xc3\xbc\xe2\x82\xac\nnodes:\n- region: null # none\n  name: \"null\"\n  colour: ~\n",
+        "{\"version\": \"1\", \"nodes\": [{\"region\": null,\n \"name\": \"null\", \"colour\": NULL}]}",
+        "version: a long\n  value\nnodes: [{name: null, region: Null}]\n",
+    };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        struct top *top = NULL;
+        struct err err = {0};
+        if (yaml_load(bytes_str(texts[i]), "t", &top_schema, (void **)&top, &err) != 0)
+            fail_msg("%s", err.text);
+        assert_string_equal(top->nodes[0].name, "null");
+        assert_null(top->nodes[0].region);
+        yaml_free(&top_schema, top);
+    }
+
+    void *data = NULL;
+    const struct bytes unset = bytes_str("version: 1\nnodes:\n- name: a\n  region:\n");
+    assert_int_equal(yaml_load(unset, "t", &top_schema, &data, &(struct err){0}), ERR_CONFIG);
+
+    static const char *const words[] = {"True", "False", "YES", "no", "on", "Off"};
+    bool value = false;
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        assert_int_equal(yaml_typed_bool(words[i], "f", &value, NULL), 0);
+        assert_int_equal(value, i % 2 == 0);
+    }
+    assert_int_equal(yaml_typed_bool("", "f", &value, NULL), ERR_CONFIG);
 }
 
 /* libyaml alone takes seconds for this, and a billion keys would be compared pairwise. */
@@ -419,6 +451,7 @@ int main(void)
         cmocka_unit_test(loads_what_it_should),
         cmocka_unit_test(refuses_with_line_and_field),
         cmocka_unit_test(what_people_typed),
+        cmocka_unit_test(what_tools_write_reads_like_a_clean_file),
         cmocka_unit_test(bounds_hold),
         cmocka_unit_test(lines_of_fields),
         cmocka_unit_test(errors_get_their_place),

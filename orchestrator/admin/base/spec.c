@@ -1,6 +1,7 @@
 /* spec: the file that describes a network to be made. */
 #include "orchestrator/admin/base/spec.h"
 #include "common/base/cleanup.h"
+#include "common/base/yaml_typed.h"
 #include "common/walk/derive.h"
 #include <stdio.h>
 #include <string.h>
@@ -68,12 +69,6 @@ static void gossip_address(const char *address, char *ret, size_t len)
     memcpy(ret + host, ":7700", sizeof(":7700"));
 }
 
-/* YAML libraries write yes and no back as true and false. */
-static bool is_either(const char *text, const char *one, const char *other)
-{
-    return strcasecmp(text, one) == 0 || strcasecmp(text, other) == 0;
-}
-
 static int convert_node(const struct raw_node *from, struct spec_node *to, struct err *err)
 {
     TRY(text_name(from->name, "nodes: name", err));
@@ -98,10 +93,10 @@ static int convert_node(const struct raw_node *from, struct spec_node *to, struc
         TRY(text_name(from->vendor, "nodes: vendor", err));
         words_copy(to->vendor, sizeof(to->vendor), from->vendor);
     }
-    to->mirror = to->hsm && (from->mirror == NULL || is_either(from->mirror, "yes", "true"));
-    if (from->mirror != NULL && !to->mirror && !is_either(from->mirror, "no", "false"))
-        return err_set(err, ERR_CONFIG, "nodes: mirror of %s must be yes or no, and only an HSM node can be a mirror",
-                       from->name);
+    to->mirror = to->hsm;
+    TRY(yaml_typed_bool(from->mirror, "nodes: mirror", &to->mirror, err));
+    if (to->mirror && !to->hsm)
+        return err_set(err, ERR_CONFIG, "nodes: mirror of %s: only an HSM node can be a mirror", from->name);
     return 0;
 }
 

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/agent/access.h"
 #include "common/base/cleanup.h"
 #include "common/base/yaml.h"
+#include "common/base/yaml_typed.h"
 #include "common/documents/secret_name.h"
 #include <fnmatch.h>
 #include <grp.h>
@@ -133,9 +134,8 @@ static int convert(const char *path, access_unknown unknown, struct access *a, s
     TRY(resolve_path(path, "client", raw->client != NULL ? raw->client : "client.yaml", a->client, err));
     TRY(resolve_path(path, "sockets", raw->sockets != NULL ? raw->sockets : ACCESS_SOCKETS, a->sockets, err));
 
-    a->is_warm = raw->warm == NULL || strcasecmp(raw->warm, "yes") == 0;
-    if (!a->is_warm && strcasecmp(raw->warm, "no") != 0)
-        return err_set(err, ERR_CONFIG, "warm: must be yes or no, not '%s'", raw->warm);
+    a->is_warm = true;
+    TRY(yaml_typed_bool(raw->warm, "warm", &a->is_warm, err));
 
     for (unsigned i = 0; i < raw->secrets_count; i++)
         TRY(convert_secret(&raw->secrets[i], unknown, a, err));

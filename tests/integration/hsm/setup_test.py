@@ -88,7 +88,7 @@ class Setup(unittest.TestCase):
         self.says(2, "must be raw or der", ecdh_point="pem")
         self.says(2, wording.NUMBER_LIKE, wrap_mechanism="CKM_AES_KW")
         self.says(2, wording.NUMBER_LIKE, ecdh_kdf="CKD_CLOUDHSM_X963_SHA256_KDF")
-        self.says(2, "must be true or false", unwrap_value_len="64")
+        self.says(2, "must be yes or no", unwrap_value_len="64")
         self.says(2, "log_token: missing", log_module="module.so")
         self.says(2, "write the token's PIN", pin_file="nothing")
         self.says(2, "run init --existing", "init")

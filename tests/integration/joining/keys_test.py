@@ -104,7 +104,7 @@ class Keys(unittest.TestCase):
         w.settle()
         w.on("frank", "secret", "put", "shop/by-ca", "--policy", "by-ca", stdin=VALUE.encode())
 
-        w.described["admit_enrolled_keys"] = True
+        w.described["admit_enrolled_keys"] = "TRUE"  # Ansible's templates write capitals
         self.assertRegex(self.describe("weaker"), r"never have answered .*: absent\.")
         self.assertRegex(self.describe("warnings"), r"^Policy by-ca still needs a device CA[^\n]*$")
         w.describe("workloads", "absent")

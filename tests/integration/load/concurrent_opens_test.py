@@ -66,7 +66,7 @@ class Spreading(unittest.TestCase):
         config.write_text(config.read_text() + "spread: maybe\n")
         done = self.w.enfilade("open", "plain", config=config.stem)
         self.assertEqual(done.code, 2)
-        self.assertIn("spread: write yes or no, not 'maybe'", done.err)
+        self.assertIn("spread: must be yes or no, not 'maybe'", done.err)
 
 
 class Bursts(unittest.TestCase):

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
+#include "common/base/yaml_typed.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -453,13 +454,6 @@ static int check_ca(const struct file_ca *ca, size_t i, struct err *err)
     return check_fingerprint(ca->fingerprint, field_of("device_cas", i, ".fingerprint", field), err);
 }
 
-static int check_admission(const char *value, struct err *err)
-{
-    if (value != NULL && !str_equal(value, "true") && !str_equal(value, "false"))
-        return err_set(err, ERR_CONFIG, "admit_enrolled_keys: must be true or false");
-    return 0;
-}
-
 static int check(struct network_file *f, struct err *err)
 {
     if (!str_equal(f->enfilade, NETWORK_FILE_TYPE))
@@ -474,7 +468,7 @@ static int check(struct network_file *f, struct err *err)
         TRY(check_owner(f, i, err));
     for (size_t i = 0; i < f->device_cas_count; i++)
         TRY(check_ca(&f->device_cas[i], i, err));
-    TRY(check_admission(f->admit_enrolled_keys, err));
+    TRY(yaml_typed_bool(f->admit_enrolled_keys, "admit_enrolled_keys", &f->admits_enrolled_keys, err));
 
     if (f->nodes_count == 0)
         return err_set(err, ERR_CONFIG, "nodes: list at least one node");

@@ -72,7 +72,8 @@ struct network_file { /* all names are valid and distinct, and every holder that
     unsigned administrators_count;
     struct file_owner *owners;
     struct file_ca *device_cas;
-    char *admit_enrolled_keys; /* "true", "false" or NULL */
+    char *admit_enrolled_keys; /* may be NULL */
+    bool admits_enrolled_keys; /* what that says */
     struct file_member *nodes, *workloads;
     unsigned holders_count, auditors_count, owners_count, device_cas_count, nodes_count, workloads_count;
 

@@ -137,7 +137,7 @@ static bool admits_enrolled_keys(const struct building *b)
 {
     const struct network_file *f = b->plan->file;
     if (f->admit_enrolled_keys != NULL)
-        return str_equal(f->admit_enrolled_keys, "true");
+        return f->admits_enrolled_keys;
     if (!b->before->is_founding)
         return b->before->admits_enrolled_keys;
     return f->device_cas_count == 0;
