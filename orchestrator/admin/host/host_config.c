@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/yaml_typed.h"
 #include "common/net/address.h"
 #include "orchestrator/admin/host/host_dev.h"
 #include "orchestrator/client/config_edit.h"
@@ -31,6 +32,16 @@ static int read_keys(const char *path, const struct yaml_claim *claims, size_t c
         buf_done(&text);
     }
     return rc != 0 ? cli_value(err_wrap(err, rc, "%s", path), err) : 0;
+}
+
+/* The node and tokend take a null for an absent key, so commands must not take it for a file's name. */
+static int read_optional_keys(const char *path, const struct yaml_claim *claims, size_t count, struct err *err)
+{
+    TRY(read_keys(path, claims, count, err));
+    for (size_t i = 0; i < count; i++)
+        if (yaml_typed_is_null(claims[i].ret))
+            claims[i].ret[0] = '\0';
+    return 0;
 }
 
 static void set_path(const struct host *h, struct buf *text, const char *key, struct path p)
@@ -72,7 +83,7 @@ int host_config_identify(struct host *h, const char *path, struct err *err)
 static int read_paths(const struct host *h, const char *directory, const char *file, const struct yaml_claim *claims,
                       size_t count, struct err *err)
 {
-    TRY(read_keys(path_in(directory, file).text, claims, count, err));
+    TRY(read_optional_keys(path_in(directory, file).text, claims, count, err));
     for (size_t i = 0; i < count; i++) {
         struct path whole = host_dev_from_config(h, path_in(directory, claims[i].ret));
         memcpy(claims[i].ret, whole.text, strlen(whole.text) + 1);
@@ -107,8 +118,8 @@ int host_config_identify_token(struct host *h, struct err *err)
 int host_config_read_token(const struct host *h, const char *directory, struct host_token *ret, struct err *err)
 {
     name_text network, node;
-    const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
-                                       CLAIM("tag_profile", ret->tag_profile), CLAIM("log_token", ret->log_token)};
+    const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node)};
+    const struct yaml_claim words[] = {CLAIM("tag_profile", ret->tag_profile), CLAIM("log_token", ret->log_token)};
     const struct yaml_claim paths[] = {
         CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
@@ -122,6 +133,7 @@ int host_config_read_token(const struct host *h, const char *directory, struct h
                        "wrote it, run `enfilade node reset`",
                        directory, network, node, h->network, h->name);
 
+    TRY(read_optional_keys(path_in(directory, "tokend.yaml").text, words, COUNT_OF(words), err));
     return read_paths(h, directory, "tokend.yaml", paths, COUNT_OF(paths), err);
 }
 
