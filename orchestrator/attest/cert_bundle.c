@@ -4,6 +4,7 @@
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include "common/crypto/openssl_cleanup.h"
+#include "orchestrator/attest/padded_serial.h"
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -13,6 +14,7 @@
 #include <sys/stat.h>
 
 #define DEPTH_MAX 6
+#define WRAPPER_MAX 9 /* with the first two bytes of the certificate */
 
 void cert_bundle_done(struct cert_bundle *b)
 {
@@ -29,6 +31,8 @@ static int take_der(struct cert_bundle *b, struct bytes *data)
         return ERR_TOO_LONG;
 
     X509 *certificate = d2i_X509(NULL, &p, (long)data->len);
+    if (certificate == NULL)
+        certificate = padded_serial_parse(&p, data->len);
     X509_CRL *crl = certificate == NULL ? d2i_X509_CRL(NULL, &p, (long)data->len) : NULL;
     if (certificate == NULL && crl == NULL)
         return ERR_NOT_FOUND;
@@ -78,12 +82,23 @@ static int add_pem(struct cert_bundle *b, struct bytes typed)
     return 0;
 }
 
+/* Some TPMs store a certificate in an OCTET STRING, or behind the header that the TCG defined for TPM 1.2. */
+static struct bytes skip_wrapper(struct bytes data)
+{
+    if (data.len < WRAPPER_MAX || (data.p[0] != V_ASN1_OCTET_STRING && !bytes_start_with(data, "\x10\x01")))
+        return data;
+
+    const uint8_t *start = bytes_find(BYTES(data.p, WRAPPER_MAX), "\x30\x82");
+    return start != NULL ? BYTES(start, data.len - (size_t)(start - data.p)) : data;
+}
+
 int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
 {
     size_t before = b->count;
     int rc = 0;
 
     (void)ERR_set_mark();
+    data = skip_wrapper(data);
     while (rc == 0 && data.len > 0)
         rc = take_der(b, &data);
     if (rc == ERR_NOT_FOUND)

@@ -2,6 +2,7 @@
 #include "orchestrator/attest/ek_certificate.h"
 #include "common/base/cleanup.h"
 #include "common/crypto/openssl_cleanup.h"
+#include "orchestrator/attest/padded_serial.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <openssl/x509v3.h>
 
@@ -49,6 +50,15 @@ static int check_revocations(const struct cert_bundle *trusted, const STACK_OF(X
     return 0;
 }
 
+static int on_verified(int ok, X509_STORE_CTX *ctx)
+{
+    if (ok == 1 || X509_STORE_CTX_get_error(ctx) != X509_V_ERR_CERT_SIGNATURE_FAILURE)
+        return ok;
+
+    const X509 *issuer = sk_X509_value(X509_STORE_CTX_get0_chain(ctx), X509_STORE_CTX_get_error_depth(ctx) + 1);
+    return issuer != NULL && padded_serial_is_signed_by(X509_STORE_CTX_get_current_cert(ctx), issuer);
+}
+
 /* Returns X509_V_OK, or the reason why the chain is not valid. */
 static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, const struct cert_bundle *presented,
                   uint64_t now_ms, unsigned long flags)
@@ -60,6 +70,7 @@ static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, const 
     X509_STORE_CTX_set0_trusted_stack(ctx, trusted->certificates);
     X509_STORE_CTX_set_time(ctx, 0, (time_t)(now_ms / 1000));
     X509_STORE_CTX_set_flags(ctx, flags);
+    X509_STORE_CTX_set_verify_cb(ctx, on_verified);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), SECURITY_LEVEL);
     if (X509_verify_cert(ctx) == 1)
         return X509_V_OK;

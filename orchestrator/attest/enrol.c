@@ -1,5 +1,6 @@
 /* enrol: everything that a TPM does with an endorsement key. */
 #include "orchestrator/attest/enrol.h"
+#include "common/base/cleanup.h"
 #include "common/base/rng.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/tpm_inside.h"
@@ -72,19 +73,30 @@ struct request {
     TPMT_PUBLIC ek;
 };
 
-static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct cert_bundle *b, struct err *err)
+static bool is_tpm_failure(int rc)
 {
-    struct buf data;
-    int rc = 0;
-    buf_init(&data, ENROL_CERTIFICATES_MAX / 2);
-    for (uint32_t index = first; rc == 0 && index <= last; index++)
-        rc = tpm_nv_get(t, index, &data, err);
-    if (rc != ERR_IO)
-        rc = cert_bundle_add(b, buf_view(&data), err);
-    buf_done(&data);
-    return rc;
+    return rc == ERR_IO || rc == ERR_UNAVAILABLE;
 }
 
+/* ERR_NOT_FOUND only if the TPM has nothing at `first`. */
+static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct cert_bundle *b, struct err *err)
+{
+    CLEANUP(buf_done) struct buf data;
+    buf_init(&data, ENROL_CERTIFICATES_MAX / 2);
+    TRY(tpm_nv_get(t, first, &data, err));
+
+    int rc = 0;
+    for (uint32_t index = first + 1; rc == 0 && index <= last; index++)
+        rc = tpm_nv_get(t, index, &data, err);
+    if (is_tpm_failure(rc))
+        return rc;
+
+    if (cert_bundle_add(b, buf_view(&data), NULL) != 0)
+        return err_set(err, ERR_FORMAT, "NV index 0x%08x holds %zu bytes that are no certificate", first, data.len);
+    return 0;
+}
+
+/* ERR_NOT_FOUND if there is no certificate for this kind of key. */
 static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct request *r, struct err *err)
 {
     if (r->choice.type != NULL && strcmp(r->choice.type, kind->type) != 0)
@@ -93,31 +105,42 @@ static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct reques
         cert_bundle_done(&r->certificates);
         TRY(read_certificates(t, kind->certificate, kind->certificate, &r->certificates, err));
     }
+
     const X509 *leaf = cert_bundle_at(&r->certificates, 0);
     const EVP_PKEY *key = X509_get0_pubkey(leaf);
-    if (key == NULL || (EVP_PKEY_get_bits(key) + 7) / 8 != tpm_key_type(kind->type)->bits / 8)
-        return ERR_NOT_FOUND;
-    if (load_persistent(t, kind) && tpm_key_is_certified(&t->ek.public, leaf))
-        return 0;
-    TRY(derive_vendors(t, kind, err));
-    return tpm_key_is_certified(&t->ek.public, leaf) ? 0 : ERR_NOT_FOUND;
+    if (key != NULL && (EVP_PKEY_get_bits(key) + 7) / 8 == tpm_key_type(kind->type)->bits / 8) {
+        if (load_persistent(t, kind) && tpm_key_is_certified(&t->ek.public, leaf))
+            return 0;
+        TRY(derive_vendors(t, kind, err));
+        if (tpm_key_is_certified(&t->ek.public, leaf))
+            return 0;
+    }
+    return err_set(err, ERR_EVIDENCE, "the one in NV index 0x%08x is for a key that this TPM does not have",
+                   kind->certificate);
 }
 
-/* A certificate that cannot be read, or is of a seed that the TPM no longer has, counts as none. */
+/* A TPM whose certificates are all unusable can still enrol, as one without any can. */
 static int choose(struct tpm *t, struct request *r, struct err *err)
 {
+    struct err unusable = {0};
     for (const struct tpm_ek_kind *kind = tpm_ek_kinds; kind->type != NULL; kind++) {
         struct err why = {0};
         int rc = try_kind(t, kind, r, &why);
-        if (rc == 0 && read_certificates(t, CHAIN_FIRST, CHAIN_LAST, &r->certificates, &why) != ERR_IO)
+        if (rc == 0 && !is_tpm_failure(read_certificates(t, CHAIN_FIRST, CHAIN_LAST, &r->certificates, &why)))
             return 0;
-        if (why.code == ERR_IO)
-            return err_set(err, ERR_IO, "%s", why.text);
+        if (is_tpm_failure(why.code))
+            return err_set(err, why.code, "%s", why.text);
+        if (rc != ERR_NOT_FOUND && unusable.code == 0)
+            unusable = why;
     }
+
     TRY(derive_uncertified(t, r->choice.type, err)); /* a TPM that derives no key at all says why */
     if (r->choice.certificate != NULL)
         return err_set(err, ERR_EVIDENCE, "%s certifies no endorsement key of this TPM", r->choice.certificate);
+
     cert_bundle_done(&r->certificates);
+    if (r->choice.unusable != NULL)
+        *r->choice.unusable = unusable;
     return 0;
 }
 

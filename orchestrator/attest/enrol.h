@@ -20,6 +20,7 @@ struct enrol_choice {
      * ENROL_UNCERTIFIED: the TPM's default type by the TCG's template, whatever stands in NV. */
     const char *type;
     const char *certificate; /* a file; NULL: from NV */
+    struct err *unusable;    /* NULL, or receives the reason if NV has certificates and none can be used */
 };
 /* Appends the TPMT_PUBLIC of an EK; and in DER its certificate, if there is one of that very key,
  * followed by the issuers that came with it. */

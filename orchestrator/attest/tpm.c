@@ -12,12 +12,43 @@
 
 #define SENDS_MAX 5 /* of one command */
 
+/* Returns what a user can do about this result, or NULL. */
+static const char *find_cure(TSS2_RC rc)
+{
+    static const char is_full[] =
+        "other programs have filled it. Make them all use the device tpmrm0, or restart the machine";
+    static const struct {
+        TSS2_RC rc;
+        const char *cure;
+    } rows[] = {
+        {TPM2_RC_OBJECT_MEMORY, is_full},
+        {TPM2_RC_SESSION_MEMORY, is_full},
+        {TPM2_RC_SESSION_HANDLES, is_full},
+        {TPM2_RC_MEMORY, is_full},
+        {TPM2_RC_LOCKOUT, "wrong passwords have locked it. Wait, or run `tpm2_dictionarylockout --clear-lockout`"},
+        {TPM2_RC_INITIALIZE, "nothing has started it. Enable it in the firmware's setup, or run `tpm2_startup -c`"},
+        {TPM2_RC_FAILURE, "its self-test has failed. Switch the machine off and on, or update the TPM's firmware"},
+        {TPM2_RC_REBOOT, "its firmware was updated. Restart the machine"},
+        {TPM2_RC_NV_UNAVAILABLE, "it cannot write its memory. Restart the machine, or free disk space on a VM's host"},
+    };
+
+    /* The kernel's resource manager passes some of the TPM's codes on in a layer of its own. */
+    if ((rc & TSS2_RC_LAYER_MASK) == TSS2_RESMGR_TPM_RC_LAYER)
+        rc &= ~TSS2_RC_LAYER_MASK;
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
+        if (rows[i].rc == rc)
+            return rows[i].cure;
+    return NULL;
+}
+
 int tpm_check(TSS2_RC rc, const char *doing, struct err *err)
 {
     if (rc == TSS2_RC_SUCCESS)
         return 0;
-    return err_set(err, tpm_asks_again(rc, 0) ? ERR_UNAVAILABLE : ERR_IO, "TPM: %s: %s (0x%08x)", doing,
-                   Tss2_RC_Decode(rc), rc);
+
+    const char *cure = find_cure(rc);
+    return err_set(err, tpm_asks_again(rc, 0) ? ERR_UNAVAILABLE : ERR_IO, "TPM: %s: %s (0x%08x)%s%s", doing,
+                   Tss2_RC_Decode(rc), rc, cure != NULL ? ": " : "", cure != NULL ? cure : "");
 }
 
 bool tpm_has_refused(TSS2_RC rc)

@@ -127,6 +127,21 @@ static void check_enrolled(struct report *r, struct bytes ak)
                  TPM_PROOF_NEW_MACHINE);
 }
 
+static void check_endorsement(struct report *r, struct bytes certificates, const struct err *unusable)
+{
+    if (ek_certificate_issuer(certificates, &r->text)) {
+        conclude(r, "endorsement", OK, " is named as the issuer of the endorsement key",
+                 "To verify that, give the vendor's certificates to --ek-roots of `add` or `change sign`");
+        return;
+    }
+
+    if (unusable->code != 0)
+        buf_printf(&r->text, TPM_PROOF_UNUSABLE "%s", unusable->text);
+    else
+        buf_str(&r->text, "the TPM stores no certificate");
+    conclude(r, "endorsement", WARNING, ", so nothing proves that it is genuine", TPM_PROOF_GET_CERTIFICATE);
+}
+
 /* Stops at the first check that fails, which *check then names. */
 static int try_enrolment(struct report *r, struct tpm *tpm, const char **check, struct err *err)
 {
@@ -139,15 +154,11 @@ static int try_enrolment(struct report *r, struct tpm *tpm, const char **check, 
     *check = "challenge";
     CLEANUP(enroll_file_done) struct enroll_file keys;
     enroll_file_init(&keys);
-    TRY(tpm_proof_all_steps(tpm, &(struct tpm_proof_options){.software = true}, &keys, err));
+    struct err unusable = {0};
+    TRY(tpm_proof_all_steps(tpm, &(struct tpm_proof_options){.software = true, .unusable = &unusable}, &keys, err));
     conclude(r, *check, OK, "the TPM answers the challenge of enrolment", NULL);
 
-    if (ek_certificate_issuer(buf_view(&keys.ek_certificates), &r->text))
-        conclude(r, "endorsement", OK, " is named as the issuer of the endorsement key",
-                 "To verify that, give the vendor's certificates to --ek-roots of `add` or `change sign`");
-    else
-        conclude(r, "endorsement", WARNING, "the TPM stores no certificate, so nothing proves that it is genuine",
-                 "Get one from its vendor " TPM_PROOF_FETCH_CERTIFICATE ", and give it to `enroll --ek-cert`");
+    check_endorsement(r, buf_view(&keys.ek_certificates), &unusable);
     if (r->enrolled_tpm.text[0] != '\0')
         check_enrolled(r, buf_view(&keys.ak));
 

@@ -36,7 +36,8 @@ static void leave_tpm(const struct tpm_proof_options *o, struct tpm *tpm)
 
 static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct enroll_file *request, struct err *err)
 {
-    struct enrol_choice choice = {o->ek, o->ek_cert};
+    struct err unusable = {0};
+    struct enrol_choice choice = {o->ek, o->ek_cert, o->unusable != NULL ? o->unusable : &unusable};
     bool software = false;
     TRY(tpm_is_software(tpm, &software, err));
     if (software && !is_software_named(o))
@@ -45,6 +46,9 @@ static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct 
                        o->tcti);
 
     TRY(enrol_request(tpm, choice, &request->ek, &request->ek_certificates, err));
+    if (unusable.code != 0)
+        (void)fprintf(stderr, "enfilade: warning: " TPM_PROOF_UNUSABLE "%s. " TPM_PROOF_GET_CERTIFICATE "\n",
+                      unusable.text);
     return tpm_ak(tpm, &request->ak, err);
 }
 
@@ -65,10 +69,9 @@ static int verify_ek(const struct cli_list *roots, const struct enroll_file *req
         TRY(cert_bundle_load(trusted, roots->at[i], err));
 
     if (request->ek_certificates.len == 0)
-        return err_set(
-            err, ERR_EVIDENCE,
-            "the TPM holds no certificate of its endorsement key: get it from the vendor " TPM_PROOF_FETCH_CERTIFICATE
-            ", and name it on the workload with --ek-cert");
+        return err_set(err, ERR_EVIDENCE,
+                       "the workload has sent no certificate of its endorsement key, and `enfilade device check` there "
+                       "says why. " TPM_PROOF_GET_CERTIFICATE);
 
     TRY(ek_certificate_verify(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates), cli_now_s_ms(),
                               root, err));

@@ -7,7 +7,10 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/client/join/enroll_file.h"
 
-#define TPM_PROOF_FETCH_CERTIFICATE "with tpm2_getekcertificate, which needs tpm2-tools 5.6 for AMD, as in Debian 13"
+#define TPM_PROOF_UNUSABLE "the TPM's certificate cannot be used: "
+#define TPM_PROOF_GET_CERTIFICATE                                                                                      \
+    "Get one from the TPM's vendor with tpm2_getekcertificate, which needs tpm2-tools 5.6 for AMD, as in Debian 13, "  \
+    "and give it to `enroll --ek-cert`"
 /* What to do after a new mainboard, and on a clone. A name never gets another TPM. */
 #define TPM_PROOF_NEW_MACHINE                                                                                          \
     "Delete device.key and device.pem there, run `enfilade enroll --name NEW`, and have the signers `add` its line. "  \
@@ -19,8 +22,9 @@ struct tpm_proof_options {
     const char *tcti, *ak, *ek, *ek_cert;
     struct cli_list roots;
     bool software;
-    bool is_quiet;    /* without roots: the caller warns, once for all TPMs */
-    struct tpm *kept; /* NULL, or that TPM, which the caller keeps so that it derives its keys only once */
+    bool is_quiet;        /* without roots: the caller warns, once for all TPMs */
+    struct tpm *kept;     /* NULL, or that TPM, which the caller keeps so that it derives its keys only once */
+    struct err *unusable; /* as in enrol_choice; NULL: a warning is printed */
 };
 
 /* Rows for a command's options, except --tcti. */

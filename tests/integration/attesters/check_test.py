@@ -172,7 +172,16 @@ class Tpm(Check):
         self.boot()
         self.enroll(code=4)
 
+    def test_a_certificate_that_cannot_be_read_is_not_called_absent(self):
+        self.boot()
+        for readers, reason in (("ownerread", "holds 7 bytes that are no certificate"), ("ppread", "is locked or has a password")):
+            self.chip.store(EK_CERTIFICATE, b"damaged", readers)
+            self.has(self.check(self.tpm), "endorsement", "warning", reason)
+            self.chip.erase(EK_CERTIFICATE)
+
     def test_a_tpm_that_fails(self):
+        for code, cure in (("902", "tpmrm0"), ("921", "--clear-lockout"), ("101", "off and on")):
+            self.has(self.check(self.tpm | {"device": self.chip.relayed(f"fails={code}")}, code=3), "challenge", "failed", cure)
         self.has(self.check(self.tpm | {"device": self.chip.relayed("stuck")}, code=3), "attester", "failed", "the TPM")
         self.has(self.check(self.tpm | {"device": f"swtpm:path={self.dir}/none"}, code=3), "tpm", "failed", "cannot be opened")
 

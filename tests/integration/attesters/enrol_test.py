@@ -115,7 +115,21 @@ class Enrol(Case):
         for crl in (der(self.ca.revoke(good)), pem(self.root.revoke(self.ca.certificate))):
             self.local("--ek-cert", self.file(pem(good)), *self.roots, "--ek-roots", self.file(crl), code=3, says="has revoked")
         self.chip.store(P256, der(others))
-        self.local(*self.roots, code=3, says="holds no certificate of its endorsement key")
+        self.local(*self.roots, code=3, says="0x01c0000a is for a key that this TPM does not have")
+
+    def test_certificates_as_vendors_store_them(self):
+        good = self.certify("ecc")
+        plain, padded = der(good), self.ca.pad_serial(good)
+        length = len(plain).to_bytes(2, "big")
+        for data in (padded, self.ca.pad_serial(good, 3), b"\x04\x82" + length + plain, b"\x10\x01\x00" + length + plain):
+            self.chip.store(P256, data.ljust(1000, b"\xff"))
+            self.local(*self.roots, says=GENUINE)
+            self.chip.erase(P256)
+            self.local("--ek-cert", self.file(data), *self.roots, says=GENUINE)
+
+        for forged in (Authority("factory").pad_serial(good), padded.replace(b"id:4946", b"id:4947")):
+            self.local("--ek-cert", self.file(forged), *self.roots, code=3, says="signature failure")
+        self.local("--ek-cert", self.file(padded), *self.roots, "--ek-roots", self.file(der(self.ca.revoke(good))), code=3, says="has revoked")
 
     def test_roots_as_people_keep_them(self):
         self.chip.store(P256, der(self.certify("ecc")))

@@ -47,6 +47,15 @@ class Authority:
             made = made.add_extension(purposes, False)
         return made.sign(self.key, hashes.SHA256())
 
+    def pad_serial(self, certificate, count=1):
+        """Returns it in DER, signed again with needless zeros before its serial number."""
+        def item(tag, value):
+            return bytes([tag, len(value)]) + value if len(value) < 128 else bytes([tag, 0x82]) + len(value).to_bytes(2, "big") + value
+        fields = certificate.tbs_certificate_bytes[4:]
+        version, serial, rest = fields[:5], fields[7:7 + fields[6]], fields[7 + fields[6]:]
+        signed = item(0x30, version + item(2, bytes(count) + serial) + rest)
+        return item(0x30, signed + rest[:2 + rest[1]] + item(3, b"\0" + self.key.sign(signed, ec.ECDSA(hashes.SHA256()))))
+
     def revoke(self, certificate):
         entry = x509.RevokedCertificateBuilder(certificate.serial_number).revocation_date(NOW)
         made = x509.CertificateRevocationListBuilder(self.name).last_update(NOW)

@@ -1,7 +1,7 @@
 # tpm_relay: relays the TCTI `cmd` to a swtpm, and imitates other TPMs on the way. Usage: tpm_relay.py SOCKET BEHAVIOUR...
 """hardware: it reports a hardware vendor. rsa: it has no P-256. once, always: PCR 10 is extended before the first quote, or before every quote.
 busy: it accepts each command only at the fourth try. stuck: it never accepts a quote. maker=NAME: it reports that maker.
-no-rsa: it derives no RSA key."""
+no-rsa: it derives no RSA key. fails=CODE: it answers each derivation with that code."""
 import itertools
 import socket
 import sys
@@ -41,6 +41,8 @@ def answer(command):
         return NO_CURVE
     if code == CREATE_PRIMARY and "no-rsa" in moods and RSA_2048 in command:
         return NO_CURVE
+    if code == CREATE_PRIMARY and (failure := next((mood[6:] for mood in moods if mood.startswith("fails=")), None)):
+        return bytes.fromhex(f"8001 0000000a 00000{failure}")
     if code == GET_CAPABILITY and "hardware" in moods:
         maker = next((mood[6:] for mood in moods if mood.startswith("maker=")), "IBM")
         return ask(command).replace(b"SW  ", b"SLB9").replace(b"IBM\0", maker.encode().ljust(4, b"\0"))
