@@ -65,7 +65,7 @@ static CK_FLAGS pin_flags(const PKCS11_TOKEN *t)
 
 static int try_pin(PKCS11_SLOT *slot, const struct tokend_config *c, const struct secret *text, struct err *err)
 {
-    TRY(pkcs11_pin_try(c->pin_file, err));
+    TRY(pkcs11_pin_try(c->pin_file, c->token, err));
     int rc = pkcs11_pin_allowed(pin_flags(slot->token), c->token, err);
     CK_RV verdict = CKR_OK;
     if (rc == 0 && PKCS11_login(slot, 0, (const char *)secret_borrow(text).p) != 0) {
@@ -74,7 +74,7 @@ static int try_pin(PKCS11_SLOT *slot, const struct tokend_config *c, const struc
         if (rc == 0)
             rc = err_set(err, ERR_TOKEN, "token %s: libp11 cannot log in", c->token);
     }
-    pkcs11_pin_tried(verdict);
+    pkcs11_pin_tried(c->pin_file, c->token, verdict);
     return rc;
 }
 

@@ -1,7 +1,10 @@
 /* pkcs11: load a module, find tokens, log in. */
 #include "node/tokend/pkcs11.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "common/base/prefix.h"
+#include "common/base/yaml.h"
 #include "node/tokend/pkcs11_codes.h"
 #include "node/tokend/pkcs11_slots.h"
 #include "node/tokend/sessions.h"
@@ -47,8 +50,8 @@ int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...)
 
     bool is_unable = rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID ||
                      rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
-    return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)%s", what, pkcs11_codes_name(rv), rv,
-                   tracer != NULL ? tracer->explain(rv) : "");
+    return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)%s%s", what, pkcs11_codes_name(rv), rv,
+                   tracer != NULL ? tracer->explain(rv) : "", pkcs11_codes_cure(rv));
 }
 
 int pkcs11_environment(const struct tokend_config *c, struct err *err)
@@ -203,7 +206,7 @@ bool pkcs11_offers(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_FL
 static int login_one(struct partition *t, const char *name, const char *pin_file, const struct secret *pin, bool write,
                      struct err *err)
 {
-    TRY(pkcs11_pin_try(pin_file, err));
+    TRY(pkcs11_pin_try(pin_file, name, err));
 
     CK_RV verdict = CKR_OK;
     int rc = open_session(t, name, write, err);
@@ -213,7 +216,7 @@ static int login_one(struct partition *t, const char *name, const char *pin_file
         rc = pkcs11_pin_verdict(verdict, pin_file, name, err);
     }
 
-    pkcs11_pin_tried(verdict);
+    pkcs11_pin_tried(pin_file, name, verdict);
     return rc;
 }
 
@@ -276,10 +279,9 @@ int pkcs11_pin_allowed(CK_FLAGS flags, const char *label, struct err *err)
     return 0;
 }
 
-static bool is_refusal(CK_RV verdict)
+static bool is_wrong(CK_RV verdict)
 {
-    return verdict == CKR_PIN_INCORRECT || verdict == CKR_PIN_INVALID || verdict == CKR_PIN_LEN_RANGE ||
-           verdict == CKR_PIN_LOCKED || verdict == CKR_PIN_EXPIRED;
+    return verdict == CKR_PIN_INCORRECT || verdict == CKR_PIN_INVALID || verdict == CKR_PIN_LEN_RANGE;
 }
 
 int pkcs11_pin_verdict(CK_RV rv, const char *pin_file, const char *label, struct err *err)
@@ -294,7 +296,7 @@ int pkcs11_pin_verdict(CK_RV rv, const char *pin_file, const char *label, struct
     if (rv == CKR_PIN_EXPIRED)
         return err_set(err, ERR_CONFIG,
                        "token %s: its PIN has expired (CKR_PIN_EXPIRED): run enfilade-tokend pin to change it", label);
-    if (is_refusal(rv))
+    if (is_wrong(rv))
         return err_set(err, ERR_CONFIG, "pin_file: %s does not hold the PIN of token %s (%s)", pin_file, label,
                        pkcs11_codes_name(rv));
     return pkcs11_ok(rv, err, "token %s: C_Login", label);
@@ -338,15 +340,57 @@ static bool was_refused(const struct pin_file *f)
            r->changed.tv_nsec == f->changed.tv_nsec;
 }
 
-static int say_refused(const char *path, struct err *err)
+static int say_wrong(const char *path, struct err *err)
 {
     return err_set(err, ERR_CONFIG,
-                   "pin_file: the token refused the PIN of %s (%s); it is not tried again until the file changes or "
-                   "tokend is restarted",
-                   path, pkcs11_codes_name(tries->why));
+                   "pin_file: the token refused the PIN of %s, so it is not tried again until the file changes: write "
+                   "the right PIN into it. If the token has this PIN by now, `touch` the file",
+                   path);
 }
 
-int pkcs11_pin_try(const char *path, struct err *err)
+static int say_refused(const char *path, struct err *err)
+{
+    if (is_wrong(tries->why))
+        return say_wrong(path, err);
+    return err_set(err, ERR_CONFIG, "pin_file: the token refused the PIN of %s (%s), so it is not tried again: %s",
+                   path, pkcs11_codes_name(tries->why),
+                   tries->why == CKR_PIN_LOCKED ? "have its security officer unlock it, and restart tokend"
+                                                : "run enfilade-tokend pin to change it");
+}
+
+/* A wrong PIN is also noted beside its file, because every restart, and every nightly backup, would use up one of the
+ * token's tries. The note names the token, whose name may be what was wrong. It omits the device, whose number can
+ * change at a reboot. */
+struct refusal_note {
+    char path[TOKEND_PATH_MAX + 16], file[80], text[TOKEND_PATH_MAX + 96];
+};
+
+static struct refusal_note note_for(const char *path, const char *token)
+{
+    struct refusal_note n;
+    (void)snprintf(n.path, sizeof(n.path), "%s.refused", path);
+    (void)snprintf(n.file, sizeof(n.file), "inode %ju, changed at %jd.%09ld", (uintmax_t)read_last.inode,
+                   (intmax_t)read_last.changed.tv_sec, read_last.changed.tv_nsec);
+    (void)snprintf(n.text, sizeof(n.text), "%s, token %s\n", n.file, token);
+    return n;
+}
+
+static int check_not_refused(const char *path, const char *token, struct err *err)
+{
+    if (was_refused(&read_last))
+        return say_refused(path, err);
+
+    const struct refusal_note n = note_for(path, token);
+    CLEANUP(buf_done) struct buf found;
+    if (file_read(n.path, sizeof(n.text), &found, NULL) != 0)
+        return 0;
+
+    if (!bytes_start_with(buf_view(&found), n.file))
+        (void)unlink(n.path);
+    return bytes_is(buf_view(&found), n.text) ? say_wrong(path, err) : 0;
+}
+
+int pkcs11_pin_try(const char *path, const char *token, struct err *err)
 {
     int rc = pthread_mutex_lock(&tries->turn);
     if (rc == EOWNERDEAD) /* its holder died during a login */
@@ -354,19 +398,23 @@ int pkcs11_pin_try(const char *path, struct err *err)
     if (rc != 0)
         return err_set(err, ERR_INTERNAL, "pin_file: cannot acquire the login lock: %s", strerror(rc));
 
-    /* Tokens lock themselves after a few wrong PINs, so a refused PIN is not tried again. */
-    if (!was_refused(&read_last))
-        return 0;
-    (void)pthread_mutex_unlock(&tries->turn);
-    return say_refused(path, err);
+    rc = check_not_refused(path, token, err);
+    if (rc != 0)
+        (void)pthread_mutex_unlock(&tries->turn);
+    return rc;
 }
 
-void pkcs11_pin_tried(CK_RV verdict)
+void pkcs11_pin_tried(const char *path, const char *token, CK_RV verdict)
 {
-    if (is_refusal(verdict)) {
+    if (is_wrong(verdict) || verdict == CKR_PIN_LOCKED || verdict == CKR_PIN_EXPIRED) {
         tries->refused = read_last;
         tries->why = verdict;
     }
+
+    const struct refusal_note n = note_for(path, token);
+    struct err why = {0};
+    if (is_wrong(verdict) && file_write(n.path, bytes_str(n.text), 0600, &why) != 0)
+        log_warn("the next start will try this PIN again, because %s", why.text);
     (void)pthread_mutex_unlock(&tries->turn);
 }
 

@@ -88,10 +88,10 @@ MUST_CHECK int pkcs11_pin(const char *path, struct secret **ret_pin, struct err 
 
 /* Call these two before and after every login with the PIN that pkcs11_pin read last in this process. pkcs11_pin_try
  * takes a lock among the processes of pkcs11_pin_share. pkcs11_pin_tried releases it, and so does the death of the
- * process. After ERR_CONFIG (the token has meanwhile refused this PIN to another process), the caller does not hold the
- * lock and must not log in. */
-MUST_CHECK int pkcs11_pin_try(const char *path, struct err *err);
-void pkcs11_pin_tried(CK_RV verdict);
+ * process. After ERR_CONFIG (the token has refused this PIN to another process, also before a restart), the caller does
+ * not hold the lock and must not log in. */
+MUST_CHECK int pkcs11_pin_try(const char *path, const char *token, struct err *err);
+void pkcs11_pin_tried(const char *path, const char *token, CK_RV verdict);
 
 /* Checks the flags of CK_TOKEN_INFO before a login. Returns ERR_CONFIG, with the state and the remedy, if the PIN is
  * locked or only one try is left. The last try is left to a person who knows the PIN. */

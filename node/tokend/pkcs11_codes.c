@@ -1,4 +1,4 @@
-/* pkcs11_codes: the names of PKCS#11's return codes. */
+/* pkcs11_codes: puts PKCS#11's return codes into words. */
 #include "node/tokend/pkcs11_codes.h"
 #include "common/base/macros.h"
 #include <stddef.h>
@@ -52,4 +52,25 @@ const char *pkcs11_codes_name(CK_RV rv)
         if (codes[i].rv == rv)
             return codes[i].name;
     return rv >= CKR_VENDOR_DEFINED ? "a code of the vendor" : "a code that PKCS#11 does not define";
+}
+
+const char *pkcs11_codes_cure(CK_RV rv)
+{
+    switch (rv) {
+    case CKR_DEVICE_ERROR:
+    case CKR_DEVICE_REMOVED:
+    case CKR_TOKEN_NOT_PRESENT:
+        return "; check the connection to the HSM, and that tokend's unit has a drop-in from /usr/share/enfilade/hsm";
+    case CKR_DEVICE_MEMORY:
+        return "; delete unused objects with the HSM's own tool, or enlarge the partition";
+    case CKR_SESSION_COUNT:
+        return "; lower `workers` in tokend.yaml, or stop other programs that use the HSM";
+    case CKR_TOKEN_WRITE_PROTECTED:
+        return "; allow changes with the HSM's own tool";
+    case CKR_TOKEN_NOT_RECOGNIZED:
+    case CKR_USER_PIN_NOT_INITIALIZED:
+        return "; initialise the partition and its user's PIN with the HSM's own tool";
+    default:
+        return "";
+    }
 }

@@ -244,8 +244,8 @@ static void test_pin_file(void **state)
     assert_int_equal(pkcs11_pin(at("pin"), &pin, &err), 0);
     assert_true(bytes_is(secret_borrow(pin), "1234"));
     secret_free(pin);
-    assert_int_equal(pkcs11_pin_try(at("pin"), &err), 0);
-    pkcs11_pin_tried(CKR_PIN_INCORRECT);
+    assert_int_equal(pkcs11_pin_try(at("pin"), "t", &err), 0);
+    pkcs11_pin_tried(at("pin"), "t", CKR_PIN_INCORRECT);
     pin_refused(at("pin"), "not tried again");
     assert_int_equal(chmod(at("pin"), 0640), 0);
     pin_refused(at("pin"), "mode 0400");
@@ -273,9 +273,9 @@ static bool new_is_blamed(void)
 {
     struct secret *pin = NULL;
     struct err err = {0};
-    if (changing || pkcs11_pin_try(config.pin_file, &err) != 0)
+    if (changing || pkcs11_pin_try(config.pin_file, "t", &err) != 0)
         return true;
-    pkcs11_pin_tried(CKR_PIN_INCORRECT);
+    pkcs11_pin_tried(at("pin"), "t", CKR_PIN_INCORRECT);
     bool blamed = pkcs11_pin(config.pin_file, &pin, &err) != 0;
     if (!blamed)
         secret_free(pin);
@@ -344,11 +344,11 @@ static int try_wrong_pin(int gate)
     struct err err = {0};
     int rc = pkcs11_pin(at("pin"), &pin, &err);
     if (rc == 0 && read(gate, &byte, 1) == 0) /* until the others have read it too */
-        rc = pkcs11_pin_try(at("pin"), &err);
+        rc = pkcs11_pin_try(at("pin"), "t", &err);
     if (rc != 0)
         return strstr(err.text, "not tried again") != NULL ? 0 : 2;
     (void)usleep(20000); /* the token thinks */
-    pkcs11_pin_tried(CKR_PIN_INCORRECT);
+    pkcs11_pin_tried(at("pin"), "t", CKR_PIN_INCORRECT);
     return 1;
 }
 
@@ -363,7 +363,7 @@ static void test_wrong_pin_tried_once(void **state)
     assert_int_equal(pipe(gate), 0);
     pid_t pid = fork();
     if (pid == 0) /* one that dies while it logs in holds up nobody */
-        _exit(pkcs11_pin_try(at("pin"), &err));
+        _exit(pkcs11_pin_try(at("pin"), "t", &err));
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_int_equal(status, 0);
     for (int i = 0; i < WORKERS; i++) {

@@ -113,6 +113,29 @@ static void test_pin_as_people_write_it(void **state)
 
 /* ---- states */
 
+static void touch_pin(void)
+{
+    char path[128];
+    (void)snprintf(path, sizeof(path), "%s/pin", world.folder);
+    assert_int_equal(utimensat(AT_FDCWD, path, NULL, 0), 0);
+}
+
+static void test_a_wrong_pin_is_tried_once_however_often_tokend_starts(void **state)
+{
+    (void)state;
+    set_mood(0, CKR_PIN_INCORRECT);
+    assert_int_equal(command("run"), EXIT_USAGE);
+    assert_int_equal(command("list"), EXIT_USAGE);
+    assert_int_equal(command("run"), EXIT_USAGE);
+    assert_int_equal(logins(), 1);
+    assert_non_null(strstr(said, "`touch` the file"));
+
+    set_mood(0, 0);
+    touch_pin();
+    token_world_start(&world);
+    token_world_stop(&world);
+}
+
 /* Exit code 2, on which no service manager starts it again; and of the tries that are left none is used up. */
 static void test_states(void **state)
 {
@@ -126,12 +149,15 @@ static void test_states(void **state)
         {CKF_USER_PIN_LOCKED, 0, 0, "CKF_USER_PIN_LOCKED", "security officer"},
         {CKF_USER_PIN_FINAL_TRY, 0, 0, "CKF_USER_PIN_FINAL_TRY", "log in once with the token's own tool"},
         {CKF_USER_PIN_COUNT_LOW, CKR_PIN_INCORRECT, 1, "CKF_USER_PIN_COUNT_LOW", "does not hold the PIN"},
+        {0, CKR_USER_PIN_NOT_INITIALIZED, 1, "NOT_INITIALIZED", "initialise the partition"},
         {0, CKR_PIN_LOCKED, 1, "CKR_PIN_LOCKED", "security officer"},
         {0, CKR_PIN_EXPIRED, 1, "CKR_PIN_EXPIRED", "enfilade-tokend pin"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         set_mood(cases[i].flags, cases[i].verdict);
-        assert_int_equal(command("run"), EXIT_USAGE);
+        touch_pin();
+        assert_int_equal(command("run"),
+                         cases[i].verdict == CKR_USER_PIN_NOT_INITIALIZED ? EXIT_UNAVAILABLE : EXIT_USAGE);
         if (strstr(said, cases[i].name) == NULL || strstr(said, cases[i].remedy) == NULL)
             fail_msg("%s: %s", cases[i].name, said);
         assert_int_equal(logins(), cases[i].logins);
@@ -241,6 +267,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_pin_as_people_write_it),
+        cmocka_unit_test(test_a_wrong_pin_is_tried_once_however_often_tokend_starts),
         cmocka_unit_test(test_states),
         cmocka_unit_test(test_workers_do_not_try_again),
         cmocka_unit_test(test_hangup_while_starting),
