@@ -215,6 +215,7 @@ static void watch_token(struct server *s)
     if (s->node.tpm_feed != NULL)
         tpm_feed_tick(s->node.tpm_feed);
     queue->token_workers = ask_workers(s->ask);
+    s->node.token_fault = ask_worker_fault(s->ask);
     s->node.counts_fault = ask_counts(s->ask);
     queue->has_spare_workers = spare_workers_tick(&s->spare_workers, are_wanted, now_ms);
 }

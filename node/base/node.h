@@ -78,10 +78,11 @@ struct node {
     struct refusals *refusals;         /* refusals.h; may be NULL */
     struct closures *closures;         /* node/documents/closures.h; may be NULL */
 
-    bool is_catching_up;   /* it has not yet compared its documents with those of enough other nodes */
-    bool is_repairing;     /* node/repair works on one request at a time */
-    bool has_found_damage; /* in a stored document; node/sync clears it, and fetches that again */
-    unsigned counts_fault; /* of tokend's record: an enum counts_state */
+    bool is_catching_up;    /* it has not yet compared its documents with those of enough other nodes */
+    bool is_repairing;      /* node/repair works on one request at a time */
+    bool has_found_damage;  /* in a stored document; node/sync clears it, and fetches that again */
+    unsigned counts_fault;  /* of tokend's record: an enum counts_state */
+    struct err token_fault; /* see ask_worker_fault */
     struct node_keys keys;
     struct signing_keys signing_keys;
     struct past_peers past_peers;

@@ -78,7 +78,6 @@ static void finish(struct query *q)
 
     uint8_t root[HASH_LEN] = {0};
     char ledger[ERR_TEXT_MAX + 16];
-    struct err refusal = {.code = 0};
     shelf_each(n->shelf, add_version, q);
     struct message m = {.type = MESSAGE_STATUS,
                         .status = {.network = bytes_str(n->config->network),
@@ -96,7 +95,8 @@ static void finish(struct query *q)
         node_log_head(n->log, &m.status.tree_size, root);
         m.status.root_hash = BYTES_OF(root);
     }
-    if (health_refusal(n, mesh, &q->disk, &refusal) != 0)
+    struct err refusal = n->token_fault;
+    if (refusal.code != 0 || health_refusal(n, mesh, &q->disk, &refusal) != 0)
         m.status.refuses = bytes_str(refusal.text);
 
     q->reply(q->arg, &m, NULL);

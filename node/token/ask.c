@@ -65,7 +65,8 @@ struct ask {
     uint64_t
         window[ASK_WINDOW]; /* ids that tokend may not have taken yet, oldest first; also of requests that are over */
     size_t window_count;
-    int last_code; /* of the newest answer */
+    int last_code;           /* of the newest answer */
+    struct err worker_fault; /* why a worker could not open the token, until another one answers */
     struct speed speed;
     uint64_t answered_ms;      /* when the main connection last brought an answer */
     uint64_t expired_since_ms; /* since_ms of the first request that has expired since then, or 0 */
@@ -325,6 +326,19 @@ static void on_link_lost(struct link *l, const char *why)
         retry_later(a);
 }
 
+/* Returns true if that is all that the message says. That worker has taken no request, and TokenDied follows. */
+static bool take_worker_fault(struct ask *a, const struct message *m)
+{
+    const struct msg_token_failure *f = &m->token_failure;
+    const bool is_fault = m->type == MESSAGE_TOKEN_FAILURE && f->id == 0 && f->code == err_wire(ERR_TOKEN);
+    if (is_fault)
+        (void)err_set(&a->worker_fault, ERR_TOKEN, "its token is not available: %.*s", (int)f->text.len,
+                      (const char *)f->text.p);
+    else if (m->type != MESSAGE_TOKEN_DIED)
+        a->worker_fault.code = 0;
+    return is_fault;
+}
+
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *ret)
 {
     struct link *l = h->data;
@@ -346,6 +360,10 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
     if (record_unpack(BYTES(b->base, (size_t)n), &m, NULL) != 0 || ids_of(m) == NULL) {
         message_free(m);
         on_link_lost(l, "tokend sent a malformed record");
+        return;
+    }
+    if (l == a->link && take_worker_fault(a, m)) {
+        message_free(m);
         return;
     }
     if (!l->proven && l->leaf_id == 0)
@@ -625,6 +643,12 @@ void ask_workers_again(struct ask *a)
 struct ask_tpm_check ask_tpm_check(const struct ask *a)
 {
     return a->tpm_check;
+}
+
+struct err ask_worker_fault(const struct ask *a)
+{
+    const bool is_cause = a->link != NULL && !str_equal(on_health(&a->token), "ok");
+    return is_cause ? a->worker_fault : (struct err){0};
 }
 
 enum counts_state ask_counts(const struct ask *a)

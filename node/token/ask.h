@@ -70,6 +70,7 @@ MUST_CHECK int ask_start_spare(uv_loop_t *loop, const char *path, unsigned peer_
 struct token *ask_token(struct ask *a);
 /* Returns the number of tokend's workers, or 0 if it has not told yet. Call it regularly, because it also asks. */
 unsigned ask_workers(struct ask *a);
+struct err ask_worker_fault(const struct ask *a);  /* while requests fail: why workers cannot start; or the code 0 */
 enum counts_state ask_counts(const struct ask *a); /* from the last answer to that question */
 struct ask_tpm_check {
     uint64_t mode; /* an enum tpm_check_mode */

@@ -450,6 +450,8 @@ int serve_requests(const struct tokend_config *c, int fd, int ready_fd)
     watchdog_stop();
     if (rc == 0)
         rc = say_ready(ready_fd, &err);
+    else
+        (void)!send_failure(fd, 0, ERR_TOKEN, &err, NULL); /* the node would otherwise see only missed deadlines */
     if (rc == 0)
         rc = serve(s, &err, &code);
     if (rc != 0)

@@ -186,9 +186,10 @@ class TokenRenewTest(unittest.TestCase):
         tried = len(re.findall(wording.WRONG_PIN_FILE, self.tokend_log("n1", since)))
         self.assertEqual(tried, 1, "real tokens lock themselves after a few wrong tries")
         self.assertEqual(self.answers("n2", 2), "ok")
+        world.until(lambda: "write the right PIN" in self.w.enfilade("network", "status").out, 20, "status has the reason")
         # a tokend that is started with it says so and ends; the node goes on
         self.w.localnet("token-stop", "n1")
-        with self.assertRaisesRegex(AssertionError, rf"pin_file: \S+ {wording.WRONG_PIN_FILE} enfilade"):
+        with self.assertRaisesRegex(AssertionError, "not tried again"):
             self.w.localnet("token-start", "n1")
         self.assertEqual(self.answers(), "token")
         self.put_pin("n1", new)
