@@ -1,6 +1,7 @@
 /* file: whole files, read with a limit and replaced atomically; files of private keys. */
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/log.h"
 #include "common/base/yaml.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -44,7 +45,8 @@ int file_fault(const char *path, int error, const char *doing, struct err *err)
         {EPERM, CHECK_MODE},
         {ETXTBSY, "it is a running program"},
     };
-    if (error == EACCES && geteuid() != 0 && belongs_to_root(path))
+    const bool may_use_sudo = geteuid() != 0 && !log_is_set_up(); /* a daemon must keep its own user */
+    if (error == EACCES && may_use_sudo && belongs_to_root(path))
         return err_set(err, ERR_CONFIG,
                        "%s: cannot be %s: %s; run this command with sudo. If a service needs it, " CHECK_MODE, path,
                        doing, strerror(error));

@@ -12,6 +12,7 @@ static struct {
     const char *program;
     bool json, is_journal;
     enum log_level least;
+    bool is_done;
 } setup = {.program = "enfilade", .json = false, .least = LOG_LEVEL_INFO};
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
@@ -34,8 +35,14 @@ const char *log_priority(enum log_level level)
     return setup.is_journal ? priorities[level] : "";
 }
 
+bool log_is_set_up(void)
+{
+    return setup.is_done;
+}
+
 void log_setup(const char *program, bool json, enum log_level least)
 {
+    setup.is_done = true;
     setup.program = program;
     setup.json = json;
     setup.is_journal = is_journal();

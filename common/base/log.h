@@ -13,6 +13,7 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERRO
 
 /* Once, before there are threads. program: a literal, printable, without quotes. Before it: "enfilade", text, info. */
 void log_setup(const char *program, bool json, enum log_level least);
+bool log_is_set_up(void); /* every daemon calls log_setup, and no other command does */
 /* What a line begins with where stderr is the journal, which takes it off again: "<3>". Else "". */
 const char *log_priority(enum log_level level);
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
