@@ -114,12 +114,14 @@ static int check_tpm_is_not_added(const struct merging *m, const struct device *
     if (row == NULL || bytes_is(part_row_value(row, DEVICE_ID), kept->id))
         return 0;
 
-    return err_set(m->err, ERR_DEVICE,
-                   "workload %.*s has the TPM of workload %s, and a machine can be only one workload. To give it a "
-                   "further prefix, run `enfilade add --workloads %s --for PREFIX`. Then run `enfilade enroll` on %s. "
-                   "Only if that workload is no longer used, revoke it, and free its TPM with `enfilade plan "
-                   "--drop-revoked %s`",
-                   PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id, kept->id);
+    return err_set(
+        m->err, ERR_DEVICE,
+        "workload %.*s has the TPM of workload %s, so one is a clone, or both are one machine. Give a cloned VM "
+        "a new virtual TPM, and run `enfilade enroll` there again. To give one machine a "
+        "further prefix, run `enfilade add --workloads %s --for PREFIX`, and then `enfilade enroll` on %s. "
+        "Only if that workload is no longer used, revoke it, and free its TPM with `enfilade plan "
+        "--drop-revoked %s`",
+        PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id, kept->id);
 }
 
 /* ---- text or parts */

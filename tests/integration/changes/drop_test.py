@@ -109,7 +109,7 @@ class Drop(Case):
     def step_4_the_tpm_of_a_revoked_workload_is_free_only_after_a_drop(self):
         w = self.w
         w.enroll("web-5", "--tcti", w.tcti("web-3"), tpm=False)
-        self.assertRegex(w.plan("c1", "--dry-run", code=2).err, f"web-5 {wording.TPM_IS_TAKEN} web-3.* --drop-revoked web-3")
+        self.assertRegex(w.plan("c1", "--dry-run", code=2).err, f"web-5 {wording.TPM_IS_TAKEN} web-3.* a new virtual TPM.* --drop-revoked web-3")
         w.interrupt("web-5")
         w.describe("workloads", "web-5")
 
