@@ -7,7 +7,9 @@
 #define RETRY_FOREVER UINT64_MAX
 #define RETRY_PAUSE_MIN_MS 500
 #define RETRY_PAUSE_MAX_MS 30000
-#define RETRY_BUSY_TEXT "the nodes are busy (the wait ends after an hour, or as --wait says)"
+#define RETRY_BUSY_TEXT "the nodes are busy" RETRY_WAIT_TEXT
+#define RETRY_SLOW_TEXT "this machine's attester is slow, or other programs are using it" RETRY_WAIT_TEXT
+#define RETRY_WAIT_TEXT " (the wait ends after an hour, or as --wait says)"
 
 bool retry_is_transient(int code);
 /* Returns a tenth of the time spent so far, within the bounds above. A short outage is thus noticed soon, and a long

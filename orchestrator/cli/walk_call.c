@@ -70,11 +70,10 @@ struct waiting {
     uint64_t began_ms, wait_ms, busy_wait_ms;
 };
 
-static bool on_busy(void *arg, uint64_t ms)
+static bool on_busy(void *arg, uint64_t ms, const char *name, const char *text)
 {
     const struct waiting *w = arg;
-    const struct enf_notice notice = {
-        .severity = ENF_NOTE, .what = "waiting", .name = "nodes", .text = RETRY_BUSY_TEXT};
+    const struct enf_notice notice = {.severity = ENF_NOTE, .what = "waiting", .name = name, .text = text};
     notices_add(&w->e->notices, &notice);
     return loop_now_ms(w->e->loop) - w->began_ms + ms <= w->busy_wait_ms;
 }

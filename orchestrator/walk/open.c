@@ -6,6 +6,7 @@
 #include "common/dial/keepalive.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/base/retry.h"
 #include "orchestrator/documents/recheck.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/expiry_notice.h"
@@ -240,22 +241,39 @@ static int need_quoter(struct enf *e, const struct attest_order *order, struct e
     return quoter_new(attesters_ref(e->attesters), loop_wakeup_send, e->quoted, &e->quoter, err);
 }
 
-static int try_attester(struct enf *e, const struct attest_order *order, struct err *err)
+static bool extend_for_attester(struct enf *e, const struct open_order *o)
+{
+    const struct walk_busy_wait *wait = &o->busy_wait;
+    if (wait->extend == NULL || !wait->extend(wait->arg, o->deadline_ms, "attester", RETRY_SLOW_TEXT))
+        return false;
+
+    e->until_ms = loop_now_ms(e->loop) + o->deadline_ms;
+    return true;
+}
+
+static int try_attester(struct enf *e, const struct open_order *given, const struct attest_order *order,
+                        struct err *err)
 {
     struct opening o = {.busy = true};
     struct quote *quote = NULL;
     TRY(quoter_ask(e->quoter, order, on_opened, &o, &quote, err));
 
-    const uint64_t now = loop_now_ms(e->loop);
-    const uint64_t until_ms = max_u64(e->until_ms, now); /* no nonce is ageing yet, and deriving a key can be slow */
-    if (!loop_run_while(e->loop, &o.busy, until_ms)) {
+    /* No nonce is ageing yet, and deriving a key can be slow. */
+    const uint64_t began_ms = loop_now_ms(e->loop);
+    while (!loop_run_while(e->loop, &o.busy, max_u64(e->until_ms, began_ms))) {
+        const bool is_cancelled = loop_is_cancelled(e->loop);
+        if (!is_cancelled && extend_for_attester(e, given))
+            continue;
+
         quote_cancel(quote);
-        if (loop_is_cancelled(e->loop))
+        if (is_cancelled)
             return err_plain(err, ERR_CANCELLED);
-        quoter_explain_silence(e->quoter, until_ms - now, err);
+        quoter_explain_silence(e->quoter, loop_now_ms(e->loop) - began_ms, err);
         return ERR_DEADLINE;
     }
 
+    if (o.err.code == 0 && loop_now_ms(e->loop) - began_ms >= WALK_SLOW_ATTESTER_MS)
+        (void)extend_for_attester(e, given); /* the walk needs time too */
     if (o.err.code != 0 && err != NULL)
         *err = o.err;
     return o.err.code;
@@ -295,7 +313,7 @@ static void wake_attester(struct enf *e, const struct open_order *o)
 }
 
 /* Call it before any node is asked. At boot the TPM may appear later than the workload starts, so it is waited for. */
-static int open_attester(struct enf *e, const struct gather_result *p, struct err *err)
+static int open_attester(struct enf *e, const struct open_order *o, const struct gather_result *p, struct err *err)
 {
     const struct attest_order order = order_to_open(policy_template(&p->policy->policy, p->chain->chain.template));
     TRY(need_quoter(e, &order, err));
@@ -303,7 +321,7 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
         return 0;
 
     struct err why = {0};
-    int rc = try_attester(e, &order, &why);
+    int rc = try_attester(e, o, &order, &why);
     while (rc == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
         const char *name = attesters_latest(quoter_attesters(e->quoter)).label;
         char text[ERR_TEXT_MAX + 64];
@@ -313,7 +331,7 @@ static int open_attester(struct enf *e, const struct gather_result *p, struct er
 
         loop_pause(e->loop, ATTESTER_RETRY_MS);
         struct err again = {0};
-        rc = try_attester(e, &order, &again);
+        rc = try_attester(e, o, &order, &again);
         if (rc == ERR_DEADLINE && loop_now_ms(e->loop) >= e->until_ms) /* the deadline cut this try short */
             rc = ERR_UNAVAILABLE;
         else
@@ -349,7 +367,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct g
 
     e->doing = "the attester";
     (void)!depot_tls(e->depot, &(struct tls_context *){NULL}, NULL); /* while it starts; the walk reports a failure */
-    TRY(open_attester(e, p, err));
+    TRY(open_attester(e, o, p, err));
     if (e->recheck != NULL && e->recheck->stored->is_confirmed && recheck_is_outdated(e->recheck))
         return err_set(err, ERR_STALE, "the configuration server has newer documents");
 
@@ -390,7 +408,8 @@ bool open_was_busy(const struct enf *e, int code)
 {
     if (code != ERR_DEADLINE)
         return code == ERR_BUSY;
-    return e->was_server_busy || (e->walk != NULL && walk_has_failure(e->walk, ERR_BUSY));
+    return e->was_server_busy ||
+           (e->walk != NULL && (walk_has_failure(e->walk, ERR_BUSY) || walk_was_attester_slow(e->walk)));
 }
 
 static struct open_order usual_order(const struct enf *e)

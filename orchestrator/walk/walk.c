@@ -6,6 +6,7 @@
 #include "common/crypto/mlkem.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/base/retry.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,7 +66,7 @@ static void walk_finish(struct walk *w, int rc)
     w->rc = rc;
 }
 
-static void renew_deadline(struct walk *w);
+static bool renew_deadline(struct walk *w, const char *name, const char *text);
 
 /* A full node also closes connections after the handshake: those of new guests, and older ones to admit newer ones. */
 static bool was_turned_away(const struct attempt *a, int code)
@@ -102,7 +103,7 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     a->retry_after_ms = 0;
 
     if (turned_away) /* a node that has no room for a connection cannot answer Busy */
-        renew_deadline(w);
+        renew_deadline(w, "nodes", RETRY_BUSY_TEXT);
     if (walk_backoff_postpones(a, why->code, denied, named_ms))
         return;
 
@@ -402,8 +403,8 @@ static void on_no_evidence(void *arg, const struct err *why)
     struct walk *w = a->walk;
     const uint64_t now = uv_now(w->in.loop);
     attempt_stop(a);
-    a->again_ms = now + PLAN_RETRY_MS;
-    on_alive(a, now + CLIENT_EVIDENCE_MS);
+    a->again_ms = walk_backoff_attester(w, why->code, now);
+    on_alive(a, a->again_ms + CLIENT_EVIDENCE_MS);
 
     (void)err_set(&w->no_evidence, why->code, "stage %s: %s", stage_of(w)->name, why->text);
     if (err_exit(why->code) != EXIT_UNAVAILABLE) {
@@ -422,7 +423,7 @@ static void on_busy(void *arg, uint64_t retry_after_ms)
     struct walk *w = a->walk;
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "busy");
-    renew_deadline(w);
+    renew_deadline(w, "nodes", RETRY_BUSY_TEXT);
     walk_backoff_busy(a, retry_after_ms);
     walk_step(w);
 }
@@ -528,7 +529,11 @@ static int begin_approval_wait(struct walk *w)
 static void on_deadline(uv_timer_t *t)
 {
     struct walk *w = t->data;
-    walk_finish(w, walk_errors_deadline(w));
+    w->was_attester_slow = walk_backoff_is_attester_slow(w);
+    if (w->was_attester_slow && renew_deadline(w, "attester", RETRY_SLOW_TEXT))
+        walk_step(w);
+    else
+        walk_finish(w, walk_errors_deadline(w));
 }
 
 static void start_deadline(struct walk *w)
@@ -546,18 +551,19 @@ static void set_patience(struct walk *w, uint64_t now)
 }
 
 /* A new walk would lose the grants of this one, and add to the load. This one must end before its chain expires. */
-static void renew_deadline(struct walk *w)
+static bool renew_deadline(struct walk *w, const char *name, const char *text)
 {
     const struct walk_busy_wait *wait = &w->in.busy_wait;
     const bool has_time = now_ms() + w->in.deadline_ms + CLOCK_SKEW_MS < w->in.chain->expires_ms;
-    if (wait->extend == NULL || !has_time || !wait->extend(wait->arg, w->in.deadline_ms))
-        return;
+    if (wait->extend == NULL || !has_time || !wait->extend(wait->arg, w->in.deadline_ms, name, text))
+        return false;
 
     const uint64_t now = uv_now(w->in.loop);
     w->in.until_ms = now + w->in.deadline_ms;
     start_deadline(w);
     set_patience(w, now);
     plan_revive(&w->plan, now);
+    return true;
 }
 
 /* The time that approvers take does not count against the deadline. Documents may have been renewed meanwhile. */

@@ -24,9 +24,11 @@ struct walk_secrets { /* in the chain's order */
     uint64_t quorum_retry_ms; /* for how long a missing quorum is retried; 0: until the deadline */
 };
 
-struct walk_busy_wait { /* zeroed, the deadline also holds while members are busy */
-    /* Is called after a Busy. If it returns true, the walk may take another `ms` from now. */
-    bool (*extend)(void *arg, uint64_t ms);
+#define WALK_SLOW_ATTESTER_MS 2000 /* an attester that takes so much of one deadline counts as busy */
+
+struct walk_busy_wait { /* zeroed, the deadline also holds while members or our own attester are busy */
+    /* If it returns true, the walk may take another `ms` from now. `name` and `text` are for a notice. */
+    bool (*extend)(void *arg, uint64_t ms, const char *name, const char *text);
     void *arg;
 };
 
@@ -103,6 +105,7 @@ size_t walk_refused_secret(const struct walk *w);
 
 /* Returns whether a member of the stage that ended the walk has failed with this code. */
 bool walk_has_failure(const struct walk *w, int code);
+bool walk_was_attester_slow(const struct walk *w); /* when its deadline passed */
 
 /* Returns whether a member that has other documents than this workload may fail with this code. */
 bool walk_may_be_outdated(int code);

@@ -13,6 +13,7 @@
 #define PATIENT_MS 10000 /* the same as the timeout for one answer */
 #define SLOW_CONNECTION_MS 1000
 #define SLOW_VISIT_MS 2000
+#define ATTESTER_PAUSE_MAX_MS 240000
 #define PAUSE_MS 200 /* used if the node has not asked for a delay */
 #define PAUSE_MAX_MS (PLAN_BUSY_MAX_MS * 2 / 3)
 
@@ -37,6 +38,41 @@ static uint64_t pause_ms(const struct walk *w, uint64_t named_ms)
     const uint64_t half_left_ms = w->in.until_ms > now ? (w->in.until_ms - now) / 2 : 0;
     return min_u64(ms, half_left_ms);
 }
+
+/* ---- our own attester */
+
+/* If so many programs share a TPM that each quote outlasts its nonce, all would fail for ever by asking again at once.
+ * So each pauses for a random time, whose range doubles. The members of a stage pause together, to share a quote. */
+uint64_t walk_backoff_attester(struct walk *w, int code, uint64_t now)
+{
+    if (code != ERR_DEADLINE || w->in.busy_wait.extend == NULL)
+        return now + PLAN_RETRY_MS;
+    if (w->attester_again_ms > now)
+        return w->attester_again_ms;
+
+    const struct rng rng = rng_system();
+    uint8_t chance = 0;
+    (void)!rng.fill(rng.arg, &chance, 1);
+    w->attester_pause_ms = min_u64(2 * max_u64(w->attester_pause_ms, CLIENT_EVIDENCE_MS), ATTESTER_PAUSE_MAX_MS);
+    w->attester_again_ms = now + PLAN_RETRY_MS + w->attester_pause_ms * chance / 256;
+    return w->attester_again_ms;
+}
+
+/* An attester that fails is not slow, and waiting an hour would only hide its error. */
+bool walk_backoff_is_attester_slow(struct walk *w)
+{
+    const uint64_t waited_ms = w->quoted_ms + plan_quoting_ms(&w->plan, uv_now(w->in.loop));
+    const bool has_waited = waited_ms >= w->excused_ms + WALK_SLOW_ATTESTER_MS;
+    w->excused_ms = waited_ms;
+    return has_waited && (w->no_evidence.code == 0 || w->no_evidence.code == ERR_DEADLINE);
+}
+
+bool walk_was_attester_slow(const struct walk *w)
+{
+    return w->was_attester_slow;
+}
+
+/* ---- members */
 
 void walk_backoff_plan(struct walk *w)
 {

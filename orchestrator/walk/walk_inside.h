@@ -53,11 +53,14 @@ struct walk {
     uint8_t prevhash[HASH_LEN];
     struct secret *secrets[STAGE_MAX];
 
-    uint64_t round_trip_ms;    /* as the earlier stages measured it */
-    uint64_t quoted_ms;        /* how long the earlier stages waited for our own attester */
-    struct err no_evidence;    /* its last failure, unless it has worked since */
-    uint64_t no_quorum_ms;     /* when a member of this stage first lacked its quorum, or 0 */
-    uint64_t patient_until_ms; /* walk_backoff.c sets this and the next two */
+    uint64_t round_trip_ms;                        /* as the earlier stages measured it */
+    uint64_t quoted_ms;                            /* how long the earlier stages waited for our own attester */
+    struct err no_evidence;                        /* its last failure, unless it has worked since */
+    uint64_t attester_again_ms, attester_pause_ms; /* after it gave no answer in time */
+    uint64_t excused_ms;                           /* the wait for it until the last deadline */
+    bool was_attester_slow;                        /* at that deadline */
+    uint64_t no_quorum_ms;                         /* when a member of this stage first lacked its quorum, or 0 */
+    uint64_t patient_until_ms;                     /* walk_backoff.c sets this and the next two */
     bool heard_busy;
     bool sought_other_chain; /* in this stage */
     unsigned refreshes, errands;
@@ -110,6 +113,8 @@ unsigned walk_members_first(const struct walk *w, unsigned stage, uint8_t ret[SL
 void walk_members_dial_ahead(const struct walk *w, unsigned stage_count); /* dials them for the next stages */
 
 /* walk_backoff.c */
+uint64_t walk_backoff_attester(struct walk *w, int code, uint64_t now); /* returns when to ask it again */
+bool walk_backoff_is_attester_slow(struct walk *w);                     /* call it once at each deadline */
 void walk_backoff_plan(struct walk *w); /* gives a stage's new plan the round trip and load seen so far */
 void walk_backoff_answered(const struct attempt *a, bool is_release); /* call it before the plan is updated */
 void walk_backoff_busy(const struct attempt *a, uint64_t named_ms);

@@ -132,7 +132,7 @@ const struct command command_run = {
         "KEY = #text is refused as ambiguous. A quoted value may span lines. In double quotes, \\n, \\r, \\t, \\\", "
         "\\\\ and \\$ are escapes. $VAR is never expanded. It is an error if the key that you ask for occurs twice.\n"
         "\n"
-        "Busy nodes. While the nodes answer that they are busy, `run` keeps asking them for up to an hour. --wait, or "
+        "Busy nodes. While the nodes are busy or the TPM is slow, `run` keeps asking for up to an hour. --wait, or "
         "deadline_s in client.yaml, sets another limit.\n"
         "\n"
         "Files. Their mode is 0400. Without --dir, they are in a new directory in the first of $XDG_RUNTIME_DIR, /run, "

@@ -9,7 +9,7 @@ enf_test(walk.host_names PYTHON host_names_test.py TIMEOUT 180 ENV ${SHIFT})
 enf_test(walk.old_image PYTHON old_image_test.py UNSANITIZED TIMEOUT 300 ENV ${TEST_BIN} ${SHIFT})
 enf_test(walk.one_flight PYTHON one_flight_test.py TIMEOUT 300 ENV ${SHIFT})
 enf_test(walk.proxy PYTHON proxy_test.py TIMEOUT 240)
-enf_test(walk.slow_attester PYTHON slow_attester_test.py TIMEOUT 400)
+enf_test(walk.slow_attester PYTHON slow_attester_test.py TIMEOUT 1200)
 enf_test(walk.slow_members PYTHON slow_members_test.py TIMEOUT 400)
 enf_test(walk.secrets PYTHON secrets_test.py UNSANITIZED TIMEOUT 900)
 if(BUILDS) # needs the mutants that tests/run builds

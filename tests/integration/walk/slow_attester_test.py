@@ -2,11 +2,13 @@
 # slow_attester_test: a walk waits for the workload's own attester, and blames no node for it. A relay delays the quotes of a software TPM.
 import json
 import re
+import subprocess
 import threading
 import time
 import unittest
 
 import quote_hook
+import shared_tpm
 import testnet
 import world
 
@@ -84,6 +86,23 @@ class SlowAttester(unittest.TestCase):
         self.assertEqual((done.code, len(visits)), (2, 1), done.err)
         self.assertLess(done.seconds, 30)
         self.assertNotRegex(done.err, NODES)
+
+    def start_together(self, count, seconds):
+        w = self.w
+        with shared_tpm.SharedTpm(w, seconds) as tpm:
+            w.config("shared").write_text(re.sub(r"(?m)^deadline_s:.*\n", "", w.config().read_text()).replace(w.tcti, tpm.tcti))
+            command = [world.BIN / "enfilade", "run", "--config", w.config("shared"), "--env", "P=unlock", "--", "printenv", "P"]
+            programs = [subprocess.Popen(command, env=w.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) for _ in range(count)]
+            for program in programs:
+                self.addCleanup(program.kill)
+            said = [program.communicate(timeout=600) for program in programs]
+        self.assertEqual([err for out, err in said if out != testnet.SECRET + "\n"], [])
+
+    def test_services_that_start_together_all_start(self):
+        self.start_together(40, 0.6)
+
+    def test_they_also_start_if_their_quotes_together_outlast_a_nonce(self):
+        self.start_together(12, 3)
 
     def walk_with_failures(self, count, deadline_s):
         home = self.w.dir / f"failures-{count}"
