@@ -59,12 +59,21 @@ static bool take_character(struct bytes *text, uint32_t *ret)
     return true;
 }
 
+/* Takes the characters that stand for themselves. Long strings are base64, and consist of nothing else. */
+static struct bytes take_plain(struct bytes *text)
+{
+    size_t len = 0;
+    while (len < text->len && text->p[len] >= ' ' && text->p[len] < 0x80 && text->p[len] != '"' && text->p[len] != '\\')
+        len++;
+    return scan_take(text, len);
+}
+
 static bool take_string(struct bytes *text)
 {
     uint32_t c;
     if (!scan_word(text, "\""))
         return false;
-    while (!scan_word(text, "\""))
+    for (take_plain(text); !scan_word(text, "\""); take_plain(text))
         if (!take_character(text, &c))
             return false;
     return true;
@@ -151,13 +160,24 @@ static struct bytes encode_utf8(uint32_t c, uint8_t out[4])
     return BYTES(out, following + 1);
 }
 
+/* `rest` follows the opening quote. */
+static void write_string(struct bytes rest, void (*sink)(void *arg, struct bytes piece), void *arg)
+{
+    uint8_t encoded[4];
+    while (rest.len > 1) {
+        const struct bytes plain = take_plain(&rest);
+        uint32_t c = 0;
+        if (plain.len == 0 && !take_character(&rest, &c))
+            break;
+        sink(arg, plain.len > 0 ? plain : encode_utf8(c, encoded));
+    }
+    wipe(encoded, sizeof(encoded));
+}
+
 void json_text_write(struct bytes value, void (*sink)(void *arg, struct bytes piece), void *arg)
 {
     if (scan_word(&value, "\"")) {
-        uint8_t encoded[4];
-        for (uint32_t c; value.len > 1 && take_character(&value, &c);)
-            sink(arg, encode_utf8(c, encoded));
-        wipe(encoded, sizeof(encoded));
+        write_string(value, sink, arg);
         return;
     }
 
