@@ -167,5 +167,5 @@ if(BUILDS)
   enf_test(catalog COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/catalog ARGS ${CMAKE_BINARY_DIR} check LABELS machine quick)
   enf_test(coverage COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS --coverage LABELS machine release TIMEOUT 2700)
   add_test(NAME debian13 COMMAND ${MEASURE} ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
-  set_tests_properties(debian13 PROPERTIES LABELS "machine;release" TIMEOUT 2700 COST 2000) # begins first: it downloads
+  set_tests_properties(debian13 PROPERTIES LABELS "machine;release" TIMEOUT 3600 COST 2000) # begins first: it downloads
 endif()
