@@ -35,6 +35,12 @@ class Values(unittest.TestCase):
     def imported(self, prefix, text, *options, code=0):
         return self.owner("secret", "import", f"shop/{prefix}", *options, stdin=text.encode(), code=code)
 
+    def test_a_value_that_never_ends_is_refused(self):
+        script = f"ulimit -f {3 << 20}; yes | {world.BIN}/enfilade secret put shop/endless"
+        done = world.execute(["sh", "-c", script], self.w.env_of(founded.OWNER))
+        self.assertEqual((done.code, self.get("endless")), (2, None), done.err)
+        self.assertIn("--from", done.err)
+
     def test_a_file_that_readers_read_differently_is_not_imported(self):
         done = self.imported("reference", REFERENCE, code=None)
         self.assertEqual((self.get("reference/database_url"), self.get("reference/db_user"), done.code), (None, None, 2))

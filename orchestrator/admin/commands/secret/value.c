@@ -98,8 +98,9 @@ int value_open(const char *name, const char *path, struct value *ret, struct err
         return err_set(err, ERR_USAGE, "%s is empty, so nothing was stored", path != NULL ? path : "stdin");
 
     struct stat st;
-    const bool is_named_file = path != NULL && fstat(ret->fd, &st) == 0 && S_ISREG(st.st_mode);
-    if (!is_named_file)
+    const bool is_file = fstat(ret->fd, &st) == 0 && S_ISREG(st.st_mode);
+    ret->is_stream = !is_file && ret->archive == NULL;
+    if (!is_file || path == NULL)
         TRY(refuse_blank(ret, err));
     if (ret->len > VALUE_INLINE_MAX)
         TRY(payload_temporary_file(NULL, &ret->payload, err));
@@ -155,6 +156,13 @@ int value_read(void *arg, struct secret *room, size_t *ret_len, struct err *err)
     if (len < wanted && v->len == SECRET_MAX)
         TRY(read_more(v, secret_write(room) + len, wanted - len, &more, err));
     *ret_len = len + more;
+
+    v->later_len += more;
+    if (v->is_stream && v->len + v->later_len > VALUE_STREAM_MAX)
+        return err_set(err, ERR_USAGE,
+                       "the value has not ended after %llu GiB, so nothing was stored. Check where it comes from. If "
+                       "it is that large, save it in a file, and name that with --from",
+                       VALUE_STREAM_MAX >> 30);
     return 0;
 }
 
