@@ -1,5 +1,6 @@
 /* http_server: accepts connections, passes their bytes to http_reader, and writes the responses. */
 #include "common/http/http_server.h"
+#include "common/base/minmax.h"
 #include "common/base/secret.h"
 #include "common/http/wiped_heap.h"
 #include "common/net/address.h"
@@ -9,6 +10,9 @@
 
 #define RESPONSE_HEADERS_MAX 256u
 #define REFUSAL_MAX 256u
+#define PATIENCE_MIN_MS 100
+#define POSTPONED_FACTOR 4 /* such a request waits for us, and gets that much more time */
+#define LARGE_MS 10000     /* for sending more than HTTP_POST_MAX */
 #define ADDRESS_IN_USE "another program listens there; stop it or choose another address"
 
 union endpoint {
@@ -23,13 +27,17 @@ struct client {
     uint64_t id; /* counts up in the order of arrival; 0: this slot is free */
     union endpoint socket;
     struct http_reader *reader;
-    bool is_head, is_postponed;
+    bool is_head, is_postponed, was_replaced;
+    size_t received_len;  /* of a request that is not complete yet */
+    uint64_t since_ms;    /* its arrival, the end of its request, or the start of its response */
+    uint64_t patience_ms; /* from then on, until it may be replaced */
     struct wiped_buf response, saved;
     uv_write_t write;
 };
 
 struct http_server {
     union endpoint listener;
+    uv_timer_t timer; /* runs while a connection waits for a slot */
     bool is_unix;
     bool is_accept_pending; /* a connection waits for a slot; libuv reports no other until it is accepted */
     unsigned handle_count;
@@ -119,6 +127,7 @@ static void respond(struct client *c, enum http_code code, const char *content_t
     const char *other_methods = h->post != NULL ? ", POST" : "";
     struct buf head;
     c->is_postponed = false;
+    c->since_ms = uv_now(c->socket.handle.loop);
 
     buf_init(&head, RESPONSE_HEADERS_MAX);
     buf_printf(&head,
@@ -231,9 +240,12 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     int rc = http_reader_feed(c->reader, BYTES(input->base, (size_t)len));
     const struct http_message *request = http_reader_message(c->reader);
     wipe(input->base, (size_t)len);
+    c->received_len += (size_t)len;
     if (rc == 0 && request == NULL)
         return;
 
+    c->received_len = 0;
+    c->since_ms = uv_now(stream->loop);
     (void)uv_read_stop(stream);
     if (request != NULL)
         serve(c, request);
@@ -247,40 +259,73 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
 
 /* ---- listening */
 
+/* The kernel's queue can hold thousands of idle connections. So each one that had to be replaced leaves less time to
+ * the next in its slot, until that slot serves a request again. */
 static void accept_into(struct http_server *s, struct client *c)
 {
-    size_t max_len = s->handlers.post != NULL || s->handlers.any != NULL ? HTTP_POST_MAX : HTTP_REQUEST_MAX;
+    const uint64_t patience_ms = c->was_replaced ? max_u64(c->patience_ms / 8, PATIENCE_MIN_MS) : HTTP_PATIENCE_MS;
     s->is_accept_pending = false;
-    *c = (struct client){.server = s, .id = ++s->last_id};
+    (void)uv_timer_stop(&s->timer);
+    *c =
+        (struct client){.server = s, .id = ++s->last_id, .since_ms = uv_now(s->timer.loop), .patience_ms = patience_ms};
     add_handle(s, s->listener.handle.loop, &c->socket, c);
 
     if (uv_accept(&s->listener.stream, &c->socket.stream) != 0 ||
-        http_reader_new(HTTP_KIND_REQUEST, max_len, &c->reader) != 0 ||
+        http_reader_new(HTTP_KIND_REQUEST, s->handlers.request_max, &c->reader) != 0 ||
         uv_read_start(&c->socket.stream, on_alloc, on_read) != 0)
         close_client(c);
 }
 
+static uint64_t due_ms(const struct client *c)
+{
+    return c->since_ms + c->patience_ms * (c->is_postponed ? POSTPONED_FACTOR : 1);
+}
+
 static bool is_replaced_before(const struct client *a, const struct client *b)
 {
-    return a->is_postponed != b->is_postponed ? b->is_postponed : a->id < b->id;
+    return a->is_postponed != b->is_postponed ? b->is_postponed : due_ms(a) < due_ms(b);
+}
+
+/* All slots are in use. on_client_closed accepts the waiting connection. */
+static void make_room(uv_timer_t *timer)
+{
+    struct http_server *s = timer->data;
+    struct client *first = s->clients;
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++)
+        if (is_replaced_before(c, first))
+            first = c;
+
+    const uint64_t now_ms = uv_now(timer->loop);
+    if (due_ms(first) > now_ms) {
+        (void)uv_timer_start(timer, make_room, due_ms(first) - now_ms, 0);
+        return;
+    }
+
+    if (first->is_postponed && !uv_is_closing(&first->socket.handle))
+        refuse(first, HTTP_UNAVAILABLE, "too many requests are waiting; try again later");
+    first->was_replaced = true;
+    close_client(first);
 }
 
 static void on_connection(uv_stream_t *listener, int status)
 {
     struct http_server *s = listener->data;
-    struct client *oldest = s->clients; /* a free slot counts as the oldest */
+    struct client *free_slot = NULL;
     if (status != 0)
         return;
 
-    for (size_t i = 1; i < HTTP_CLIENTS_MAX; i++)
-        if (is_replaced_before(&s->clients[i], oldest))
-            oldest = &s->clients[i];
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++) {
+        if (c->id == 0)
+            free_slot = c;
+        else if (c->received_len > HTTP_POST_MAX && uv_now(listener->loop) > c->since_ms + LARGE_MS)
+            close_client(c); /* a few of them could otherwise keep all locked memory */
+    }
 
     s->is_accept_pending = true;
-    if (oldest->id == 0)
-        accept_into(s, oldest);
+    if (free_slot != NULL)
+        accept_into(s, free_slot);
     else
-        close_client(oldest); /* on_client_closed accepts the new connection */
+        make_room(&s->timer);
 }
 
 /* Returns 0 or a libuv error. */
@@ -303,7 +348,7 @@ static int listen_on(struct http_server *s, const char *address, struct err *err
 
     int rc = bind_to(s, address);
     if (rc == 0)
-        rc = uv_listen(&s->listener.stream, 512, on_connection);
+        rc = uv_listen(&s->listener.stream, SOMAXCONN, on_connection);
     if (rc == 0)
         return 0;
 
@@ -322,7 +367,14 @@ int http_server_start(uv_loop_t *loop, const char *address, const struct http_ha
 
     s->is_unix = address[0] == '/';
     s->handlers = *handlers;
+    if (handlers->request_max == 0)
+        s->handlers.request_max = handlers->post != NULL ? HTTP_POST_MAX : HTTP_REQUEST_MAX;
+
     add_handle(s, loop, &s->listener, s);
+    (void)uv_timer_init(loop, &s->timer);
+    s->timer.data = s;
+    s->handle_count++;
+
     int rc = listen_on(s, address, err);
     if (rc == 0)
         *ret = s;
@@ -331,7 +383,7 @@ int http_server_start(uv_loop_t *loop, const char *address, const struct http_ha
     return rc;
 }
 
-static void on_listener_closed(uv_handle_t *handle)
+static void on_own_handle_closed(uv_handle_t *handle)
 {
     remove_handle(handle->data);
 }
@@ -341,5 +393,6 @@ void http_server_stop(struct http_server *s)
     s->is_accept_pending = false;
     for (size_t i = 0; i < HTTP_CLIENTS_MAX; i++)
         close_client(&s->clients[i]);
-    uv_close(&s->listener.handle, on_listener_closed); /* this also removes a unix socket */
+    uv_close((uv_handle_t *)&s->timer, on_own_handle_closed);
+    uv_close(&s->listener.handle, on_own_handle_closed); /* this also removes a unix socket */
 }

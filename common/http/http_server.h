@@ -1,15 +1,16 @@
 /* http_server: a small HTTP/1.1 server on a libuv loop, without TLS.
  *
  * It serves GET, HEAD and optionally other methods, and closes each connection after one request. All functions and
- * callbacks run on the loop's thread. Connections have no timeout. Instead, a new connection replaces the oldest one
- * when all HTTP_CLIENTS_MAX slots are in use, so idle peers cannot lock others out. Postponed requests are replaced
- * last. */
+ * callbacks run on the loop's thread. When all HTTP_CLIENTS_MAX slots are in use, further connections wait in the
+ * kernel's queue. They replace those that have taken HTTP_PATIENCE_MS, so idle peers cannot lock others out. Postponed
+ * requests are replaced last, and get 503. */
 #ifndef ENFILADE_HTTP_SERVER_H
 #define ENFILADE_HTTP_SERVER_H
 
 #include "common/http/http_reader.h"
 
 #define HTTP_CLIENTS_MAX 64u
+#define HTTP_PATIENCE_MS 3000u
 #define HTTP_REQUEST_MAX 8192u             /* bytes of a request, with its headers and body */
 #define HTTP_POST_MAX ((size_t)128 * 1024) /* the same limit on a server that accepts POST */
 #define HTTP_BODY_MAX ((size_t)128 * 1024) /* bytes of a body that `get` appends */
@@ -39,6 +40,7 @@ struct http_handlers {
      * or postpones the request, and then gets it again at each http_server_retry. `uid` is the user at the other end of
      * a unix socket, or HTTP_NO_UID. */
     void (*any)(void *arg, uint64_t request_id, const struct http_message *request, uint32_t uid);
+    size_t request_max; /* if set, it replaces HTTP_REQUEST_MAX or HTTP_POST_MAX */
     const char *content_type;
     /* If set, these surround the text with which the server itself refuses a request. It needs no escaping in JSON. */
     const char *before_refusal, *after_refusal;

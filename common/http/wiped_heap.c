@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #define SMALL_BLOCK_MAX 8192u
+#define DOUBLED_MAX ((size_t)256 * 1024)
 /* If this much can be locked beside the heap for secrets, that heap has its full size. */
 #define PAGES_MIN ((size_t)3 * 1024 * 1024)
 #define STACK_BYTES ((size_t)128 * 1024)
@@ -164,7 +165,8 @@ int wiped_buf_put(struct wiped_buf *b, struct bytes data)
         return 0;
 
     if (len > b->room) {
-        const size_t room = len > 2 * b->room ? len : 2 * b->room;
+        /* Unused room counts against the limit of locked memory, under which the largest batch must still fit. */
+        const size_t room = (size_t)max_u64(len, b->room + (b->room < DOUBLED_MAX ? b->room : b->room / 4));
         uint8_t *grown = wiped_heap_realloc(b->p, room);
         if (grown == NULL)
             return ERR_NOMEM;

@@ -6,6 +6,7 @@
 #include "orchestrator/bridge/grpc_server.h"
 #include "orchestrator/bridge/kms_api.h"
 #include "orchestrator/bridge/serve_options.h"
+#include "orchestrator/bridge/vault_transit.h"
 #include <jansson.h>
 #include <uv.h>
 
@@ -113,6 +114,7 @@ static int start_server(struct bridge *b, struct err *err)
 {
     struct serve_options *o = &b->options;
     const struct http_handlers handlers = {.any = on_request,
+                                           .request_max = VAULT_REQUEST_MAX,
                                            .content_type = "application/json",
                                            .before_refusal = "{\"errors\":[\"",
                                            .after_refusal = "\"]}",

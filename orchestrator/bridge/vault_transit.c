@@ -13,6 +13,7 @@
 
 #define CIPHERTEXT_PREFIX "vault:v"
 #define KEY_TYPE "aes256-gcm96"
+#define TEXT_MAX (2 * VAULT_PLAINTEXT_MAX) /* of one input in base64 */
 
 /* A batch or a rewrap may need several keys, which need not be in memory at the same time. So while a request waits for
  * a walk, it saves its results so far, then the plaintext if there is one, and then this struct. */
@@ -29,7 +30,7 @@ struct transit {
     /* Converts `text`, and writes the members of the result. After an error it has written nothing. */
     int (*convert)(struct transit *t, struct err *err);
     const char *key;                /* the name of the secret */
-    uint8_t *text, *plain, *cipher; /* each has room for the request's body and the overhead */
+    uint8_t *text, *plain, *cipher; /* each has room for the longest input and the overhead */
     size_t text_len;
     struct progress progress;
 };
@@ -53,11 +54,16 @@ static uint64_t version_of(const struct wrapping_key_id *id)
     return min_u64(id->version, INT32_MAX);
 }
 
+static int decrypt_text(struct transit *t, struct err *err);
+
 /* ---- parameters */
 
-/* node-vault puts all arguments of its call into the body. Vault ignores these two, and takes the name from the URL. */
-static bool has_no_effect(const struct field *f)
+/* node-vault puts all arguments of its call into the body. Vault ignores these two, and takes the name from the URL.
+ * A client may send back the results of an encryption as they are, with their key_version. */
+static bool has_no_effect(const struct transit *t, const struct field *f)
 {
+    if (str_equal(f->key, "key_version") && t->convert == decrypt_text)
+        return true;
     if (str_equal(f->key, "name") || str_equal(f->key, "requestOptions"))
         return true;
     if (str_equal(f->key, "type") && bytes_is(f->raw, "\"" KEY_TYPE "\""))
@@ -89,7 +95,7 @@ static int read_parameters(const struct transit *t, struct fields members, bool 
             rc = err_set(err, ERR_USAGE, "the parameter '%s' is given twice", f.key);
         else if (place != NULL)
             *place = f;
-        else if (!has_no_effect(&f))
+        else if (!has_no_effect(t, &f))
             rc = err_set(err, ERR_USAGE, "enfilade-bridge does not support the parameter '%s' with this value", f.key);
     }
 
@@ -103,7 +109,7 @@ static int read_parameters(const struct transit *t, struct fields members, bool 
 static void on_text(void *arg, struct bytes piece)
 {
     struct transit *t = arg;
-    for (size_t i = 0; i < piece.len; i++)
+    for (size_t i = 0; i < piece.len && t->text_len <= TEXT_MAX; i++)
         if (piece.p[i] != '\r' && piece.p[i] != '\n')
             t->text[t->text_len++] = piece.p[i];
 }
@@ -112,6 +118,8 @@ static int convert(struct transit *t, const struct field *input, struct err *err
 {
     t->text_len = 0;
     TRY(field_write(input, on_text, t, err));
+    if (t->text_len > TEXT_MAX)
+        return err_set(err, ERR_USAGE, "the plaintext may have up to %zu bytes", VAULT_PLAINTEXT_MAX);
     return t->convert(t, err);
 }
 
@@ -283,9 +291,13 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
     TRY(check_batch(p, &partial_code, err));
 
     begin_or_resume(t, "{" VAULT_BEFORE_DATA "{\"batch_results\":[");
-    for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++)
+    for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++) {
         if (i == progress->done_count)
             TRY(answer_item(t, &item));
+        if (t->convert == encrypt_text && c->out.len > VAULT_ENCRYPTED_MAX)
+            return err_set(err, ERR_USAGE, "the results of a batch may have up to %zu bytes; send several batches",
+                           VAULT_ENCRYPTED_MAX);
+    }
     vault_call_printf(c, "]}}");
 
     const bool is_partial = partial_code != 0 && progress->failed_count < progress->done_count;
@@ -299,7 +311,7 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
 static int answer(struct transit *t, struct err *err)
 {
     struct vault_call *c = t->call;
-    const size_t room = c->request->body.len + WRAPPING_KEY_OVERHEAD;
+    const size_t room = min_size(c->request->body.len, TEXT_MAX) + WRAPPING_KEY_OVERHEAD;
     struct fields members;
     struct parameters p = {0};
 

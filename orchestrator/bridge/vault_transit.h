@@ -6,6 +6,9 @@
 
 #define VAULT_PLAINTEXT_MAX ((size_t)64 * 1024)
 #define VAULT_BATCH_MAX 4096u /* items */
+/* Whatever is encrypted must fit into a request that decrypts it, even if the client indents or escapes its JSON. */
+#define VAULT_ENCRYPTED_MAX ((size_t)1024 * 1024) /* bytes of the answer to a batch */
+#define VAULT_REQUEST_MAX (2 * VAULT_ENCRYPTED_MAX)
 
 MUST_CHECK int vault_transit_encrypt(struct vault_call *c, struct err *err);
 MUST_CHECK int vault_transit_decrypt(struct vault_call *c, struct err *err);

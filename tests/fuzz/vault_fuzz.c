@@ -3,6 +3,7 @@
  * Every answer must be JSON, and none may contain the key. */
 #include "common/http/wiped_heap.h"
 #include "orchestrator/bridge/vault_api.h"
+#include "orchestrator/bridge/vault_transit.h"
 #include "tests/fuzz/bridge_source.h"
 #include <jansson.h>
 
@@ -58,7 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         add_path(&api.secrets, names[i], names[i]);
         add_path(&api.secrets, "1", names[i]);
     }
-    require(http_reader_new(HTTP_KIND_REQUEST, HTTP_POST_MAX, &reader) == 0);
+    require(http_reader_new(HTTP_KIND_REQUEST, VAULT_REQUEST_MAX, &reader) == 0);
     if (http_reader_feed(reader, input) == 0 && http_reader_message(reader) != NULL)
         check(&api, http_reader_message(reader), input);
     http_reader_free(reader);

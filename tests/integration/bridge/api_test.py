@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import re
+import resource
 import tempfile
 import time
 import unittest
@@ -195,6 +196,21 @@ class Api(unittest.TestCase):
             bridge.encrypt(KEY, b"x")
         self.assertTrue(world.memory_find(held.process.pid, needles))
         world.until(lambda: not world.memory_find(brief.process.pid, needles), 15, "the key is wiped")
+
+    def test_a_thousand_requests_at_once_are_all_answered(self):
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        bridge = self.start()
+        for when in ("the key is being opened", "it is in memory"):
+            with self.subTest(when):
+                answers = [bridge.send("PUT", ENCRYPT, HELLO) for _ in range(1000)]
+                self.assertEqual({answer()[0] for answer in answers}, {200})
+
+    def test_idle_connections_shut_nobody_out(self):
+        bridge = self.start()
+        with contextlib.ExitStack() as idle:
+            for i in range(640):
+                idle.enter_context(bridge.connect()).send(b"PUT /" * (i % 2))
+            self.assertEqual(bridge.ask("PUT", ENCRYPT, HELLO)[0], 200)
 
     def test_a_request_waits_for_the_nodes(self):
         self.site.config.with_name("hasty.yaml").write_text(re.sub(r"deadline_s: \d+", "deadline_s: 2", self.site.config.read_text()))

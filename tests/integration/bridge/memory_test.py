@@ -123,10 +123,19 @@ class Memory(unittest.TestCase):
         status, answer = self.start("vault", "--secret", "shop/nested").ask("GET", "/v1/secret/data/shop/nested")
         self.assertEqual((status, answer.get("data", {}).get("data")), (200, {"a": [[]] * 80000}))
 
-    def test_the_largest_batch_fits(self):
-        status, answer = self.start("vault").ask("PUT", f"/v1/transit/encrypt/{KEY}", {"batch_input": [{"plaintext": "eA=="}] * 4096})
-        self.assertEqual(status, 200, answer)
-        self.assertEqual(len({item["ciphertext"] for item in answer["data"]["batch_results"]}), 4096)
+    def test_the_largest_batches_fit_and_decrypt(self):
+        bridge = self.start("vault")
+        for count, size in ((4096, 32), (4096, 96), (11, 65536)):
+            items = [{"plaintext": base64.b64encode(os.urandom(size)).decode(), "reference": str(i)} for i in range(count)]
+            status, answer = bridge.ask("PUT", f"/v1/transit/encrypt/{KEY}", {"batch_input": items})
+            self.assertEqual(status, 200, answer)
+            body = json.dumps({"batch_input": answer["data"]["batch_results"]}, indent=4).replace("/", "\\/").encode()
+            self.assertEqual(bridge.ask("PUT", f"/v1/transit/decrypt/{KEY}", body)[1].get("data"), {"batch_results": items})
+
+    def test_what_could_not_be_decrypted_is_not_encrypted(self):
+        status, answer = self.start("vault", "--allow-swap").ask("PUT", f"/v1/transit/encrypt/{KEY}", {"batch_input": [{"plaintext": "x" * 400}] * 4096})
+        self.assertEqual(status, 400)
+        self.assertIn("send several batches", answer["errors"][0])
 
     def test_allow_swap_serves_what_cannot_be_locked(self):
         bridge, plain = self.start("vault", "--allow-swap"), os.urandom(65536)
