@@ -1,4 +1,4 @@
-/* yaml_trace: turns libcyaml's error log into a one-line message. Only the YAML reader uses it. */
+/* yaml_trace: turns libcyaml's error log into a one-line message. */
 #ifndef ENFILADE_BASE_YAML_TRACE_H
 #define ENFILADE_BASE_YAML_TRACE_H
 

@@ -2,7 +2,6 @@
 #include "common/base/yaml_typed.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
-#include "common/base/yaml_trace.h"
 #include <string.h>
 #include <yaml.h>
 

@@ -3,7 +3,7 @@
 #ifndef ENFILADE_BASE_YAML_TYPED_H
 #define ENFILADE_BASE_YAML_TYPED_H
 
-#include "common/base/yaml.h"
+#include "common/base/yaml_trace.h"
 
 /* Reads true, yes and on, or false, no and off, in any case. If `text` is NULL, *value stays as it is. ERR_CONFIG. */
 MUST_CHECK int yaml_typed_bool(const char *text, const char *field, bool *value, struct err *err);

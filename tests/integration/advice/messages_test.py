@@ -24,8 +24,9 @@ class Messages(unittest.TestCase):
             with self.subTest(command):
                 self.assertIn("run this command with sudo", self.net[host].run(f"cd /; {AS_USER} enfilade {command}", code=2).err)
 
-        for daemon, file in (("enfilade-tokend", "/root/tokend.yaml"), ("enfilade-node", "/root/node.yaml")):
-            self.assertRegex(self.net["c1"].run(f"cd /; {AS_USER} {daemon} run --config {file}", code=2).err, "denied; check its mode and owner")
+        for daemon in ("enfilade-tokend", "enfilade-node"):
+            closed = f"install -m 600 /dev/null /tmp/closed.yaml; cd /; {AS_USER} {daemon} run --config /tmp/closed.yaml"
+            self.assertRegex(self.net["c1"].run(closed, code=2).err, "denied; check its mode and owner")
 
         own = f"install -o 65534 -m 0 /dev/null /tmp/own.yaml; cd /; {AS_USER} enfilade secret get {NAME} --config /tmp/own.yaml"
         self.assertRegex(self.net["web-1"].run(own, code=2).err, "denied; check its mode and owner")
