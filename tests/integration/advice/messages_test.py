@@ -22,6 +22,10 @@ class Messages(unittest.TestCase):
     def step_1_a_command_lacks_sudo(self):
         self.assertIn("run this command with sudo", self.net["c1"].run(f"cd /; {AS_USER} enfilade network status", code=2).err)
 
+        for daemon in ("enfilade-tokend", "enfilade-node"):
+            closed = f"install -m 600 /dev/null /tmp/closed.yaml; cd /; {AS_USER} {daemon} run --config /tmp/closed.yaml"
+            self.assertRegex(self.net["c1"].run(closed, code=2).err, "denied; check its mode and owner")
+
         own = f"install -o 65534 -m 0 /dev/null /tmp/own.yaml; cd /; {AS_USER} enfilade secret get {NAME} --config /tmp/own.yaml"
         self.assertRegex(self.net["web-1"].run(own, code=2).err, "denied; check its mode and owner")
 
