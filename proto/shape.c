@@ -158,7 +158,7 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        L(token_release, templates, factor, 8), B(token_release, mlkem, 1088), B(token_release, seal, POINT_MAX),
        B(token_release, kem, POINT_MAX), B(token_release, own_peers, 16 * POINT_MAX),
        L(token_release, others, token_share, OTHERS_MAX), M(token_release, quote, token_quote),
-       L(token_release, approvals, token_approval, 16))
+       SINCE(11, token_release, approvals, LIST, 16, &shape_token_approval))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))

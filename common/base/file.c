@@ -2,6 +2,7 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/mutant.h"
 #include "common/base/yaml.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -225,7 +226,7 @@ static bool is_credential(const struct stat *st)
 /* Only root can choose the group of such a file, and no member can replace the key. */
 static bool is_shared_by_root(const struct stat *st)
 {
-    return st->st_uid == 0 && (st->st_mode & 077) == S_IRGRP;
+    return (st->st_uid == 0 && (st->st_mode & 077) == S_IRGRP) || mutant("SHARED_KEY");
 }
 
 typedef bool (*mode_exception)(const struct stat *st);

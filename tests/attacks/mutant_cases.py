@@ -121,6 +121,9 @@ GROUPS = {
         Row("Subjects.step_3", "READER_SECOND_OPINION", "subject, code=5", EXIT_0)]),
     "rules": ("attacks/attack_rules.py", [
         Row("Rules.step_1", "RULES_STATEMENTS", "len(hidden), 1", "0 != 1")]),
+    "own_user": ("integration/library/own_user_test.py", [
+        Row("OwnUser.step_2"),
+        Row("OwnUser.step_4", "SHARED_KEY", "self.as_user(COMMAND, code=2)", "exit")]),
     "fleet": ("integration/devices/fleet_test.py", [
         Row("Fleet.step_2"),
         Row("Fleet.step_4", "MACHINE_DIGITS", 'grants[-1]["subject"]', "not found in 'web-1'"),

@@ -109,6 +109,7 @@ def fit(people, prefix):
     def effect(description):
         old, (name,) = record.policies[record.own(prefix)], re.findall(r"uses policy (\S+) for", description)
         old.kind, record.policies[name] = "old", record.first_policy(prefix, old.kernels, old.approvers)
+        record.policies[name].is_fleet = old.is_fleet
         words.check_fit(description, old, record.policies[name])
     return Request(f"add --fit {prefix}", effect)
 

@@ -16,6 +16,11 @@ def assert_same(source, listed, made):
     assert listed == made, f"{source} omits {dict(made - listed)}, and invents {dict(listed - made)}"
 
 
+def opener_in(row, key):
+    """A fleet's machine is the subject, and its name begins with its host's."""
+    return row.get("subject", "").partition(".")[0] or row.get(key)
+
+
 class Audit:
     """Alice runs the feed for the whole test, and asks for the report and the proofs."""
 
@@ -52,7 +57,7 @@ class Audit:
         done = self.people.do("alice", f"audit report --json --since {self.since}", code=None)
         assert done.code == 0, (done.err, [row for row in json.loads(done.out) if row.get("false_details")])
         rows = [row for row in json.loads(done.out) if row["outcome"] == "granted"]
-        listed = collections.Counter((row["device"], row["secret"], row["version"]) for row in rows)
+        listed = collections.Counter((opener_in(row, "device"), row["secret"], row["version"]) for row in rows)
         made = collections.Counter(opening[:3] for opening in self.record.openings.elements())
         assert_same("the report", self.without_unreleased(listed, made), made)
         return {row["walk"] for row in rows}
@@ -61,7 +66,7 @@ class Audit:
         """The feed has one event for each node's grant, also of walks that did not get enough of them."""
         def listed():
             walks = {event["walk"]: event for event in self.events("grant") if event["walk"] in granted and "secret" in event}
-            events = collections.Counter(Opening(*map(event.get, Opening._fields)) for event in walks.values())
+            events = collections.Counter(Opening(opener_in(event, "workload"), *map(event.get, Opening._fields[1:])) for event in walks.values())
             return self.without_unreleased(events, self.record.openings)
 
         becomes_true(lambda: listed() == self.record.openings, 20 * PATIENCE)
@@ -113,7 +118,7 @@ class Audit:
         result = proofs.result_of(done)
         assert result.code == 0, done.err
 
-        listed = collections.Counter((row["workload"], row["secret"]) for row in result.walks
+        listed = collections.Counter((opener_in(row, "workload"), row["secret"]) for row in result.walks
                                      if row["walk"] in granted and row["outcome"] != "partial")
         made = collections.Counter(opening[:2] for opening in self.record.openings.elements() if opening.policy == policy)
         assert_same(f"the proof for {policy}", self.without_unreleased(listed, made), made)

@@ -24,7 +24,8 @@ def check_access(people):
     """Every workload tries every secret. Returns the secrets that have opened for nobody."""
     record, closed = people.record, set()
     for secret, version in record.current.items():
-        real, expected = {workload for workload in record.kernels if opens(people, workload, secret)}, record.openers(secret)
+        real = {workload for workload in [*record.kernels, *record.machines] if opens(people, workload, secret)}
+        expected = record.openers(secret)
         if real != expected:
             said = f"{secret} (policy {version.policy}) opens for {sorted(real)}, and people have asked for {sorted(expected)}"
             assert real < expected and record.failed, said
@@ -37,11 +38,13 @@ def check_access(people):
 
 
 def check_closed(people):
-    """A copied key, a withdrawn version and a removed one open nothing. Network.opens tries the replaced keys."""
+    """A copied key, a former machine, a withdrawn version and a removed one open nothing. Network.opens tries the replaced keys."""
     record = people.record
     for workload, secret in itertools.product(record.copied_keys, record.current):
         assert people.net.opens(workload, secret, COPY).code != 0, f"a copy of the key of {workload} opens {secret}"
-    for workload, (secret, versions) in itertools.product(record.kernels, record.hidden.items()):
+    for machine, secret in itertools.product(record.shut_out, record.current):
+        assert people.net.opens(machine, secret).code != 0, f"{machine} is shut out of the fleet, and opens {secret}"
+    for workload, (secret, versions) in itertools.product([*record.kernels, *record.machines], record.hidden.items()):
         number = versions[-1].number
         done = people.net.opens(workload, secret, f"--version {number}")
         assert done.code != 0, f"{workload} opens the withdrawn or removed version {number} of {secret}"

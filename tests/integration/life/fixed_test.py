@@ -48,6 +48,10 @@ LISTS = {
     "older_stages": [*GROWN, "put shop/db", "remove_secret shop/db", "restore shop/db"],
     "two_regions": ["copy_policy shop/ further", "demand_regions further", "put shop/further", "end_regions further"],
 
+    # A fleet is one prefix among others
+    "fleet": ["add_fleet", "boot_machine", "add_node n5 dave", "fit web/", "put web/new", "revoke_machine", "remove_secret web/secret",
+              "replace_node n1 n6", "settle", "halt network", "lift_halt", "boot_machine", "rotate_key", "restore web/secret", "add_approvers web/"],
+
     # A network that shrinks
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
     "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],

@@ -1,5 +1,5 @@
 # life: runs steps that are written as text, and checks the network after each.
-"""A step is the name of a function in access_steps or node_steps, with its arguments. Four words can precede it:
+"""A step is the name of a function in access_steps, node_steps or fleet_steps, with its arguments. Four words can precede it:
 
     propose STEP        one person signs, and the change waits; it is forgotten unless `sign STEP` or `cancel STEP` follows
     sign STEP           the others sign; if the change was lost meanwhile, they begin again
@@ -13,6 +13,7 @@ import time
 import access_steps
 import audit
 import checks
+import fleet_steps
 import node_steps
 import setup_page
 import tolerance
@@ -29,7 +30,7 @@ EXISTING = {"prefix": lambda record: record.owners, "target": lambda record: rec
 
 
 def function_of(kind):
-    return getattr(node_steps, kind, None) or getattr(access_steps, kind)
+    return getattr(node_steps, kind, None) or getattr(fleet_steps, kind, None) or getattr(access_steps, kind)
 
 
 def parameters_of(kind):

@@ -88,6 +88,7 @@ class People(Follower):
         self.off = set()  # for the present step
         self.configured = set()  # the nodes that have NODE_SETTINGS
         self.closing_nodes = set()  # the last set whose failure has closed a secret
+        self.fleet = None
         self.enrolling = {}  # the running `enroll` of each workload
         self.record.changes = {name: Change("setup", {"applied"}) for name in self.listed("--all")}
 

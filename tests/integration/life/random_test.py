@@ -21,7 +21,8 @@ USUAL = {"add_prefix": 4, "end_prefix": 3, "copy_policy": 3, "fit": 16, "add_own
          "add_approvers": 1, "remove_approver": 8, "add_workload": 6, "remove_workload": 2, "drop_revoked": 4, "reuse_name": 8, "grant": 8,
          "take_away": 4, "admit": 4, "rebuild": 2, "put": 5, "roll_back": 5, "renew": 3, "revoke": 1, "halt": 1, "wait": 3, "add_node": 4,
          "remove_node": 8, "move_signer": 1, "replace_node": 3, "stop_node": 0.5, "fail_successor": 4, "sign": 14, "cancel": 3,
-         "enroll_strictly": 12, "move": 8, "replace_approver": 12, "remove_secret": 3, "restore": 5, "demand_regions": 8, "end_regions": 10}
+         "enroll_strictly": 12, "move": 8, "replace_approver": 12, "remove_secret": 3, "restore": 5, "demand_regions": 8, "end_regions": 10,
+         "add_fleet": 10, "boot_machine": 4, "revoke_machine": 4, "rotate_key": 2}
 WHILE_REPLACING = USUAL | {"repair": 10, "give_up": 4, "fail_successor": 8, "stop_node": 3, "recover": 2, "move_signer": 0}
 AFTER_FAILURE = {"recover": 6, "replace_node": 2, "give_up": 2, "fail_successor": 4, "add_auditor": 1, "remove_auditor": 1, "put": 1, "sign": 4,
                  "cancel": 1}
@@ -29,7 +30,7 @@ WHILE_HALTED = {"lift_halt": 4, "wait": 1}
 
 CAN_WAIT = ("add_prefix", "fit", "add_owner", "remove_owner", "add_auditor", "remove_auditor", "add_approvers", "remove_approver", "add_workload",
             "remove_workload", "drop_revoked", "grant", "take_away", "admit", "add_node", "remove_node", "replace_node")
-NEED_ALL_NODES = (*ROSTER, "move_signer", "stop_node", "fail_successor", "revoke", "halt", "wait")
+NEED_ALL_NODES = (*ROSTER, "move_signer", "stop_node", "fail_successor", "revoke", "halt", "wait", "add_fleet", "revoke_machine")
 
 
 class Chooser:

@@ -23,6 +23,7 @@ class Policy:
     kernels: dict = dataclasses.field(default_factory=dict)  # the latest that it accepts for each workload
     approvers: frozenset = frozenset()
     min_regions: int = 0
+    is_fleet: bool = False
 
 
 @dataclasses.dataclass
@@ -59,6 +60,7 @@ class Record:
         self.owners, self.former_owners, self.auditors = {"shop/": ["carol", "bob"]}, set(), set()
         self.kernels = {"web-1": 0}  # what each workload has booted
         self.revoked, self.dropped = set(), set()  # former workloads
+        self.machines = {}  # the fleet's name for each of its hosts
         self.policies = {"carol": self.first_policy("shop/", {"web-1": 0})}
         self.current = {NAME: Version(1, "carol", VALUE, self.policies["carol"].tolerance)}
         self.versions = {NAME: [self.current[NAME]]}
@@ -74,6 +76,7 @@ class Record:
 
         # These must be of no use.
         self.copied_keys = set()  # of the workloads that have enrolled more strictly
+        self.shut_out = set()  # the last machine that was revoked, or whose provisioning key was removed
         self.replaced_keys = []  # of approvers, each as a machine and a configuration
 
     def first_policy(self, prefix, kernels, approvers=frozenset()):
@@ -96,7 +99,7 @@ class Record:
         return f"policy/{name}" if self.policies[name].kind in ("further", "ended") else self.policies[name].prefix
 
     def targets(self, workload=None):
-        return sorted({self.target_of(name) for name, policy in self.used().items() if workload in (None, *policy.kernels)})
+        return sorted({self.target_of(name) for name, policy in self.used().items() if workload in (None, *policy.kernels) and not policy.is_fleet})
 
     def covered_by(self, *targets):
         return [policy for name, policy in self.policies.items() if self.target_of(name) in targets]
@@ -127,6 +130,8 @@ class Record:
         policy = (version or self.current[secret]).policy
         if self.halted == "network" or policy in self.halted_policies():
             return set()
+        if self.policies[policy].is_fleet:
+            return set(self.machines)
         return {workload for workload, kernel in self.policies[policy].kernels.items() if kernel == self.kernels[workload]}
 
     def withdraw(self, secret):

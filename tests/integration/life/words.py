@@ -77,7 +77,8 @@ def held_against(record, descriptions):
     """Within this context, the record gets a change. Each description must name each difference in access, and no other."""
     earlier, before, revoked, halted = record.used(), record.admitted(), set(record.revoked), record.halted
     yield
-    policies, after = {name: policy for name, policy in record.used().items() if name in earlier}, record.admitted()
+    policies = {name: policy for name, policy in record.used().items() if name in earlier and not policy.is_fleet}
+    after = record.admitted()
     real = {(workload, (workload, name) in after, policies[name].prefix, name) for workload, name in before ^ after if name in policies}
     abandoned = {name for _, name in before if name in policies} - {name for _, name in after}
     record.access_changes += [(workload, is_gain, name) for workload, is_gain, _, name in real  # A revocation or a halt changes no policy.

@@ -635,9 +635,10 @@ static int choose_start(struct adding *a, struct err *err)
     const struct document *root = shelf_root(a->live);
     const bool is_whole = a->counts[ADMINS] >= ADMINISTRATORS_MIN && a->counts[NODES] > 0;
     if (root->root.is_founding && !is_whole)
-        return err_set(err, ERR_USAGE,
-                       "the first change needs --nodes, --signers and at least three --admins, so that any two can "
-                       "replace a lost key. One person can use two spare keys (manual: guides/alone.md)");
+        return err_set(
+            err, ERR_USAGE,
+            "the first change needs --nodes, --signers and at least three --admins, so that any two can "
+            "replace a lost key. One person can try a network with `enfilade-trial` (manual: guides/alone.md)");
     if (!root->root.is_founding && (!is_whole || mutant("WHOLE_NETWORK")))
         return network_edit_export(a->live, &a->edit.file, err);
 
