@@ -41,7 +41,8 @@ class Dev(unittest.TestCase):
         return {file.stem: int(file.read_text()) for file in (self.home / directory / "run").glob("*.pid")}
 
     def test_three_commands_as_an_ordinary_user_with_installed_programs(self):
-        for name, place in (("enfilade", "bin"), ("enfilade-admin", "bin"), ("enfilade-node", "sbin"), ("enfilade-tokend", "sbin")):
+        for name, place in (("enfilade", "bin"), ("enfilade-admin", "bin"), ("enfilade-node", "sbin"), ("enfilade-tokend", "sbin"),
+                            ("enfilade-tpm-list", "sbin")):
             (self.home / place).mkdir(exist_ok=True)
             shutil.copy(world.BIN / name, self.home / place)
         self.env["PATH"] = f"{self.home}/bin:/usr/bin:/bin"

@@ -189,7 +189,7 @@ static int start_programs(struct err *err)
 
 static int check_installed(struct err *err)
 {
-    static const char *const programs[] = {"enfilade-node", "enfilade-tokend"};
+    static const char *const programs[] = {"enfilade-node", "enfilade-tokend", "enfilade-tpm-list"};
     char path[CLI_PROGRAM_MAX];
     for (size_t i = 0; i < COUNT_OF(programs); i++)
         if (cli_program(programs[i], path) == programs[i])
