@@ -283,7 +283,9 @@ static uint64_t due_ms(const struct client *c)
 
 static bool is_replaced_before(const struct client *a, const struct client *b)
 {
-    return a->is_postponed != b->is_postponed ? b->is_postponed : due_ms(a) < due_ms(b);
+    if (a->is_postponed != b->is_postponed)
+        return b->is_postponed;
+    return due_ms(a) != due_ms(b) ? due_ms(a) < due_ms(b) : a->id < b->id;
 }
 
 /* All slots are in use. on_client_closed accepts the waiting connection. */
