@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/net/certificate.h"
+#include "tests/lib/fips.h"
 #include "tests/lib/made_ca.h"
 #include <string.h>
 
@@ -56,7 +57,8 @@ static void device_cas_are_judged(void **state)
         {{.constraints = ca, .usage = sign, .until_ms = soon - 60000}, "before this document does"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        check(&rows[i].wish, soon, rows[i].words);
+        if (rows[i].wish.rsa_bits != 1024 || !fips_is_on())
+            check(&rows[i].wish, soon, rows[i].words);
     assert_int_equal(certificate_check_ca(bytes_str("x"), now_ms(), soon, NULL), ERR_CONFIG);
     drop(&root);
 }

@@ -1,6 +1,7 @@
 /* ec: points, agreement and Ed25519 against published examples; bad points, bad keys, bad key files refused. */
 #include "common/crypto/ec.h"
 #include "common/crypto/hash.h"
+#include "tests/lib/fips.h"
 #include "tests/lib/fixed_keys.h"
 #include "tests/lib/hex.h"
 #include <openssl/crypto.h>
@@ -386,7 +387,7 @@ static void test_other_keys(void **state)
     struct err err = {0};
     write_pem(path_of("p256.pem"), EVP_EC_gen("P-256"), NULL);
     assert_int_equal(ed25519_key_load(path_of("p256.pem"), &key, &err), ERR_CONFIG);
-    write_pem(path_of("x25519.pem"), EVP_PKEY_Q_keygen(NULL, NULL, "X25519"), NULL);
+    write_pem(path_of("x25519.pem"), EVP_PKEY_Q_keygen(NULL, NULL, fips_is_on() ? "ED448" : "X25519"), NULL);
     assert_int_equal(ed25519_key_load(path_of("x25519.pem"), &key, &err), ERR_CONFIG);
     write_pem(path_of("locked.pem"), EVP_PKEY_Q_keygen(NULL, NULL, "ED25519"), EVP_aes_256_cbc());
     assert_int_equal(ed25519_key_load(path_of("locked.pem"), &key, &err), ERR_CONFIG); /* and does not ask */

@@ -10,12 +10,15 @@
 #include "common/base/yaml.h"
 #include "common/crypto/key_file.h"
 #include "common/net/identity.h"
+#include "tests/lib/fips.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define WITHOUT_FIPS "OPENSSL_CONF=/dev/null "
 
 static char folder[] = "/tmp/key_file-test-XXXXXX";
 
@@ -40,9 +43,9 @@ static int make(void **state)
     run("openssl pkey -in ed25519 -outform DER -out ed25519.der");
     run("openssl pkcs8 -topk8 -in p256 -passout pass:x -out locked");
     run("openssl pkcs8 -topk8 -in p256 -passout pass:x -outform DER -out locked.der");
-    run("openssl ec -in p256 -aes256 -passout pass:x -out locked-sec1");
-    run("openssl pkcs8 -topk8 -in p256 -v1 PBE-SHA1-3DES -passout pass:x -out locked-3des");
-    run("openssl pkcs8 -topk8 -in p256 -scrypt -passout pass:x -out locked-scrypt");
+    run(WITHOUT_FIPS "openssl ec -in p256 -aes256 -passout pass:x -out locked-sec1");
+    run(WITHOUT_FIPS "openssl pkcs8 -topk8 -in p256 -v1 PBE-SHA1-3DES -passout pass:x -out locked-3des");
+    run(WITHOUT_FIPS "openssl pkcs8 -topk8 -in p256 -scrypt -passout pass:x -out locked-scrypt");
     run("openssl pkcs8 -topk8 -in ed25519 -passout pass:x -out locked-ed25519");
     run("(printf '\\357\\273\\277'; sed 's/$/\\r/' locked-sec1) >locked-windows");
     run("openssl ec -in p256 -conv_form compressed -out compressed");
@@ -65,7 +68,7 @@ static int make(void **state)
     run("openssl x509 -req -in request -CA ca.pem -CAkey p256 -CAcreateserial -days 9 -out leaf.pem");
     run("openssl req -x509 -new -key p384 -subj /CN=stranger -days 9 -out stranger.pem");
     run("openssl x509 -in leaf.pem -outform DER -out leaf.der");
-    run("openssl pkcs12 -export -inkey p256 -in ca.pem -passout pass:x -out archive");
+    run(WITHOUT_FIPS "openssl pkcs12 -export -inkey p256 -in ca.pem -passout pass:x -out archive");
     run("openssl crl2pkcs7 -nocrl -certfile leaf.pem -out bundle");
     run("cat leaf.pem ca.pem >chain");
     run("cat ca.pem leaf.pem >upside-down");
@@ -135,13 +138,15 @@ static void assert_same_key(enum key_file_kind kind, const char *const *names, s
 static void every_form_is_the_same_key(void **state)
 {
     (void)state;
-    static const char *const p256[] = {"p256",          "sec1",       "p256.der",        "sec1.der",    "newline.der",
-                                       "compressed",    "no-public",  "with-parameters", "both",        "bag",
-                                       "text-after",    "windows",    "blanks",          "twice",       "no-newline",
-                                       "locked",        "locked.der", "locked-sec1",     "locked-3des", "locked-scrypt",
-                                       "locked-windows"};
+    static const char *const p256[] = {"p256",       "sec1",      "p256.der",        "sec1.der", "newline.der",
+                                       "compressed", "no-public", "with-parameters", "both",     "bag",
+                                       "text-after", "windows",   "blanks",          "twice",    "no-newline",
+                                       "locked",     "locked.der"};
+    static const char *const not_approved[] = {"p256", "locked-sec1", "locked-3des", "locked-scrypt", "locked-windows"};
     static const char *const ed25519[] = {"ed25519", "ed25519.der", "locked-ed25519"};
     assert_same_key(KEY_FILE_P256, p256, COUNT_OF(p256));
+    if (!fips_is_on())
+        assert_same_key(KEY_FILE_P256, not_approved, COUNT_OF(not_approved));
     assert_same_key(KEY_FILE_ED25519, ed25519, COUNT_OF(ed25519));
 }
 
@@ -149,7 +154,7 @@ static void a_wrong_passphrase_is_told_from_a_wrong_file(void **state)
 {
     (void)state;
     static const char *const names[] = {"locked", "locked.der", "locked-sec1"};
-    for (size_t i = 0; i < COUNT_OF(names); i++) {
+    for (size_t i = 0; i < COUNT_OF(names) - fips_is_on(); i++) { /* the last needs MD5 */
         void *key = NULL;
         struct err err = {0};
         assert_int_equal(load(names[i], KEY_FILE_P256, "y", &key, &err), ERR_CONFIG);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/fips.h"
 #include "tests/lib/made_ca.h"
 #include "tests/lib/parties.h"
 #include <openssl/ssl.h>
@@ -436,13 +437,14 @@ static void the_hybrid_group_is_preferred_where_openssl_has_it(void **state)
 {
     enum { HYBRID_SHARE_LEN = 1216 };
     (void)state;
-    check_group("X25519", "x25519");
+    if (!fips_is_on())
+        check_group("X25519", "x25519");
     check_group("P-256", "secp256r1");
     EVP_KEM *hybrid = EVP_KEM_fetch(NULL, "X25519MLKEM768", NULL);
     bool has_hybrid = hybrid != NULL;
     EVP_KEM_free(hybrid);
     if (has_hybrid)
-        check_group("X25519:X25519MLKEM768", "X25519MLKEM768");
+        check_group(fips_is_on() ? "P-256:X25519MLKEM768" : "X25519:X25519MLKEM768", "X25519MLKEM768");
 
     struct net n = make_net();
     struct tls *client = make_end(false, &n.device, &n.identity);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/fips.h"
 #include "tests/lib/parties.h"
 #include <dlfcn.h>
 #include <openssl/core_names.h>
@@ -282,7 +283,7 @@ static void every_cipher_may_be_offered(void **state)
                                          "TLS_CHACHA20_POLY1305_SHA256"};
     struct net n = make_net();
     struct tls_context *server = make_context(true, &n.node, &n.device_ca);
-    for (size_t i = 0; i < sizeof(suites) / sizeof(suites[0]); i++) {
+    for (size_t i = 0; i < sizeof(suites) / sizeof(suites[0]) - fips_is_on(); i++) { /* the last is not approved */
         only_suite = suites[i];
         struct verdict v = come(server, &n, &n.device, false);
         only_suite = NULL;
@@ -302,7 +303,7 @@ static void unusual_forms_of_a_key_keep_their_hash(void **state)
         {"secp256k1", OSSL_PKEY_PARAM_EC_ENCODING, "named_curve"},
     };
     struct net n = make_net();
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) - fips_is_on(); i++) { /* the last is not approved */
         uint8_t hash[HASH_LEN];
         EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", rows[i][0]);
         assert_int_equal(EVP_PKEY_set_utf8_string_param(key, rows[i][1], rows[i][2]), 1);
