@@ -1,20 +1,19 @@
-/* handover: with an honest node, the TPM check denies no admitted workload, and counts no disagreement.
+/* handover: with an honest node, the TPM check denies no admitted workload, and the node logs no disagreement.
  *
  * Each change admits or removes the workload, and its policy may arrive after its status. The node hands over its documents at
  * its start, after a change, and after a refusal. After a refusal it then checks the visit again, and retries once. Either
- * process may restart, which ends the visit without a verdict. The operator resets the list, and switches enforcement on or off.
- * With SILENT, the node sends neither documents nor a quote.
+ * process may restart, which ends the visit without a verdict. The list may be damaged. A reset is a handover like any other,
+ * because the old list serves until it is replaced.
  * Left out: several visits at a time, which share nothing but the handover, and the rules for documents (tpm_list.pml).
  *
  *   served     a workload that is admitted throughout its visit is not denied
- *   agreed     no disagreement is counted
- *   harmless   a tokend that only counts denies no such workload, even without the assumptions below
- *   current    when no handover is due, the list is that of the node's documents, unless it was reset
- *   reached    must break: an enforcing tokend refuses a visit, and serves its retry
+ *   agreed     no disagreement is logged
+ *   current    when no handover is due, the list is that of the node's documents, unless it was damaged
+ *   reached    must break: tokend refuses a visit, and serves its retry
  *
  * `served` and `agreed` need three assumptions. Each VAR_ switch removes one.
- *   VAR_CHANGE   No change arrives between the start of a refusal's handover and the retry. Otherwise a disagreement is counted.
- *   VAR_RESET    The list is not reset in that time. Otherwise an admitted workload is also denied.
+ *   VAR_CHANGE   No change arrives between the start of a refusal's handover and the retry. Otherwise a disagreement is logged.
+ *   VAR_DAMAGE   The list is not damaged in that time. Otherwise an admitted workload is also denied.
  *   VAR_AHEAD    tokend's documents are not newer than the node's, as they can be after a refresh, or after a crash of the node.
  * With VAR_NAMED none is needed: a refusal is final only if the list is of the documents by which the node admitted the visit.
  *
@@ -28,19 +27,15 @@ mtype = { IDLE, FIRST, REFUSED, HANDING, HANDED, SECOND };
 mtype visit = IDLE;
 bool admits[VERSIONS + 1];
 byte held = 3, sent, list, checked, cached;
-bool enforces, is_due = true, was_reset, was_admitted;
-bool is_denied, is_denied_while_counting, has_disagreed, has_served_retry;
+bool is_due = true, is_damaged, was_admitted;
+bool is_denied, has_disagreed, has_served_retry;
 
 #ifdef MUT_CACHED
 #define WORKERS_LIST cached
 #else
 #define WORKERS_LIST list
 #endif
-#ifdef SILENT
-#define PASSES false
-#else
 #define PASSES ADMITS(WORKERS_LIST)
-#endif
 #ifdef MUT_NEWER_STATUS_ONLY
 #define REPLACES (sent / 2 > list / 2)
 #else
@@ -53,10 +48,10 @@ bool is_denied, is_denied_while_counting, has_disagreed, has_served_retry;
 #else
 #define MAY_CHANGE (!IS_RETRYING)
 #endif
-#ifdef VAR_RESET
-#define MAY_RESET true
+#ifdef VAR_DAMAGE
+#define MAY_DAMAGE true
 #else
-#define MAY_RESET (!IS_RETRYING)
+#define MAY_DAMAGE (!IS_RETRYING)
 #endif
 
 inline end_visit()
@@ -69,7 +64,6 @@ inline end_visit()
 inline deny()
 {
     is_denied = is_denied || was_admitted;
-    is_denied_while_counting = is_denied_while_counting || was_admitted && !enforces;
     end_visit()
 }
 
@@ -86,14 +80,11 @@ inline first_attempt()
 {
     if
     :: PASSES -> end_visit()
-#if defined(SILENT) && !defined(MUT_REFUSES_SILENT)
-    :: !enforces -> end_visit()
-#endif
     :: else ->
-#ifdef MUT_COUNTS_FIRST
+#ifdef MUT_LOGS_FIRST
        has_disagreed = true;
 #endif
-#if defined(SILENT) || defined(MUT_NO_RETRY)
+#if defined(MUT_NO_RETRY)
        deny()
 #elif defined(MUT_JOINS)
        visit = (sent != 0 -> HANDING : REFUSED)
@@ -108,19 +99,11 @@ inline first_attempt()
 inline second_attempt()
 {
     if
-    :: PASSES -> has_served_retry = has_served_retry || enforces; end_visit()
+    :: PASSES -> has_served_retry = true; end_visit()
 #ifdef VAR_NAMED
-    :: !PASSES && enforces && list != checked -> visit = REFUSED
-    :: !PASSES && !enforces && list != checked -> end_visit()
+    :: !PASSES && list != checked -> visit = REFUSED
 #endif
-    :: else ->
-       has_disagreed = true;
-       if
-#ifndef MUT_COUNTING_REFUSES
-       :: !enforces -> end_visit()
-#endif
-       :: else -> deny()
-       fi
+    :: else -> has_disagreed = true; deny()
     fi
 }
 
@@ -135,12 +118,10 @@ end:
     :: d_step { held / 2 < VERSIONS && list <= held -> list = held / 2 * 2 + 3 }
 #endif
 
-#ifndef SILENT
     :: d_step { sent == 0 && (is_due || visit == REFUSED) -> sent = held; is_due = false;
                 visit = (visit == REFUSED -> HANDING : visit) }
-    :: d_step { sent != 0 -> list = (REPLACES -> sent : list); sent = 0; was_reset = false;
+    :: d_step { sent != 0 -> list = (REPLACES -> sent : list); sent = 0; is_damaged = false;
                 visit = (visit == HANDING -> HANDED : visit) }
-#endif
 #ifdef MUT_CACHED
     :: cached = list
 #endif
@@ -155,8 +136,7 @@ end:
 #endif
     :: d_step { visit == SECOND -> second_attempt() }
 
-    :: d_step { MAY_RESET -> list = 0; was_reset = true }
-    :: enforces = !enforces
+    :: d_step { MAY_DAMAGE -> list = 0; is_damaged = true }
     :: d_step { /* tokend restarts, and the node repeats a handover that has failed */
            is_due = is_due || sent != 0;
            sent = 0;
@@ -178,10 +158,9 @@ end:
     od
 }
 
-#define CURRENT (is_due || sent != 0 || was_reset || list >= held)
+#define CURRENT (is_due || sent != 0 || is_damaged || list >= held)
 ltl served { [] !is_denied }
 ltl agreed { [] !has_disagreed }
-ltl harmless { [] !is_denied_while_counting }
 ltl current { [] CURRENT }
 ltl reached { [] !has_served_retry }
 ltl rest { [] (!is_denied && !has_disagreed && CURRENT) }

@@ -23,7 +23,7 @@ from formulas import FIXED, th
 
 FLAGS = {
     "LACKS": "nothing",   # the rule that is left out
-    "COUNTS": "nobody",   # the tokend that does not enforce
+    "OFF": "nobody",   # the tokend that does not enforce
     "GIVEN": "nothing",   # use: one quote of `web` for the attacker; unchecked: `shop` becomes unchecked; session: the workload's own key
     "FORM": "all",        # the bindings that the workload quotes: own, listed, walk
     "ASK": "anything",    # see GOALS
@@ -54,9 +54,9 @@ VARIANTS = [  # name, changes, whether the goal is derived
     ("tpm-policy-not-in-key-id", {**SIGNATURE, "LACKS": "id"}, True),
     ("tpm-only-stages-of-the-policy", {**SIGNATURE, "LACKS": "stages"}, True),
     ("tpm-repair-changes-policy", {"LACKS": "subject"}, True),
-    ("tpm-one-stage-counts", {"COUNTS": "n2", "ASK": "secret"}, False),
-    ("tpm-limit-key-at-counting-node", {**SIGNATURE, "COUNTS": "n2"}, True),
-    ("tpm-limit-counting-successor", {"COUNTS": "s", "ASK": "secret"}, True),
+    ("tpm-one-stage-off", {"OFF": "n2", "ASK": "secret"}, False),
+    ("tpm-limit-key-at-off-node", {**SIGNATURE, "OFF": "n2"}, True),
+    ("tpm-limit-off-successor", {"OFF": "s", "ASK": "secret"}, True),
     ("tpm-limit-one-use", {"GIVEN": "use", "ASK": "everything"}, True),
     ("tpm-limit-unchecked-later", {"GIVEN": "unchecked", "ASK": "everything"}, True),
 ]
@@ -132,7 +132,7 @@ def evidence(f, node):
 def check(c, f, node):
     """passes(node, P, S, E, C): this tokend serves the policy P at stage S, for the session key E and the chain C."""
     ways = [["unchecked(P)"]] + list(evidence(f, node))
-    if f["COUNTS"] == node or f["LACKS"] == "quote":
+    if f["OFF"] == node or f["LACKS"] == "quote":
         ways.append([])
     if f["LACKS"] == "refusal":
         ways.append(["without_row(P)"])

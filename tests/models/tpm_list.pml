@@ -4,18 +4,18 @@
  * hostile. It hands over any status that was ever signed, a status by a thief of the status key, and whatever the former
  * administrators sign under root 1 or under a fork of it. The root role has signed every genuine status that has the key.
  * tokend may crash during a handover, and its file may be damaged. The operator refreshes documents/, resets the list, and
- * switches enforcement on. After the takeover of all nodes, the attacker also chooses what a refresh receives.
+ * starts a new one after damage or a restore. After the takeover of all nodes, the attacker also chooses what a refresh receives.
  * Left out: the inventory and policies, which the status names, and a lift by the present root role (lifts.pml).
  *
  *   removed    once tokend has seen the removal, the key is never listed again, unless the former administrators' signature
  *              reaches the host before root 2 does
- *   unforked   tokend never has the fork once it has had root 2, or was switched on with a refresh from honest nodes
- *   reached    must break: switching on replaces a fork, and the list then lacks the key
+ *   unforked   tokend never has the fork once it has had root 2, or was reset with a refresh from honest nodes
+ *   reached    must break: a reset replaces a fork, and the list then lacks the key
  *
  * Both properties need two assumptions, which are limits of the design. Each VAR_ switch removes one.
- *   VAR_ANY_RESET    At a reset, documents/ has the newest root and the removal. A reset forgets all that is newer. If no key
+ *   VAR_ANY_START    For a new list, documents/ has the newest root and the removal. It lacks all that is newer. If no key
  *                    is stolen (NO_THIEF), it is enough that every status from before the removal has expired.
- *   VAR_ANY_SWITCH   If the operator switches on after the takeover, documents/ has the newest root. Otherwise the refresh
+ *   VAR_ANY_RESET    If the operator resets after the takeover, documents/ has the newest root. Otherwise the refresh
  *                    can bring the fork, and tokend cannot tell which of two branches is genuine.
  *
  * The MUT_ switches remove one defence each. */
@@ -61,17 +61,17 @@ bool has_seen_removal, has_seen_root, has_left_fork;
 #define HOST_MAY_WRITE (!is_running)
 #endif
 
-#if defined(VAR_ANY_RESET)
-#define MAY_RESET true
+#if defined(VAR_ANY_START)
+#define MAY_START true
 #elif defined(NO_THIEF)
-#define MAY_RESET (host.root == newest_root && (host.removes || removed_at == 0 || has_expired))
+#define MAY_START (host.root == newest_root && (host.removes || removed_at == 0 || has_expired))
 #else
-#define MAY_RESET (host.root == newest_root && (host.removes || removed_at == 0))
+#define MAY_START (host.root == newest_root && (host.removes || removed_at == 0))
 #endif
-#ifdef VAR_ANY_SWITCH
-#define MAY_SWITCH true
+#ifdef VAR_ANY_RESET
+#define MAY_RESET true
 #else
-#define MAY_SWITCH (!is_taken_over || host.root == newest_root)
+#define MAY_RESET (!is_taken_over || host.root == newest_root)
 #endif
 
 inline set(d, root_, version_, removes_, is_by_root_role_)
@@ -184,7 +184,7 @@ inline refresh()
 #define HAS_FLOOR (stored.root == 1 || stored.root == host.root)
 #endif
 
-inline switch_on()
+inline reset()
 {
     has_left_fork = stored.root == FORK && host.root == 2;
     if
@@ -228,15 +228,15 @@ end:
                 note_what_was_seen(stored, true, false) }
 #endif
     :: atomic { refresh() }
-    :: d_step { HOST_MAY_WRITE && MAY_RESET -> clear(stored); is_listed = false; is_damaged = false;
+    :: d_step { HOST_MAY_WRITE && MAY_START -> clear(stored); is_listed = false; is_damaged = false;
                 has_seen_root = has_seen_root || host.root == 2 }
     :: atomic {
-           HOST_MAY_WRITE && MAY_SWITCH && !is_damaged ->
+           HOST_MAY_WRITE && MAY_RESET && !is_damaged ->
 #ifndef MUT_NO_REFRESH
            refresh();
 #endif
            if
-           :: host.removes || !has_expired -> switch_on()
+           :: host.removes || !has_expired -> reset()
            :: else
            fi
        }

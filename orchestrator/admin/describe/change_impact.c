@@ -29,6 +29,7 @@ struct describing {
     json_t *reduced; /* {EFFECT: {SECRET: {VERSION: true}}}, for a grouped description */
     size_t closed_count, removed_count, reduced_count, spared_count;
     size_t unlisted_count;
+    size_t reduced_removed_count; /* these are not named, so that they cannot hide the versions that are in use */
 };
 
 /* ---- one version */
@@ -132,8 +133,10 @@ static const char *remedy_for_lost_member(struct describing *k, const struct gua
 static void describe_version(void *arg, const struct guard_version *v)
 {
     struct describing *k = arg;
-    if (v->is_removed && v->effect == IMPACT_NONE && !k->words->skips_repair)
+    if (v->is_removed && v->effect == IMPACT_NONE && !k->words->skips_repair) {
+        k->reduced_removed_count += v->loses_member && v->failures.after < v->failures.before;
         return;
+    }
 
     if (v->may_close && v->effect != IMPACT_NONE) {
         k->removed_count++;
@@ -216,6 +219,11 @@ static void describe_rest(const struct describing *k, const struct guard_report 
     count_others(w, WORDS_SECRETS, k->removed_count, "can no longer be restored");
     count_others(w, WORDS_SECRETS, k->spared_count, "are allowed to close");
     count_others(w, WORDS_SECRETS, k->reduced_count, "lose redundancy");
+    if (k->reduced_removed_count > 0)
+        change_words_add(
+            w, WORDS_SECRETS,
+            "Removed or withdrawn versions that would tolerate fewer node failures if they were restored: %zu.",
+            k->reduced_removed_count);
     count_others(w, WORDS_REPAIR, k->repairs.impossible_count, "cannot be repaired");
     change_repair_describe(&k->repairs, w);
 

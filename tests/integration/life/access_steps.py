@@ -422,6 +422,11 @@ def restore(people, hidden):
             assert people.net.opens(workload, hidden, f"--version {version.number}").out == version.value, people.net.transcript[-1]
 
 
+def restore_all(people):
+    for secret in sorted(people.record.hidden):
+        restore(people, secret)
+
+
 # ---- emergencies
 
 def on_a_signers_host(people, command, code=0):

@@ -8,7 +8,7 @@ import words
 from allowed import allow
 from enfilade_ref import strict
 from follower import becomes_true
-from record import Opening
+from record import Opening, proven_name
 from world import PATIENCE, until
 
 
@@ -118,9 +118,10 @@ class Audit:
         result = proofs.result_of(done)
         assert result.code == 0, done.err
 
-        listed = collections.Counter((opener_in(row, "workload"), row["secret"]) for row in result.walks
+        listed = collections.Counter((row.get("workload"), row["secret"]) for row in result.walks
                                      if row["walk"] in granted and row["outcome"] != "partial")
-        made = collections.Counter(opening[:2] for opening in self.record.openings.elements() if opening.policy == policy)
+        made = collections.Counter((proven_name(opening.workload), opening.secret) for opening in self.record.openings.elements()
+                                   if opening.policy == policy)
         assert_same(f"the proof for {policy}", self.without_unreleased(listed, made), made)
         invented = [row for row in result.walks if row["outcome"] == "granted" and row["walk"] not in granted]
         assert not invented, f"the proof for {policy} invents {invented}"

@@ -4,7 +4,7 @@ import re
 
 from allowed import allow
 from finding_names import findings_named
-from record import COPY, ENDINGS
+from record import COPY, ENDINGS, proven_name
 from words import FIT, names_in
 from world import until
 
@@ -14,9 +14,10 @@ LOST = r"change (\w+) was not applied, because"
 def opens(people, workload, secret, options=""):
     done = people.net.opens(workload, secret, options)
     assert done.code != 0 or done.out == people.record.current[secret].value, f"{workload} gets the wrong value of {secret}: {done}"
-    if done.code not in (0, 3):  # Only a refusal counts as no.
+    is_unseen = done.code == 2 and workload in people.record.machines and not people.record.policy_of(secret).is_fleet
+    if done.code not in (0, 3) and not is_unseen:  # Only a refusal counts as no.
         allow("too many failures", people.record.failed or people.off, f"{workload}, {secret}: {done}")
-        people.record.interrupted.add((workload, secret))
+        people.record.interrupted |= {(workload, secret), (proven_name(workload), secret)}
     return done.code == 0
 
 

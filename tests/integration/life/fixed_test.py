@@ -54,6 +54,7 @@ LISTS = {
 
     # A network that shrinks
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
+    "hidden_loses_spare": [*GROWN, "hide_share n5", "remove_node n5", "restore_all"],
     "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],
 }
 

@@ -78,6 +78,11 @@ def give_share(people, node):
     raise AssertionError(f"{node} gets no share")
 
 
+def hide_share(people, node):
+    give_share(people, node)
+    people.remove(list(people.record.current)[-1])
+
+
 def has_ended(people):
     return "applying" not in people.listed().values()
 

@@ -96,8 +96,7 @@ def main():
         life.take("lift_halt")
     if life.record.failed:
         life.take("recover")
-    for secret in sorted(life.record.hidden):
-        life.take(f"restore {secret}")
+    life.take("restore_all")
     life.audit.check()
     print(dict(collections.Counter(word for step in life.steps for word in step.split() if word in {*WHILE_REPLACING, "propose", "without"})))
 

@@ -14,6 +14,11 @@ ANY_STATE = ENDINGS | {"waiting", "ready", "applying"}
 NEEDED_NODES = {1: 1, 4: 2, 5: 3}  # by a first policy, for each number of HSM nodes (guides/policies.md, "How many nodes")
 
 
+def proven_name(workload):
+    """The log does not commit to the name of a fleet's machine, so a proof lacks it."""
+    return None if workload.startswith("vm-") else workload
+
+
 @dataclasses.dataclass
 class Policy:
     prefix: str

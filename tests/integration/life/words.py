@@ -1,5 +1,6 @@
 # words: holds what a command has printed against the record.
 import contextlib
+import itertools
 import re
 
 from allowed import allow
@@ -59,6 +60,10 @@ def note_weakening(record, description):
         for version in record.stored_versions(secret):
             if str(version.number) in names_in(numbers):
                 version.tolerance = min(version.tolerance, int(tolerance))
+
+    if "if they were restored" in description:
+        for version in itertools.chain(*record.hidden.values()):
+            version.tolerance = 0
 
     for prefixes, tolerance in re.findall(r"New values of (.*?) tolerate (\d+) node failure", section(description, "What becomes weaker")):
         for prefix in names_in(prefixes) & record.owners.keys():

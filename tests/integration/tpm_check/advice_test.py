@@ -68,7 +68,8 @@ class Advice(unittest.TestCase):
         net["n2"].run("without_call close_range ENOSYS enfilade node tpm-check reset")
 
         renewing.back_up(net, "n1")
-        net["n1"].run(f"enfilade node stop; rm -r {DIRECTORY}; {NO_SECCOMP} enfilade node start", seconds=120)
+        started = net["n1"].run(f"enfilade node stop; rm -r {DIRECTORY}; {NO_SECCOMP} enfilade node start", seconds=120)
+        self.assertRegex(started.out, "state +refusing")
         until(lambda: "refuses a seccomp filter" in "".join(self.texts("node-refusing")), 10, "an upgrade would stop at n1")
         self.assertIn("refuses a seccomp filter", net.do("n1", "node tpm-check reset", code=4).err)
         self.assertEqual(net.opens().out, VALUE)

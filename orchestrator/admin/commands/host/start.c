@@ -7,6 +7,7 @@
 #include "orchestrator/admin/commands/host/host_network.h"
 #include "orchestrator/admin/commands/host/host_units.h"
 #include "orchestrator/admin/host/host_config.h"
+#include "orchestrator/admin/host/host_tpm_check.h"
 #include "orchestrator/cli/shell_word.h"
 #include <sys/file.h>
 #include <unistd.h>
@@ -61,11 +62,22 @@ static int check_identity(const struct host *h, struct err *err)
     return 0;
 }
 
-/* The node needs a majority for that, and other operators may start their nodes much later. So the wait is short. */
-static bool await_catching_up(const struct host *h)
+static bool lacks_list(const struct host *h)
+{
+    struct host_tpm_check check;
+    if (!h->is_hsm || !host_tpm_check_enforces(h) || host_tpm_check_locate(h, &check, NULL) != 0)
+        return false;
+
+    CLEANUP(host_tpm_list_done) struct host_tpm_list list = {0};
+    const int rc = host_tpm_list_read(&check, &list, &(struct err){0});
+    return rc == ERR_NOT_FOUND || rc == ERR_INTEGRITY;
+}
+
+/* The node needs a majority to catch up, and other operators may start their nodes much later. So the wait is short. */
+static bool await_serving(const struct host *h)
 {
     const uint64_t start_ms = clock_system_monotonic_ms();
-    for (unsigned i = 1; !host_command_has_caught_up(h); i++) {
+    for (unsigned i = 1; !host_command_has_caught_up(h) || lacks_list(h); i++) {
         if (clock_system_monotonic_ms() - start_ms >= CATCH_UP_MS)
             return false;
         if (i * CATCH_UP_POLL_MS == POLL_MS)
@@ -97,14 +109,14 @@ static int start(struct host *h, struct err *err)
         return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                                    h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
 
-    const bool serves = await_catching_up(h);
-    result.state = serves ? "serving" : "catching-up";
+    const bool serves = await_serving(h), has_caught_up = serves || host_command_has_caught_up(h);
+    result.state = serves ? "serving" : has_caught_up ? "refusing" : "catching-up";
     if (h->command->status_key && !was_pending)
         return host_network_print_lines(h, result, HOST_NETWORK_SEND_LINES " with --signers", err);
-    return node_command_finish(h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
-                               serves ? ""
-                                      : "it continues by itself, and needs a majority of the nodes to be running; ",
-                               shell_word(etc).text);
+    return node_command_finish(
+        h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
+        has_caught_up ? "" : "it continues by itself, and needs a majority of the nodes to be running; ",
+        shell_word(etc).text);
 }
 
 /* ---- a connected host */
@@ -246,7 +258,7 @@ static int start_while_pending(struct host *h, struct err *err)
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(check_identity(h, err));
     TRY(host_units_start_without_waiting(h, err));
-    (void)await_catching_up(h); /* a small network needs it to store the request */
+    (void)await_serving(h); /* a small network needs it to store the request */
     return 0;
 }
 

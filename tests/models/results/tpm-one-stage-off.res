@@ -1,4 +1,4 @@
-model walk.py tpm-one-stage-counts
-sha256 7cc3f3c3185dc9ccd1334d51a705681536c040f8ed2f6fe4253f8e7c664d6c33
+model walk.py tpm-one-stage-off
+sha256 f9c4cfd3c45a9016d06a42dfc89a34799d55f0d491b9907d63970a0166c2c609
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict secret
