@@ -133,7 +133,8 @@ class Memory(unittest.TestCase):
             self.assertEqual(bridge.ask("PUT", f"/v1/transit/decrypt/{KEY}", body)[1].get("data"), {"batch_results": items})
 
     def test_what_could_not_be_decrypted_is_not_encrypted(self):
-        status, answer = self.start("vault", "--allow-swap").ask("PUT", f"/v1/transit/encrypt/{KEY}", {"batch_input": [{"plaintext": "x" * 400}] * 4096})
+        body = {"batch_input": [{"plaintext": "x" * 400}] * 4096}
+        status, answer = self.start("vault", "--allow-swap").ask("PUT", f"/v1/transit/encrypt/{KEY}", body)
         self.assertEqual(status, 400)
         self.assertIn("send several batches", answer["errors"][0])
 
