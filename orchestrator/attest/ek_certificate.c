@@ -1,6 +1,7 @@
 /* ek_certificate: checks the key, the purpose and the chain of an EK certificate. */
 #include "orchestrator/attest/ek_certificate.h"
 #include "common/base/cleanup.h"
+#include "common/base/mutant.h"
 #include "common/crypto/openssl_cleanup.h"
 #include "orchestrator/attest/padded_serial.h"
 #include "orchestrator/attest/tpm_key.h"
@@ -56,7 +57,8 @@ static int on_verified(int ok, X509_STORE_CTX *ctx)
         return ok;
 
     const X509 *issuer = sk_X509_value(X509_STORE_CTX_get0_chain(ctx), X509_STORE_CTX_get_error_depth(ctx) + 1);
-    return issuer != NULL && padded_serial_is_signed_by(X509_STORE_CTX_get_current_cert(ctx), issuer);
+    return issuer != NULL &&
+           (padded_serial_is_signed_by(X509_STORE_CTX_get_current_cert(ctx), issuer) || mutant("PADDED_SERIAL"));
 }
 
 /* Returns X509_V_OK, or the reason why the chain is not valid. */

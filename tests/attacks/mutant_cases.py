@@ -121,6 +121,8 @@ GROUPS = {
         Row("Subjects.step_3", "READER_SECOND_OPINION", "subject, code=5", EXIT_0)]),
     "rules": ("attacks/attack_rules.py", [
         Row("Rules.step_1", "RULES_STATEMENTS", "len(hidden), 1", "0 != 1")]),
+    "serial": ("integration/attesters/enrol_test.py", [
+        Row("Enrol.test_certificates_as_vendors", "PADDED_SERIAL", "self.file(forged)", "0")]),
     "own_user": ("integration/library/own_user_test.py", [
         Row("OwnUser.step_2"),
         Row("OwnUser.step_4", "SHARED_KEY", "self.as_user(COMMAND, code=2)", "exit")]),
