@@ -56,7 +56,8 @@ static int take_list(struct cursor *c, struct tpm_list *l)
     TRY(cursor_take(c, (size_t)policies_len, &l->policies));
 
     uint32_t rules_len = 0;
-    if (c->left.len > 0)
+    l->has_rules = c->left.len > 0;
+    if (l->has_rules)
         TRY(cursor_u32be(c, &rules_len));
     l->rules = c->left;
     return rules_len == c->left.len ? 0 : ERR_FORMAT;

@@ -33,6 +33,7 @@ struct tpm_list {
     struct bytes root;
     uint32_t key_count, policy_count;
     struct bytes keys, policies, rules;
+    bool has_rules; /* without them, the list is good only for making its successor */
 };
 
 struct tpm_list_policy {

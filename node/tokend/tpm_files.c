@@ -115,6 +115,8 @@ int tpm_files_list(const struct tpm_list **ret, struct err *err)
     (void)close(fd);
     if (rc != 0)
         return err_set(err, rc, "tokend's list is damaged, or cannot be read");
+    if (!mapped.list.has_rules && !mutant("TOKEND_OLD_LIST")) /* a hostile node could keep it in use for ever */
+        return err_set(err, ERR_STALE, "tokend's list is of release 0.10, and does not say who must approve");
     TRY(tpm_files_check_directory(err));
 
     *ret = &mapped.list;

@@ -6,6 +6,7 @@ import copy
 import os
 import re
 import shlex
+import struct
 import time
 import unittest
 
@@ -62,6 +63,15 @@ def setUpModule():
         net.do("carol", f"secret put {name} --token-key {shlex.quote(line.strip())}")
     net.await_current_lists()
     envelopes = {name: net.envelope(name) for name in (*SECRETS, *KEYS, "glass/rehearsal", "glass/wiki")}
+
+
+def without_rules(file):
+    """Returns the list as release 0.10 wrote it. common/walk/tpm_list.h has the format."""
+    magic, _, rest = file.partition(b"\n")
+    length, root_length = struct.unpack_from(">Q16xI", rest)
+    keys, policies = struct.unpack_from(">II", rest, 28 + root_length)
+    section = rest[8:36 + root_length + 96 * keys + policies * (65 + (keys + 7) // 8)]
+    return magic + b"\n" + struct.pack(">Q", len(section)) + section + sha256(section) + rest[8 + length + 32:]
 
 
 class Request:
@@ -181,6 +191,13 @@ class Approvals(unittest.TestCase):
     def step_10_a_use_of_a_key_that_claims_another_stage_or_template(self):
         self.assert_needs("TOKEND_KEY_USE", KeyUse("release/app", "build-1"), [], "has 0 of the 2")
         self.assert_needs("TOKEND_TEMPLATE", KeyUse("release/app", "build-1", template="invented"), [], "no rule for the chain's template")
+
+    def step_10b_the_nodes_keep_a_list_of_the_last_release_in_use(self):
+        with net.undone(*tpm_checks.NODES):
+            for node in tpm_checks.NODES:
+                path = net.path(node, f"{tpm_checks.DIRECTORY}/list")
+                path.write_bytes(without_rules(path.read_bytes()))
+            self.assert_needs("TOKEND_OLD_LIST", Request(), [], "does not say who must approve")
 
     def step_11_a_revoked_approver(self):
         net.do("c1", "revoke --approver erin")

@@ -123,9 +123,8 @@ GROUPS = {
         Row("Rules.step_1", "RULES_STATEMENTS", "len(hidden), 1", "0 != 1")]),
     "serial": ("integration/attesters/enrol_test.py", [
         Row("Enrol.test_certificates_as_vendors", "PADDED_SERIAL", "self.file(forged)", "0")]),
-    "own_user": ("integration/library/own_user_test.py", [
-        Row("OwnUser.step_2"),
-        Row("OwnUser.step_4", "SHARED_KEY", "self.as_user(COMMAND, code=2)", "exit")]),
+    "shared_key": ("integration/joining/keys_test.py", [
+        Row("Keys.step_1c", "SHARED_KEY", 'self.get("web-1", code=2)', EXIT_0)]),
     "fleet": ("integration/devices/fleet_test.py", [
         Row("Fleet.step_2"),
         Row("Fleet.step_4", "MACHINE_DIGITS", 'grants[-1]["subject"]', "not found in 'web-1'"),

@@ -255,6 +255,17 @@ class Defaults(unittest.TestCase):
             w.on("c1", *re.search(r"`enfilade (halt [^`]+)`", done.err)[1].split())
             self.assertFalse(self.opens("mail/new"))
 
+    def test_new_approvers_also_guard_an_old_policy_that_is_halted(self):
+        w = self.w
+        self.add_prefix("post")
+        self.fit("post")
+        w.on("c1", "halt", "policy/post", code=2)
+        adding.agree(w, WITH_OWNER, "add --approvers post/=bob,carol")
+        w.sign("bob", change=json.loads(w.on("alice", "plan", "--lift-halt", "policy/post", "--json").out)["id"])
+        w.settle()
+        self.assertEqual(w.on("web-1", "secret", "get", "post/key", "--wait-for-approval", "0", code=3).out, "")
+        self.assertTrue(self.opens("post/key", "bob", "carol"))
+
     def test_a_network_file_takes_no_secret_from_its_owner(self):
         self.put("shop/eu/db")
         path = self.export()

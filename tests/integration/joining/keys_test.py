@@ -75,6 +75,13 @@ class Keys(unittest.TestCase):
                 line.log_in(serialization.load_pem_private_key((self.w.home(who) / ".config/enfilade/key.pem").read_bytes(), None))
                 self.assertEqual(line.ask("HealthGet", {"only_issuers": 1})[0], answer)
 
+    def step_1c_only_one_group_may_read_a_workloads_key(self):
+        key = self.w.etc("web-1") / "device.key"
+        for mode in (0o644, 0o660):
+            key.chmod(mode)
+            self.assertIn("gives other users access", self.get("web-1", code=2).err)
+        key.chmod(0o600)
+
     def step_2_a_certificate_is_replaced_before_its_ca_is_removed(self):
         """`enroll` gets no --tcti, so the fingerprint is the same only if it uses the attester of client.yaml."""
         w = self.w

@@ -26,6 +26,7 @@ def list_keys(people, *keys, options=""):
     people.fleet.export()
     people.do("alice", f"policy new --owners {PREFIX} {options} " + " ".join(f"--fleet {key}.pem" for key in keys))
     people.agree(f"list_keys {PREFIX} {' '.join(keys)}", PLAN)
+    people.net["alice"].run("rm -r network.yaml* policies")  # Other commands would find them when they are outdated.
 
 
 def newest_key(people):

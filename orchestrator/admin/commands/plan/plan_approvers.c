@@ -289,6 +289,10 @@ static int edit_policy(const struct edit *e, struct planned_policy *draft, struc
 static int sort_rows(const struct planning *p, const struct prefix_policies *s, const char *option, const json_t *rows,
                      json_t *ret, struct err *err)
 {
+    /* An old policy that is halted would otherwise open its versions without approvals once the halt is lifted. */
+    CLEANUP(prefix_policies_done) struct prefix_policies with_halted;
+    plan_targets_open_with_halted(p, &with_halted);
+
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const char *target = json_string_value(json_object_get(json_array_get(rows, i), "target"));
         if (plan_targets_resolve(p, s, target) == NULL)
@@ -299,7 +303,7 @@ static int sort_rows(const struct planning *p, const struct prefix_policies *s, 
 
         for (const struct planned_policy *draft = p->policies; draft != NULL && draft < p->policies + p->policy_count;
              draft++) {
-            if (!plan_targets_covers(p, s, target, draft))
+            if (!plan_targets_covers(p, s, target, draft) && !plan_targets_covers(p, &with_halted, target, draft))
                 continue;
             if (json_object_get(ret, draft->document->name) == NULL)
                 (void)json_object_set_new(ret, draft->document->name, json_array());

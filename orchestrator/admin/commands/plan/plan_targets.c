@@ -50,6 +50,11 @@ void plan_targets_open_policies(const struct planning *p, struct prefix_policies
     open_policies(p, false, ret);
 }
 
+void plan_targets_open_with_halted(const struct planning *p, struct prefix_policies *ret)
+{
+    open_policies(p, true, ret);
+}
+
 struct planned_policy *plan_targets_resolve(const struct planning *p, const struct prefix_policies *s,
                                             const char *target)
 {

@@ -10,6 +10,7 @@
 /* Initialises the set with the final root, and the policies that are in force after the plan as it stands. It is
  * invalid once a draft has been edited. */
 void plan_targets_open_policies(const struct planning *p, struct prefix_policies *ret);
+void plan_targets_open_with_halted(const struct planning *p, struct prefix_policies *ret);
 
 /* Returns the draft of the prefix's own policy or of policy/NAME, or NULL if no such policy is in force. */
 struct planned_policy *plan_targets_resolve(const struct planning *p, const struct prefix_policies *s,
