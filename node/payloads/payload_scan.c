@@ -289,7 +289,9 @@ static bool has_room_for_missing(const struct payload_scan *s, const struct payl
 static void check_present(struct payload_scan *s, struct payload_reference *r, uint64_t now_ms)
 {
     look_at_file(s, r);
-    if (is_held(r) || r->is_set_aside || !is_holder(s, &r->id)) {
+
+    /* A new holder may never get an envelope that is set aside, so each node that has one keeps its payload. */
+    if (is_held(r) || (!r->is_set_aside && !is_holder(s, &r->id))) {
         r->attempt_count = 0;
         return;
     }

@@ -1,6 +1,7 @@
 /* payloads: checks each request on the loop, and reads or writes its chunk on the thread. */
 #include "node/payloads/payloads.h"
 #include "common/admission/guest.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "common/documents/payload_holders.h"
@@ -8,6 +9,7 @@
 #include "common/documents/shelf_records.h"
 #include "node/base/membership.h"
 #include "node/documents/log_once.h"
+#include "node/documents/set_aside.h"
 #include "node/payloads/payload_upkeep.h"
 #include <stdlib.h>
 #include <string.h>
@@ -118,6 +120,17 @@ static bool may_read(const struct node *n, const struct caller *who, const struc
     return (who->rights & (LOGIN_READ | CALLER_MEMBER)) != 0 || shelf_is_readable(n->shelf, envelope);
 }
 
+static struct document *find_set_aside(const struct node *n, const uint8_t hash[HASH_LEN])
+{
+    struct store_txn *t = NULL;
+    struct bytes note;
+    struct document *d = NULL;
+    if (store_begin(n->store, false, &t, NULL) == 0 && set_aside_note(t, hash, &note) == 0)
+        (void)!document_parse_note(note, "store", &d, NULL);
+    store_abort(t);
+    return d;
+}
+
 int payloads_get(struct node *n, const struct caller *who, const struct message *m, caller_reply reply, void *arg)
 {
     const struct msg_payload_get *get = &m->payload_get;
@@ -126,7 +139,11 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
 
     shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, get->envelope_hash.p);
     const struct document *d = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, get->envelope_hash.p);
-    if (d == NULL || !payload_is_on_nodes(&d->envelope) || !may_read(n, who, d))
+    const bool sees_all = (who->rights & (LOGIN_READ | CALLER_MEMBER)) != 0;
+    CLEANUP_POINTER(document_unref) struct document *set_aside = NULL;
+    if (d == NULL && sees_all)
+        d = set_aside = find_set_aside(n, get->envelope_hash.p);
+    if (d == NULL || d->type != DOCUMENT_ENVELOPE || !payload_is_on_nodes(&d->envelope) || !may_read(n, who, d))
         return ERR_NOT_FOUND;
 
     const struct envelope *e = &d->envelope;

@@ -358,8 +358,9 @@ static void describe_set_aside(const struct document *before, const struct docum
         count += !list.at[i].is_record;
     if (count > 0)
         change_words_add(w, WORDS_SECRETS,
-                         "Versions of former owners that are set aside: %zu. `enfilade repair` moves their shares "
-                         "too, but no node waits for that. `enfilade secret list --all` names them.",
+                         "Versions of former members that are set aside: %zu. `enfilade repair` moves their shares "
+                         "too, but no node waits for that, so their owners should first adopt those that they need. "
+                         "`enfilade secret list --all` names them.",
                          count);
 }
 

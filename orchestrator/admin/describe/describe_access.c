@@ -229,6 +229,11 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
     if (!has_secrets || (count == 0 && !concerns_all))
         return;
 
+    /* After a later roster, the shares have moved to nodes that this change does not know. */
+    const struct document *last = change_find(k->both.change, k->both.change->phase_count, DOCUMENT_ROSTER, "");
+    if (r != NULL && last != NULL && shelf_roster(r->shelf)->version > last->version)
+        r = NULL;
+
     k->lacks_envelopes = r == NULL && concerns_all;
     const struct versions_query q = {r, .policies = edited, .policy_count = concerns_all ? 0 : count, .arg = k};
     if (r != NULL)

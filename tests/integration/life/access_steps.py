@@ -416,7 +416,8 @@ def restore(people, hidden):
         assert done.code == 0, f"{hidden} cannot be restored:\n{done.out}{done.err}"
 
     restored, record.versions[hidden] = record.hidden.pop(hidden), versions
-    record.current.setdefault(hidden, versions[-1])
+    if hidden not in record.current:
+        record.current[hidden] = record.last_current[hidden]
     for version in restored:
         for workload in sorted(record.openers(hidden, version))[:1]:
             assert people.net.opens(workload, hidden, f"--version {version.number}").out == version.value, people.net.transcript[-1]

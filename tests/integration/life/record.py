@@ -70,6 +70,7 @@ class Record:
         self.current = {NAME: Version(1, "carol", VALUE, self.policies["carol"].tolerance)}
         self.versions = {NAME: [self.current[NAME]]}
         self.hidden = {}  # each secret's withdrawn and removed versions, which its owner can restore
+        self.last_current = {}  # of each removed secret; a restore does not undo a rollback
         self.changes = {}  # by id
 
         # The audit must show these.
@@ -144,7 +145,7 @@ class Record:
         self.versions[secret] = [self.current[secret]]
 
     def remove(self, secret):
-        del self.current[secret]
+        self.last_current[secret] = self.current.pop(secret)
         self.hidden.setdefault(secret, []).extend(self.versions.pop(secret))
 
     def forget_hidden(self, *policies):

@@ -142,7 +142,7 @@ class Leaving(unittest.TestCase):
     def assert_unharmed(self, nodes):
         self.assertEqual(self.assert_in_order(nodes), [])
         powers, _ = self.net.do(self.owner, "secret show shop/db --full").out.rsplit("\n\n", 1)  # the versions name their signers
-        shares = r"(?m)^.*(?:still has a valid share\.|by using the shares in their nodes)$"
+        shares = r"(?m)^.*(?:still ha(?:s a|ve) valid shares?\.|by using the shares in their nodes)$"
         self.assertNotRegex(re.sub(shares, "", powers), rf"(?<!policy )\b({'|'.join((self.person, *self.hosts))})\b")
         self.assertEqual(self.person in "".join(re.findall(shares, powers)), bool(self.hosts), "a former operator keeps the shares")
         self.assertNotEqual(self.misuse(self.person, "enfilade secret list --all"), 0)

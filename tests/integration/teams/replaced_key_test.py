@@ -16,6 +16,7 @@ from teams import Teamed
 from world import until
 
 NODES = ("c1", "n1", "n2", "n3", "n4")
+LARGE = "large " * 100_000
 
 
 class Team(unittest.TestCase):
@@ -144,9 +145,11 @@ class SetAside(Team):
         w.plan_removal("ci")
         for name in ("shop/key", "shop/replaced", "shop/early", "shop/lost", "shop/hidden"):
             w.put("ci", name, "data key", "--allow-outage")
+        for number in range(8):
+            w.put("ci", f"shop/large{number}", LARGE, "--allow-outage")
         w.sign("alice", "bob", is_forced=True)
         w.settle()
-        until(lambda: cls.set_aside("shop/hidden"), 10, "the nodes have set the versions aside")
+        until(lambda: cls.set_aside("shop/large7"), 10, "the nodes have set the versions aside")
 
     @classmethod
     def set_aside(cls, name):
@@ -195,9 +198,9 @@ class SetAside(Team):
             done = w.on("alice", "repair", "--json", code=None)
             for row in repairs.report(done)["consents"]:
                 w.node(row["node"], *repairs.consent_words(row["command"])[1:])
-            return done.code == 0 and repairs.report(done)["set_aside"] == 0
+            return done.code == 0 and repairs.report(done)
 
-        until(repair, 60, "the shares have moved")
+        self.assertEqual(until(repair, 60, "the shares have moved")["set_aside_shares"], [], "people stop at the exit code 0")
         if without:
             w.node(without, "start")
         w.settle()
@@ -226,6 +229,19 @@ class SetAside(Team):
         self.assertEqual(repairs.report(w.on("alice", "repair", "--json"))["set_aside"], 0)
         w.on("heidi", "secret", "restore", "shop/lost", "--adopt", 1)
         self.assertEqual([w.get(name) for name in ("shop/early", "shop/lost")], ["data key"] * 2)
+
+        until(lambda: len(self.copies_at("n5", "n6")) == 16, 20, "the successors have the large values")
+        w.on("heidi", "secret", "restore", "shop/large0", "--adopt", 1)
+        self.assertEqual(w.get("shop/large0"), LARGE)
+
+        w.put("heidi", "shop/large0", "small")
+        for path in self.copies_at(*NODES, "n5", "n6"):
+            path.unlink()
+        for words in (("rollback", "shop/large0", 1), ("restore", "shop/large1", "--adopt", 1)):
+            self.assertIn("has a copy of its large value", w.on("heidi", "secret", *words, code=3).err)
+
+    def copies_at(self, *nodes):
+        return [path for node in nodes for path in (self.w.state(node) / "payloads").glob("*")]
 
 
 if __name__ == "__main__":

@@ -161,7 +161,7 @@ const struct command command_audit_show = {
     .operands_min = 1,
     .operands_max = 1,
     COMMAND_OPTIONS(struct audit_given, show_options),
-    .description = "Prints entries of a running node's log.",
+    .description = "Prints entries of a running node's log as that node sends them. `audit verify` verifies them.",
     .notes = audit_notes,
     .example = "enfilade audit show n1 --from 100 --count 5",
     .run = run_show,
@@ -219,7 +219,7 @@ const struct command command_audit_tail = {
     .operands_max = 1,
     COMMAND_OPTIONS(struct audit_given, tail_options),
     .description = "Prints the last entries of NODE's log, and then each new entry until it is interrupted. For JSON, "
-                   "use `audit show`.",
+                   "use `audit show`, and for verified events `audit report --follow`.",
     .notes = audit_notes,
     .example = "enfilade audit tail n1",
     .run = run_tail,

@@ -5,6 +5,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/shelf_team.h"
+#include "orchestrator/admin/commands/secret/closed.h"
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -80,19 +81,16 @@ static void replace_policy_hash(const struct document *policy, struct buf *text)
         memcpy(at + strlen(key), hex, sizeof(hex) - 1);
 }
 
-/* Repair records are bound to the policy version that an envelope names, so they cannot be taken along. */
-static int check_members(const struct remote *r, const struct envelope *original, struct err *err)
+static bool has_enough_members(const struct remote *r, const struct envelope *e)
 {
-    for (const struct envelope_stage *s = original->stages; s < original->stages + original->stage_count; s++) {
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++) {
         size_t count = 0;
         for (size_t i = 0; i < s->count; i++)
             count += roster_find(shelf_roster(r->shelf), bytes_str(s->members[i].node)) != NULL;
         if (count < s->need)
-            return err_set(err, ERR_POLICY,
-                           "its policy has changed, and too few of the nodes that it was put on are left; put the "
-                           "secret again");
+            return false;
     }
-    return 0;
+    return true;
 }
 
 static bool has_team_signed(struct remote *r, const struct envelope *e)
@@ -139,8 +137,11 @@ static int name_policy_in_force(const struct edit_job *j, const struct document 
     if (!stays && !hash_equal((*ret)->envelope.policy_hash, policy->hash))
         return err_set(err, ERR_FORMAT, "the version is not written as usual; put the secret again");
 
-    if (!stays)
-        TRY(check_members(j->remote, &(*ret)->envelope, err));
+    /* Repair records are bound to the policy version that an envelope names, so they cannot be taken along. */
+    if (!stays && !has_enough_members(j->remote, &(*ret)->envelope))
+        return err_set(
+            err, ERR_POLICY,
+            "its policy has changed, and too few of the nodes that it was put on are left; put the secret again");
     return post_quantum_check_envelope(policy, &(*ret)->envelope, err);
 }
 
@@ -152,12 +153,29 @@ static uint64_t time_left_ms(const struct document *d)
     return has_chosen_end && d->expires_ms > issued_ms ? d->expires_ms - issued_ms : 0;
 }
 
+/* It would otherwise become a current version that nobody can open, and an outage in the status. */
+static int check_is_whole(struct remote *r, const struct document *d, struct err *err)
+{
+    const char *loss = NULL;
+    if (!has_enough_members(r, &d->envelope))
+        loss = "too few of the nodes that have its shares are left";
+    else if (closed_lacks_payload(r, d))
+        loss = CLOSED_NO_PAYLOAD;
+
+    if (loss != NULL)
+        return err_set(err, ERR_POLICY, "nothing was adopted, because %s. Put the secret again, or add --allow-outage",
+                       loss);
+    return 0;
+}
+
 int adopt_version(struct edit_job *j, struct err *err)
 {
     TRY(edit_publish_connect(j, err));
     struct remote *r = j->remote;
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(fetch(j, &d, err));
+    if (!j->allows_outage)
+        TRY(check_is_whole(r, d, err));
 
     struct required_signers who;
     CLEANUP(buf_done) struct buf note = {0};

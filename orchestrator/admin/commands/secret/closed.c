@@ -1,6 +1,7 @@
 /* closed: lets the survey examine one envelope. */
 #include "orchestrator/admin/commands/secret/closed.h"
 #include "common/base/cleanup.h"
+#include "common/documents/payload_holders.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 #include "orchestrator/client/remote/remote_early.h"
 
@@ -50,6 +51,17 @@ bool closed_is_alike(const struct envelope *a, const struct envelope *b)
     for (size_t i = 0; is_alike && i < a->stage_count; i++)
         is_alike = has_same_members(&a->stages[i], &b->stages[i]);
     return is_alike;
+}
+
+/* A node that is down may have the only copy, but then the version does not open now either. */
+bool closed_lacks_payload(struct remote *r, const struct document *stored)
+{
+    if (!payload_is_on_nodes(&stored->envelope))
+        return false;
+
+    const struct message last_byte = {.type = MESSAGE_PAYLOAD_GET,
+                                      .payload_get = {BYTES_OF(stored->hash), stored->envelope.payload_len - 1, 1}};
+    return remote_ask_all(r, &last_byte, MESSAGE_PAYLOAD, REMOTE_WAIT_ALL) == 0;
 }
 
 static int ask_nodes(struct survey *s, struct err *err)

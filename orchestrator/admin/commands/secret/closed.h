@@ -18,6 +18,8 @@ void closed_release_survey(struct survey *s);
 /* Returns true if no failure of nodes can close one of these versions and not the other. That is so for the usual new
  * value, but a token key also needs its HSMs to have it. */
 bool closed_is_alike(const struct envelope *a, const struct envelope *b);
+#define CLOSED_NO_PAYLOAD "no reachable node has a copy of its large value"
+bool closed_lacks_payload(struct remote *r, const struct document *stored);
 /* Examines a version that is to become current. *ret_is_outage says whether that would be worse than keeping `current`,
  * which may be NULL. Without asks_nodes, all count as serving. Errors: those of remote_sync and
  * survey_nodes_take_brief. */

@@ -96,13 +96,19 @@ static void write_members(const struct showing *s, struct buf *out)
     write_key_faults(s, out);
 
     const struct access_former_share *former = (const void *)s->access.former.p;
-    for (size_t i = 0; i < s->access.former.len / sizeof(*former); i++) {
+    const size_t former_count = s->access.former.len / sizeof(*former);
+    for (size_t i = 0; i < former_count; i++) {
         const struct access_former_share *f = &former[i];
         const bool is_member =
             str_equal(f->node, f->member->node) && roster_find(s->roster, bytes_str(f->node)) != NULL;
-        buf_printf(out, "  The former %s %s (%s) still has a valid share.\n", is_member ? "operator of" : "member",
-                   f->node, f->operator_);
+        buf_printf(out, "%s %s %s (%s)",
+                   i == 0                 ? "  The former"
+                   : i + 1 < former_count ? ","
+                                          : " and",
+                   is_member ? "operator of" : "member", f->node, f->operator_);
     }
+    if (former_count > 0)
+        buf_str(out, former_count == 1 ? " still has a valid share.\n" : " still have valid shares.\n");
 
     if (s->tolerance.nodes.margin < 0) /* write_text has said why */
         return;

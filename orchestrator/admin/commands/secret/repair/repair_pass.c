@@ -3,6 +3,7 @@
  * An envelope has one slot in a round, so that the choice of its next successor sees the previous record. */
 #include "orchestrator/admin/commands/secret/repair/repair_pass.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/documents/revoked.h"
@@ -16,14 +17,21 @@
 #define PORTION_MAX 2048u                                        /* envelopes in memory */
 #define SUBJECTS_MAX ((size_t)8 * REMOTE_ENVELOPES_PER_NODE_MAX) /* as many as a list of versions can have */
 #define PROGRESS_MS 2000u
+#define SET_ASIDE_FIRST_MS 60000u
+
+struct portion {
+    struct repair_task *tasks; /* each has a reference to its envelope */
+    size_t count;
+};
 
 struct pass {
     struct repair_routing routing;
     struct remote *remote;
     struct document *roster, *status;
-    struct repair_task *tasks; /* [PORTION_MAX] */
-    size_t task_count, finished_count, total_count;
+    struct portion waiting; /* has room for PORTION_MAX */
+    size_t finished_count, total_count;
     uint64_t progress_ms;
+    uint64_t set_aside_ms;  /* when the first such version was begun, or 0 */
     name_text last_current; /* the id of the last secret whose current version was visited */
 
     struct buf subjects; /* envelope.repairs.subject of each version that is not set aside; those come first */
@@ -74,11 +82,11 @@ static void advance(struct pass *p, struct repair_task *t)
 }
 
 /* Keeps the tasks that have another slot. */
-static void advance_all(struct pass *p)
+static void advance_all(struct pass *p, struct portion *portion)
 {
     size_t kept = 0;
-    for (size_t i = 0; i < p->task_count; i++) {
-        struct repair_task *t = &p->tasks[i];
+    for (size_t i = 0; i < portion->count; i++) {
+        struct repair_task *t = &portion->tasks[i];
         if (t->repaired != NULL) {
             document_unref(t->envelope);
             t->envelope = t->repaired;
@@ -88,11 +96,19 @@ static void advance_all(struct pass *p)
         advance(p, t);
 
         if (t->stage < t->envelope->envelope.stage_count)
-            p->tasks[kept++] = *t;
+            portion->tasks[kept++] = *t;
         else
             document_unref(t->envelope);
     }
-    p->task_count = kept;
+    portion->count = kept;
+}
+
+static void portion_done(struct portion *portion)
+{
+    for (size_t i = 0; i < portion->count; i++) {
+        document_unref(portion->tasks[i].envelope);
+        document_unref(portion->tasks[i].repaired);
+    }
 }
 
 static int compare_kinds(const void *a, const void *b)
@@ -110,21 +126,22 @@ static void show_progress(struct pass *p)
                   p->routing.wishes->is_dry_run ? "can be" : "are");
 }
 
-static int run_portion(struct pass *p, struct err *err)
+static int run_portion(struct pass *p, struct portion *portion, struct err *err)
 {
-    p->routing.report->envelope_count += p->task_count;
-    advance_all(p);
+    struct repair_task *tasks = portion->tasks;
+    p->routing.report->envelope_count += portion->count;
+    advance_all(p, portion);
 
-    while (p->task_count > 0) {
-        qsort(p->tasks, p->task_count, sizeof(*p->tasks), compare_kinds);
-        for (size_t first = 0, end = 0; first < p->task_count; first = end) {
-            while (end < p->task_count && end - first < REPAIR_SLOTS_MAX &&
-                   compare_kinds(&p->tasks[first], &p->tasks[end]) == 0)
+    while (portion->count > 0) {
+        qsort(tasks, portion->count, sizeof(*tasks), compare_kinds);
+        for (size_t first = 0, end = 0; first < portion->count; first = end) {
+            while (end < portion->count && end - first < REPAIR_SLOTS_MAX &&
+                   compare_kinds(&tasks[first], &tasks[end]) == 0)
                 end++;
-            TRY(repair_routing_run(&p->routing, &p->tasks[first], end - first, err));
+            TRY(repair_routing_run(&p->routing, &tasks[first], end - first, err));
             show_progress(p);
         }
-        advance_all(p);
+        advance_all(p, portion);
     }
     return 0;
 }
@@ -154,8 +171,8 @@ static bool has_due_slot(const struct pass *p, const struct chain_world *w)
     return false;
 }
 
-/* A thief may have put many of them, so all other versions are finished first. Nobody can adopt one whose name is no
- * longer the team's. */
+/* The signer removes the old node once the other versions have moved, so their last portion waits for these. A thief
+ * may have put many, so that wait is limited. Nobody can adopt one whose name is no longer the team's. */
 static int repair_set_aside(struct pass *p, const struct stored_version *v, const struct chain_world *w,
                             struct err *err)
 {
@@ -164,7 +181,11 @@ static int repair_set_aside(struct pass *p, const struct stored_version *v, cons
     if (e->secret_name[0] == '\0' || !root_owner_has_key(owner, e->owner) || has_valid_copy(p, e) ||
         !has_due_slot(p, w))
         return 0;
-    TRY(run_portion(p, err));
+
+    if (p->set_aside_ms == 0)
+        p->set_aside_ms = clock_system_monotonic_ms();
+    if (clock_system_monotonic_ms() - p->set_aside_ms > SET_ASIDE_FIRST_MS)
+        TRY(run_portion(p, &p->waiting, err));
 
     struct remote_envelope wanted = {.generation = e->generation, .origin = e->origin, .is_set_aside = true};
     memcpy(wanted.owner, e->owner, sizeof(wanted.owner));
@@ -172,8 +193,10 @@ static int repair_set_aside(struct pass *p, const struct stored_version *v, cons
     memcpy(wanted.hash, v->envelope->hash, HASH_LEN);
     struct document *joined = NULL;
     TRY(remote_batches_fetch_copies(p->remote, &wanted, &joined, err));
-    p->tasks[p->task_count++] = (struct repair_task){joined, *w, .state = v->state};
-    return run_portion(p, err);
+
+    struct repair_task task = {joined, *w, .state = v->state};
+    CLEANUP(portion_done) struct portion one = {&task, 1};
+    return run_portion(p, &one, err);
 }
 
 static int add_version(void *pass, const struct stored_version *v, struct err *err)
@@ -197,15 +220,15 @@ static int add_version(void *pass, const struct stored_version *v, struct err *e
     if (v->state == VERSION_CURRENT)
         WORDS_COPY(p->last_current, v->envelope->name);
 
-    p->tasks[p->task_count++] =
-        (struct repair_task){document_ref(v->envelope), w, .state = v->state, .is_below_current = is_below_current};
     p->total_count = v->total_count;
-    if (p->task_count < PORTION_MAX)
-        return 0;
+    if (p->waiting.count == PORTION_MAX) {
+        TRY(run_portion(p, &p->waiting, err));
+        p->finished_count = v->number;
+        show_progress(p);
+    }
 
-    TRY(run_portion(p, err));
-    p->finished_count = v->number + 1;
-    show_progress(p);
+    p->waiting.tasks[p->waiting.count++] =
+        (struct repair_task){document_ref(v->envelope), w, .state = v->state, .is_below_current = is_below_current};
     return 0;
 }
 
@@ -217,7 +240,7 @@ static int run_all(struct pass *p, struct err *err)
         (void)fprintf(stderr, "enfilade: a repair that waits may not be shown, because %s\n", unknown->text);
 
     TRY(versions_each(&(struct versions_query){p->remote, .arg = p}, add_version, err));
-    return run_portion(p, err);
+    return run_portion(p, &p->waiting, err);
 }
 
 int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct repair_report *report, struct err *err)
@@ -230,18 +253,15 @@ int repair_pass_run(struct remote *r, const struct repair_wishes *wishes, struct
     if (p.status == NULL)
         return err_set(err, ERR_DOCUMENTS, "the network has no status document");
 
-    p.tasks = alloc_zeroed(PORTION_MAX, sizeof(*p.tasks));
+    p.waiting.tasks = alloc_zeroed(PORTION_MAX, sizeof(*p.waiting.tasks));
     p.routing.link.silence = alloc_zeroed(r->count, sizeof(struct err));
     buf_init(&p.subjects, SUBJECTS_MAX * HASH_LEN);
     const int rc = run_all(&p, err);
 
-    for (size_t i = 0; i < p.task_count; i++) {
-        document_unref(p.tasks[i].envelope);
-        document_unref(p.tasks[i].repaired);
-    }
+    portion_done(&p.waiting);
     repair_routing_done(&p.routing);
     free(p.routing.link.silence);
-    free(p.tasks);
+    free(p.waiting.tasks);
     buf_done(&p.subjects);
     return rc;
 }

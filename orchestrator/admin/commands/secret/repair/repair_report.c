@@ -160,6 +160,16 @@ static void put_leftover(struct json *j, const struct repair_leftover *l)
     json_close(j, '}');
 }
 
+static void put_leftovers(struct json *j, const char *key, const struct repair_report *r, enum repair_outcome first,
+                          enum repair_outcome last)
+{
+    json_open(j, key, '[');
+    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
+        if (l->outcome >= first && l->outcome <= last)
+            put_leftover(j, l);
+    json_close(j, ']');
+}
+
 static void write_json(const struct repair_report *r, bool is_dry_run, struct buf *out)
 {
     struct json j;
@@ -177,17 +187,9 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
             put_consent(&j, r->consents.at[i]);
     json_close(&j, ']');
 
-    json_open(&j, "shares", '[');
-    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
-        if (l->outcome < REPAIR_CLOSED)
-            put_leftover(&j, l);
-    json_close(&j, ']');
-
-    json_open(&j, "closed_shares", '[');
-    for (const struct repair_leftover *l = r->first; l != NULL; l = l->next)
-        if (l->outcome == REPAIR_CLOSED)
-            put_leftover(&j, l);
-    json_close(&j, ']');
+    put_leftovers(&j, "shares", r, REPAIR_DONE, REPAIR_IMPOSSIBLE);
+    put_leftovers(&j, "closed_shares", r, REPAIR_CLOSED, REPAIR_CLOSED);
+    put_leftovers(&j, "set_aside_shares", r, REPAIR_SET_ASIDE, REPAIR_SET_ASIDE);
     json_close(&j, '}');
     buf_str(out, "\n");
 }
@@ -317,7 +319,7 @@ static void write_text(const struct repair_report *r, bool is_dry_run, struct bu
     if (r->counts[REPAIR_CLOSED] > 0)
         buf_printf(out, ", and %zu of removed or withdrawn versions", r->counts[REPAIR_CLOSED]);
     if (r->counts[REPAIR_SET_ASIDE] > 0)
-        buf_printf(out, ", and %zu of versions that are set aside", r->counts[REPAIR_SET_ASIDE]);
+        buf_printf(out, ". Versions that are set aside have %zu further shares left", r->counts[REPAIR_SET_ASIDE]);
     buf_str(out, ".\n");
 
     write_consents(&r->consents, out);
