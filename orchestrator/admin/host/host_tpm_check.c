@@ -203,7 +203,8 @@ int host_tpm_list_replace(const struct host_tpm_check *c, enum tpm_list_request 
     if (why.code != 0)
         return err_set(err, why.code, "%s", why.text);
     return err_set(err, ERR_UNAVAILABLE,
-                   "the node has not handed over its documents. It must be running and have current ones, which "
+                   "the node has not handed over its documents. It must be running, have current ones, and have caught "
+                   "up with a majority since its start, which "
                    "`enfilade network status` shows");
 }
 

@@ -260,7 +260,8 @@ class Defaults(unittest.TestCase):
         self.add_prefix("post")
         self.fit("post")
         w.on("c1", "halt", "policy/post", code=2)
-        adding.agree(w, WITH_OWNER, "add --approvers post/=bob,carol")
+        for who in WITH_OWNER:
+            adding.run(w, who, "add --approvers post/=bob,carol")
         w.sign("bob", change=json.loads(w.on("alice", "plan", "--lift-halt", "policy/post", "--json").out)["id"])
         w.settle()
         self.assertEqual(w.on("web-1", "secret", "get", "post/key", "--wait-for-approval", "0", code=3).out, "")

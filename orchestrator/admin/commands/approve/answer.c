@@ -37,7 +37,9 @@ void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, 
 static int sign(const struct user_key *user_key, const struct approver *me, struct approval *a, struct err *err)
 {
     if (strlen(a->comment) > approval_comment_max(a))
-        return err_set(err, ERR_USAGE, "--comment: an approval of several secrets has room for %zu bytes. Shorten it",
+        return err_set(err, ERR_USAGE,
+                       "--comment: an approval of several secrets has room for %zu ASCII characters, or fewer in other "
+                       "scripts. Shorten it",
                        approval_comment_max(a));
 
     CLEANUP(buf_done) struct buf text;

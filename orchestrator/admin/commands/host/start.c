@@ -81,7 +81,7 @@ static bool await_serving(const struct host *h)
         if (clock_system_monotonic_ms() - start_ms >= CATCH_UP_MS)
             return false;
         if (i * CATCH_UP_POLL_MS == POLL_MS)
-            node_command_progress(h->command, "waiting for %s to catch up with the other nodes", h->name);
+            node_command_progress(h->command, "waiting for %s to catch up with the other nodes, and to serve", h->name);
         (void)usleep(CATCH_UP_POLL_MS * 1000);
     }
     return true;
@@ -113,10 +113,11 @@ static int start(struct host *h, struct err *err)
     result.state = serves ? "serving" : has_caught_up ? "refusing" : "catching-up";
     if (h->command->status_key && !was_pending)
         return host_network_print_lines(h, result, HOST_NETWORK_SEND_LINES " with --signers", err);
-    return node_command_finish(
-        h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
-        has_caught_up ? "" : "it continues by itself, and needs a majority of the nodes to be running; ",
-        shell_word(etc).text);
+
+    const char *reason = has_caught_up ? "tokend's list is missing or damaged; "
+                                       : "it continues by itself, and needs a majority of the nodes to be running; ";
+    return node_command_finish(h->command, result, err, "%ssee `enfilade network status --config %s/operator.yaml`",
+                               serves ? "" : reason, shell_word(etc).text);
 }
 
 /* ---- a connected host */

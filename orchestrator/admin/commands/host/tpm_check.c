@@ -134,7 +134,7 @@ const struct command command_node_tpm_check = {
         "`reset` has tokend make the list again, from the newest root in this host's documents. The old list serves "
         "until then, and its removals stay in force unless it is damaged. `off` ends all of tokend's own checks, and "
         "`on` enforces them again. `reset` and `on` need the running node, and change nothing unless a new list is "
-        "made. None of them needs the other nodes.\n\n"
+        "made. After a restart, both need the node to have caught up with a majority.\n\n"
         "Compromised nodes can fake a fault in order to have the checks switched off, so try `reset` first.",
     .example = "enfilade node tpm-check",
     .run = run,

@@ -96,7 +96,7 @@ static void write_approvals(const struct facts *f, struct buf *out)
         buf_printf(out, "Under policy %s", policy);
         if (rule.template.len > 0)
             buf_printf(out, " and its template %s", template);
-        buf_printf(out, ", tokend verifies %u approval%s.\n", rule.count, description_plural(rule.count));
+        buf_printf(out, ", the list demands %u approval%s.\n", rule.count, description_plural(rule.count));
     }
 }
 
@@ -173,7 +173,7 @@ static void write_json_policy(const struct facts *f, const struct tpm_list_polic
 
     struct approval_rule rule;
     const int rc = approval_rule_find(l->rules, p->name, BYTES_NONE, &rule);
-    json_flag(j, "verifies_approvals", rc == 0 || rc == ERR_POLICY);
+    json_flag(j, "demands_approvals", rc == 0 || rc == ERR_POLICY);
 
     json_open(j, "keys", '[');
     for (size_t i = 0; i < l->key_count; i++) {

@@ -24,6 +24,8 @@ static bool enforces(const struct question *q, const char *node)
     const struct survey_node *n = survey_nodes_find(q->survey, node);
     if (n == NULL || n->health == NULL || n->health->health.tpm_check != TPM_CHECK_ENFORCES)
         return false;
+    if (n->health->health.has_stale_tpm_list != TPM_FAULT_NONE) /* it may still admit a workload that was removed */
+        return false;
     return q->check == CHECK_TPM || n->health->health.verifies_approvals != 0;
 }
 
@@ -189,7 +191,7 @@ static void write_reason(const struct question *q, struct buf *out)
         buf_printf(out, "the last stage of policy %s can be passed without them, or takes standing ones.\n",
                    q->policy->name);
     else if (others.count > 0)
-        buf_printf(out, "%s %s not report that check.\n", access_names_describe(&others).text,
+        buf_printf(out, "%s %s not report that check with a current list.\n", access_names_describe(&others).text,
                    others.count == 1 ? "does" : "do");
     else
         buf_str(out, "too many of its members have been removed, or it has fewer stages than its policy.\n");

@@ -26,8 +26,8 @@ static void find_faults(struct survey *s, const struct survey_node *n, const str
                      n->entry->name);
     else if (h->has_stale_tpm_list != TPM_FAULT_NONE)
         findings_add(s, FINDING_TPM_CHECK_LIST_STALE, n,
-                     "the tokend of %s cannot update the list of whom the policies admit, so it refuses those who were "
-                     "admitted since. %s",
+                     "the tokend of %s cannot update the list of whom the policies admit, so it refuses the workloads, "
+                     "approvers and policies that were added since. %s",
                      n->entry->name, cure_for(h->has_stale_tpm_list));
 }
 
