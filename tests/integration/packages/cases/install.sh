@@ -4,7 +4,7 @@
 host fresh 10.0.0.11
 on fresh <<'S'
 apt-get install ./enfilade-client_*.deb ./enfilade-disks_*.deb
-test "$(echo /usr/bin/enfilade*)" = /usr/bin/enfilade
+test "$(echo /usr/bin/enfilade*)" = "/usr/bin/enfilade /usr/bin/enfilade-fleet"
 enfilade enroll --help >/dev/null
 enfilade secret list 2>&1 | grep 'Install the package' || test "${PIPESTATUS[*]}" = '2 0'
 systemd-analyze verify --man=no enfilade-agent.service
