@@ -333,7 +333,8 @@ def admit(people, workload):
         assert people.net.opens(workload, secret).code != 0, f"{secret} opens with a kernel that nobody has admitted"
 
     request = addition(people, workload, record.kernels[workload], record.targets(workload))
-    if refused:  # Without a secret to ask for, no node has seen the new kernel.
+    prefixes = {policy.prefix for policy in record.covered_by(*record.targets(workload))}
+    if refused and prefixes <= {record.policy_of(secret).prefix for secret in refused}:  # `plan --admit` needs a refusal for each owner.
         done = people.do("alice", f"plan --admit {workload} --dry-run", code=None)
         if done.code == 0:
             return Request(f"plan --admit {workload}", request.effect)
