@@ -76,7 +76,7 @@ class Changes(Case):
 
     def step_2_one_approval_covers_several_secrets_and_keeps_its_comment(self):
         job, request = self.ask(BOTH)
-        self.assertIn("room for 126 bytes", self.net.do("bob", f"approve yes {request} --comment {'x' * 127}", code=2).err)
+        self.assertIn("room for 126 ASCII", self.net.do("bob", f"approve yes {request} --comment {'x' * 127}", code=2).err)
         self.approve(request, ["bob"], options=f"--comment {'x' * 126}")
         self.approve(request, ["carol"], options="--comment 'geprüft'")
         self.assertEqual(job.wait().out, 2 * VALUE)

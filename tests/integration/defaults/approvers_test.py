@@ -262,7 +262,7 @@ class Defaults(unittest.TestCase):
         w.on("c1", "halt", "policy/post", code=2)
         for who in WITH_OWNER:
             adding.run(w, who, "add --approvers post/=bob,carol")
-        w.sign("bob", change=json.loads(w.on("alice", "plan", "--lift-halt", "policy/post", "--json").out)["id"])
+        w.sign(*ADMINISTRATORS, change=json.loads(w.on("alice", "plan", "--lift-halt", "policy/post", "--json").out)["id"])
         w.settle()
         self.assertEqual(w.on("web-1", "secret", "get", "post/key", "--wait-for-approval", "0", code=3).out, "")
         self.assertTrue(self.opens("post/key", "bob", "carol"))

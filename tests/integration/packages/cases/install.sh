@@ -37,7 +37,8 @@ done
 dpkg-query -W -f '${Depends}' enfilade-node | grep -w libseccomp2 # systemd needs it too, so the host has it in any case
 enfilade-tpm-list --help >/dev/null
 for program in /usr/{bin,sbin}/enfilade*; do
-    ls /usr/share/man/man?/"${program##*/}".[18].gz /usr/share/bash-completion/completions/"${program##*/}"
+    ls /usr/share/man/man?/"${program##*/}".[18].gz
+    grep -qI . "$program" || ls /usr/share/bash-completion/completions/"${program##*/}" # the scripts have no completion
 done
 for file in {node,tokend,client,spec}.yaml; do
     ls /usr/share/man/man5/enfilade-$file.5.gz /usr/share/doc/enfilade/examples/$file
