@@ -8,6 +8,7 @@
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/evidence/match.h"
+#include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/ek_certificate.h"
 #include "orchestrator/cli/device/device_evidence.h"
 #include "orchestrator/cli/json.h"
@@ -32,6 +33,8 @@ struct report {
     struct json json; /* its depth is 0 without --json */
     enum verdict worst;
     struct path enrolled_tpm; /* TPM_PROOF_ENROLLED_FILE; "" unless an enrolled workload is checked */
+    bool is_in_fleet;
+    uint8_t fleet_root[HASH_LEN];
 };
 
 /* Ends the present check with this text. `remedy` is NULL if there is nothing to do. */
@@ -74,7 +77,9 @@ static int check_model(struct report *r, struct tpm *tpm, struct err *err)
     TRY(tpm_model(tpm, &r->text, err));
 
     const char *remedy = NULL;
-    if (is_software)
+    if (is_software && r->is_in_fleet)
+        remedy = "It is a software TPM, whose keys its host can copy";
+    else if (is_software)
         remedy = "It is a software TPM, whose keys its host can copy. To accept that, use `enroll --software-tpm`";
     else if (is_virtual(buf_view(&r->text)))
         remedy = "It is probably a hypervisor's software TPM. Outside a confidential VM, its host can copy its keys, "
@@ -150,6 +155,8 @@ static int try_enrolment(struct report *r, struct tpm *tpm, const char **check, 
     *check = "banks";
     TRY(tpm_check_banks(tpm, err));
     conclude(r, *check, OK, "SHA-256 is active", NULL);
+    if (r->is_in_fleet) /* it is never enrolled, and its policy chooses the PCRs */
+        return 0;
 
     *check = "challenge";
     CLEANUP(enroll_file_done) struct enroll_file keys;
@@ -269,8 +276,9 @@ static void check_piece(struct report *r, const struct piece *piece, const uint8
 {
     const struct evidence_format *f = evidence_find(piece->format);
     const struct match_overrides offline = {.enrolled = f->is_enrolled, .no_collateral = true};
+    const struct anchors own = {.roots = {BYTES_OF(r->fleet_root)}, .root_count = r->is_in_fleet && f->is_enrolled};
     struct verification q = {
-        .piece = piece, .now_ms = cli_now_s_ms(), .skew_ms = CLOCK_SKEW_MS, .err = &(struct err){0}};
+        .piece = piece, .anchors = &own, .now_ms = cli_now_s_ms(), .skew_ms = CLOCK_SKEW_MS, .err = &(struct err){0}};
     const bool is_genuine = evidence_verify(f, &q) == 0;
 
     enum check failed = q.claims.failed;
@@ -360,13 +368,31 @@ static void choose_attester(struct device_options *g)
     g->set = (struct cli_list){.at = {device}, .count = 1};
 }
 
-static void find_enrolled_tpm(const char *config, struct path *ret)
+/* The last certificate is the provisioning key's. The attester reports a file that cannot be read. */
+static void read_fleet_root(const char *path, struct report *r)
+{
+    CLEANUP(cert_bundle_done) struct cert_bundle bundle = {0};
+    r->is_in_fleet = true;
+    if (cert_bundle_load(&bundle, path, &(struct err){0}) != 0)
+        return;
+
+    for (int i = 0; cert_bundle_at(&bundle, i) != NULL; i++) {
+        CLEANUP(buf_done) struct buf der;
+        buf_init(&der, CERT_BUNDLE_FILE_MAX);
+        cert_bundle_put_der(cert_bundle_at(&bundle, i), &der);
+        sha256(buf_view(&der), r->fleet_root);
+    }
+}
+
+static void read_workload(const char *config, struct report *r)
 {
     struct client_config *c = NULL;
     if (config == NULL || config_load(config, &c, &(struct err){0}) != 0)
         return;
     if (c->device_key != NULL && c->documents != NULL && path_is_file(c->device_certificate))
-        *ret = path_in(c->documents, TPM_PROOF_ENROLLED_FILE);
+        r->enrolled_tpm = path_in(c->documents, TPM_PROOF_ENROLLED_FILE);
+    if (join_defaults_fleet_certificate(c) != NULL)
+        read_fleet_root(join_defaults_fleet_certificate(c), r);
     config_free(c);
 }
 
@@ -383,7 +409,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     TRY(device_evidence_attesters(g, all, err));
 
     struct report r = {.worst = OK};
-    find_enrolled_tpm(g->config, &r.enrolled_tpm);
+    read_workload(g->config, &r);
     buf_init(&r.out, REPORT_MAX);
     buf_init(&r.text, REPORT_MAX);
     json_start(&r.json, &r.out);

@@ -11,6 +11,7 @@
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/client/config_edit.h"
 #include "orchestrator/client/join/identity_files.h"
+#include "orchestrator/client/join/join_defaults.h"
 #include "orchestrator/client/join/join_items.h"
 #include "orchestrator/client/join/join_link.h"
 #include "orchestrator/client/join/join_request.h"
@@ -533,19 +534,29 @@ static int print_configmap(struct enrolment *e, struct err *err)
 static int configure_image(struct enrolment *e, struct err *err)
 {
     char hash[2 * HASH_LEN + 1];
-    if (e->options.is_guest)
-        TRY(check_guest_options(&e->options, err));
-    else
-        TRY(check_image_options(&e->options, err));
-
-    TRY(enrollee_open(&e->options, &e->me, err));
-    config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(fetch_for_image(e, err));
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
 
     hex_encode(BYTES_OF(newest_root(e)->hash), hash);
     const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
     return print_rows(e, rows, COUNT_OF(rows), NULL, err);
+}
+
+/* Our messages advise `enroll` and `enroll --group` on every workload. An enrolled key would end this one's access. */
+static int update_fleet_machine(struct enrolment *e, struct err *err)
+{
+    if (e->options.group != NULL)
+        report(e, "a fleet's machine has no key to share, so an application needs only the group tss");
+    e->options.group = NULL;
+
+    if (has_host_options(&e->options) || e->options.is_key_only || e->needs_new_certificate)
+        return err_set(err, ERR_USAGE,
+                       "this machine is in a fleet, so `enroll` only updates %s, and takes no options about its name "
+                       "or keys. To enrol it instead, delete that file",
+                       e->me.config_path.text);
+
+    e->options.is_guest = true;
+    return configure_image(e, err);
 }
 
 /* ---- the command */
@@ -592,8 +603,6 @@ static int open_link(struct enrolment *e, struct invitation invitation, struct e
 static int enrol(struct enrolment *e, struct err *err)
 {
     struct invitation invitation;
-    TRY(enrollee_open(&e->options, &e->me, err));
-    config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
     TRY(choose_invitation(e, &invitation, err));
     TRY(enrollee_read_keys(&e->me, err));
     TRY(open_link(e, invitation, err));
@@ -627,6 +636,23 @@ static int enrol(struct enrolment *e, struct err *err)
     return print_result(e, err);
 }
 
+static int write_directory(struct enrolment *e, struct err *err)
+{
+    if (e->options.is_guest)
+        TRY(check_guest_options(&e->options, err));
+    else if (e->options.for_image != NULL)
+        TRY(check_image_options(&e->options, err));
+
+    TRY(enrollee_open(&e->options, &e->me, err));
+    config_edit_state(e->me.config_path.text, e->me.certificate.text, e->me.key.text, e->files_before);
+
+    if (e->options.for_image != NULL || e->options.is_guest)
+        return configure_image(e, err);
+    if (join_defaults_fleet_certificate(e->me.config) != NULL)
+        return update_fleet_machine(e, err);
+    return enrol(e, err);
+}
+
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct enrolment *e = arguments;
@@ -643,10 +669,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     int rc;
     if (e->prints_configmap)
         rc = print_configmap(e, err);
-    else if (e->options.for_image != NULL || e->options.is_guest)
-        rc = configure_image(e, err);
     else
-        rc = enrol(e, err);
+        rc = write_directory(e, err);
     join_link_close(&e->link);
     enrollee_close(&e->me);
     return rc;
@@ -705,12 +729,13 @@ const struct command command_enroll = {
         "run it again with the same options. While the nodes are busy, it tries for ten minutes to post its request, "
         "and polls less often, down to once in two minutes.\n"
         "\n"
-        "The first run needs the INVITATION that `enfilade invite` prints. On an enrolled machine the command updates "
-        "the root, the owners and the servers in client.yaml, and needs no arguments. It names each owner that "
-        "changes, and on a terminal it asks before it replaces one. If client.yaml has `host`, it belongs to an image "
-        "and stays as it is. With an INVITATION, the machine also forgets the documents of a restored copy of the "
-        "network. If its TPM is enrolled, an INVITATION or --pcrs also makes it post its present measurements and "
-        "print a new line, without waiting. The command fails if the machine has another TPM than the enrolled one.",
+        "The first run needs the INVITATION that `enfilade invite` prints. On an enrolled machine, or one of a fleet, "
+        "the command updates the root, the owners and the servers in client.yaml, and needs no arguments. It names "
+        "each owner that changes, and on a terminal it asks before it replaces one. If client.yaml has `host`, it "
+        "belongs to an image and stays as it is. With an INVITATION, the machine also forgets the documents of a "
+        "restored copy of the network. If its TPM is enrolled, an INVITATION or --pcrs also makes it post its present "
+        "measurements and print a new line, without waiting. The command fails if the machine has another TPM than the "
+        "enrolled one.",
     .notes = "With --json, the request and the result are one line each. `enfilade add` reads them as they are, and "
              "finds the workload's `line` there.",
     .example = "sudo enfilade enroll \"$INVITATION\"",

@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/mutant.h"
 #include "common/evidence/boot_pcrs.h"
+#include "orchestrator/attest/settings.h"
 #include "orchestrator/client/boot_log.h"
 #include "orchestrator/client/path.h"
 #include <ctype.h>
@@ -29,6 +30,19 @@ int join_defaults_name(const char *argument, name_text ret, struct err *err)
                        argument);
     words_copy(ret, sizeof(name_text), name);
     return 0;
+}
+
+const char *join_defaults_fleet_certificate(const struct client_config *c)
+{
+    if (c == NULL || c->device_key != NULL)
+        return NULL;
+
+    for (size_t i = 0; i < c->attester_count; i++) {
+        const char *const *settings = (const char *const *)c->attesters[i];
+        if (str_equal(settings_text(settings, "kind", ""), "tpm2"))
+            return settings_at(settings, "certificate", 0);
+    }
+    return NULL;
 }
 
 const char *join_defaults_tcti(void)

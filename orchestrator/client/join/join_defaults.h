@@ -4,6 +4,7 @@
 
 #include "common/documents/document.h"
 #include "orchestrator/attest/tpm.h"
+#include "orchestrator/base/config.h"
 #include "orchestrator/client/join/join_workload.h"
 
 /* Returns the host name up to its first dot, in lower case. If that cannot name a node or workload, the error is
@@ -11,6 +12,8 @@
 MUST_CHECK int join_defaults_name(const char *argument, name_text ret, struct err *err);
 /* Returns $ENFILADE_TCTI, or else the TCTI of the kernel's TPM 2.0, or NULL if it has none. */
 const char *join_defaults_tcti(void);
+/* Returns the file with the TPM's certificate if `c` is of a fleet's machine, which has no key. Otherwise NULL. */
+const char *join_defaults_fleet_certificate(const struct client_config *c);
 
 struct join_pcrs {
     uint32_t chosen; /* a bit for each PCR that the request lists */
