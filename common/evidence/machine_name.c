@@ -45,3 +45,8 @@ bool machine_name_is_valid(const char *name)
     return name_ok(bytes_str(name)) && dot != NULL && strlen(dot + 1) == DIGIT_COUNT &&
            strspn(dot + 1, "0123456789abcdef") == DIGIT_COUNT;
 }
+
+bool machine_name_has_same_key(const char *a, const char *b)
+{
+    return machine_name_is_valid(a) && machine_name_is_valid(b) && str_equal(strchr(a, '.'), strchr(b, '.'));
+}

@@ -16,5 +16,6 @@ bool machine_name_is_cloud_root(struct bytes fingerprint);
 /* The result is a valid name, whatever the certificate's common name is. */
 void machine_name_make(struct bytes common_name, const uint8_t key_hash[HASH_LEN], name_text ret);
 bool machine_name_is_valid(const char *name);
+bool machine_name_has_same_key(const char *a, const char *b); /* both are valid, and have the same digits */
 
 #endif

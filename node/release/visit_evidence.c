@@ -4,6 +4,8 @@
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/collateral/collateral_builds.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "common/documents/voucher.h"
 #include "common/evidence/machine_name.h"
 #include "common/evidence/token_rules.h"
@@ -94,13 +96,42 @@ static int keep_builds(struct visit *v, struct appraise_facts facts)
     return 0;
 }
 
+/* Whoever enrols a workload chooses its whole name, so those digits stand for no key. */
+static int compare_revoked_key(void *visit, const char *id)
+{
+    const struct visit *v = visit;
+    struct device enrolled;
+    for (size_t i = 0; i < COUNT_OF(v->machines); i++)
+        if (machine_name_has_same_key(id, v->machines[i]) &&
+            devices_by_id(v->inventory, bytes_str(id), &enrolled, NULL) != 0)
+            return ERR_REVOKED;
+    return 0;
+}
+
+/* A provisioning host may certify a revoked TPM again, under another host name. */
+static int check_other_names(struct visit *v)
+{
+    if (v->machines[0][0] == '\0' || mutant("RENAMED_MACHINE") || mutant("REVOKED_MACHINE"))
+        return 0;
+
+    const struct status *s = &v->status->status;
+    int rc = revoked_each_in_parts(v->status, NULL, &(struct revoked_visits){compare_revoked_key, .arg = v}, NULL);
+    for (size_t i = 0; rc == 0 && i < s->revocation_count; i++)
+        if (s->revocations[i].kind == REVOKED_DEVICE)
+            rc = compare_revoked_key(v, s->revocations[i].id);
+
+    if (rc != 0)
+        return err_set(&v->err, ERR_REVOKED, "the status document revokes this TPM under another host name");
+    return 0;
+}
+
 /* This holds for an enrolled caller too, which could otherwise show a revoked machine's quote. */
 static int check_machines(struct visit *v)
 {
     for (size_t i = 0; i < COUNT_OF(v->machines) && !mutant("REVOKED_MACHINE"); i++)
         if (v->machines[i][0] != '\0' && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->machines[i])))
             return err_set(&v->err, ERR_REVOKED, "the machine is revoked by the status document");
-    return 0;
+    return check_other_names(v);
 }
 
 int visit_evidence_recheck(struct visit *v)

@@ -130,6 +130,7 @@ GROUPS = {
         Row("Fleet.step_4", "MACHINE_DIGITS", 'grants[-1]["subject"]', "not found in 'web-1'"),
         Row("Fleet.step_7", "REVOKED_MACHINE", 'self.refusal("vm-1")', EXIT_0),
         Row("Fleet.step_9", "REVOKED_MACHINE", 'self.refusal("web-1"', EXIT_0),
+        Row("Fleet.step_9", "RENAMED_MACHINE", 'self.refusal("vm-1")', EXIT_0),
         Row("Fleet.step_8", "REVOKED_MACHINE", 'self.refusal("vm-2"', EXIT_0),
         Row("Fleet.step_a", "MACHINE_COMPACTED", '"compacted").read_text()', "not found in"),
         Row("Fleet.step_c", "FLEET_MIXED", "conditions.append(", EXIT_0),
