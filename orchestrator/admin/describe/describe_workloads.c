@@ -390,6 +390,17 @@ static bool has_new_owner(const struct compared *both, const struct document *po
     return false;
 }
 
+/* Nodes apply the policy that a version names, whoever owns its prefix now. */
+static void describe_pinned_guests(const struct document *policy, const char *secrets, struct change_words *w)
+{
+    access_subjects_each(&policy->policy, NULL, describe_subject,
+                         &(struct subject_comparison){NULL, "still", secrets, w});
+    change_words_add(w, WORDS_ACCESS,
+                     "Callers that are not enrolled keep the former owner's key in client.yaml, and so their access to "
+                     "%s. `enfilade remove policy/%s` ends it.",
+                     secrets, policy->name);
+}
+
 /* Describes the callers that stay admitted while the policy gains or loses a prefix. */
 static void describe_moved(const struct compared *both, const struct compared_policy *p, const struct difference *d,
                            enum side side, struct change_words *w)
@@ -406,7 +417,9 @@ static void describe_moved(const struct compared *both, const struct compared_po
         change_words_add(
             w, WORDS_ACCESS, "%s can %s open %s%s.", access_names_describe(&d->kept).text, when, secrets.text,
             is_pinned ? ", except with the former owner's key, which enrolled workloads keep in client.yaml" : "");
-    if (keeps_guests)
+    if (keeps_guests && is_pinned)
+        describe_pinned_guests(p->version[AFTER], secrets.text, w);
+    else if (keeps_guests)
         change_words_add(w, WORDS_ACCESS, "The policy's callers that are not enrolled can %s open %s.", when,
                          secrets.text);
     if (side == BEFORE)

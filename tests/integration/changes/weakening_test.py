@@ -61,6 +61,7 @@ OTHER_KINDS = """
 %s: %.*s.
 All versions of %s %s that only the status withdraws can be
 Callers that are not enrolled can no longer open %s.
+Callers that are not enrolled keep the former owner's key in
 Every log continues after a gap, without its earlier entries
 More people than these can read or destroy a secret alone.
 New values of %s open with fewer cosignatures of the log ent

@@ -267,6 +267,29 @@ static int edit_if_of_prefix(struct fleet *f, const struct prefix_policies *s, c
     return edit_policy(&only_keys, p->document, err);
 }
 
+/* The policies of a removed team stay in force, and nobody is left who could sign another version of them. */
+static int refuse_prefix(const struct prefix_policies *s, const char *prefix, struct err *err)
+{
+    struct description with_slash = {""}, left = {""};
+    description_add(&with_slash, "", "%s/", prefix);
+    if (prefix_policies_find_prefix(s, with_slash.text) != NULL)
+        return err_set(err, ERR_USAGE, "--owners: write the prefix with its slash, as %.70s/", prefix);
+
+    for (const struct prefix_policy *p = s->at; p < s->at + s->count; p++)
+        if (p->claim.is_claimed && str_equal(p->claim.text, prefix))
+            description_add(&left, " ", "policy/%s", p->document->name);
+    if (left.text[0] != '\0' && prefix_policies_find_prefix(s, prefix) == NULL)
+        return err_set(err, ERR_USAGE,
+                       "--owners: %.70s has no owner any more. To close it, remove its policies, also any further "
+                       "ones: `enfilade remove %.300s`",
+                       prefix, left.text);
+
+    return err_set(err, ERR_USAGE,
+                   "--owners: '%.70s' is not a prefix with one policy of its own. `enfilade add --team "
+                   "PREFIX=NAME,NAME` adds one",
+                   prefix);
+}
+
 /* Halted policies count, because a stolen key must leave them before the halt is lifted. */
 static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *err)
 {
@@ -276,10 +299,7 @@ static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *e
     const struct root_owner *o = prefix_policies_find_prefix(&s, f->order->prefix);
     const struct document *own = o != NULL ? prefix_policies_own(&s, o) : NULL;
     if (!policy_prefix_of(own).is_claimed)
-        return err_set(err, ERR_USAGE,
-                       "--owners: '%.70s' is not a prefix with one policy of its own. `enfilade add --team "
-                       "PREFIX=NAME,NAME` adds one",
-                       f->order->prefix);
+        return refuse_prefix(&s, f->order->prefix, err);
 
     for (size_t i = 0; i < s.count; i++) {
         const int rc = edit_if_of_prefix(f, &s, &s.at[i], o, own, err);

@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/revoked.h"
+#include "common/evidence/machine_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/plan/edit/edit_session.h"
 #include "orchestrator/admin/key/user_key.h"
@@ -101,13 +102,17 @@ static int remove_one(struct edit_session *e, const char *operand, struct err *e
     if (count > 1)
         return err_set(err, ERR_USAGE, "%s has several meanings; write person/%s, node/%s or workload/%s", name, name,
                        name, name);
-    if (count == 0 && !network_edit_has_left(e->session.loader.shelf, name))
+    if (count == 1 || network_edit_has_left(e->session.loader.shelf, name))
+        return 0;
+
+    if (machine_name_is_valid(name))
         return err_set(err, ERR_NOT_FOUND,
-                       "the network has no '%.100s', or it was removed already; `enfilade plan --export` lists the "
-                       "names, and `enfilade remove --help` their forms. Write approver/NAME for an approver. To "
-                       "remove another key that only a policy lists, edit that policy",
-                       operand);
-    return 0;
+                       "no document lists a fleet's machines. To shut one out, run `enfilade revoke %s`", name);
+    return err_set(err, ERR_NOT_FOUND,
+                   "the network has no '%.100s', or it was removed already; `enfilade plan --export` lists the "
+                   "names, and `enfilade remove --help` their forms. Write approver/NAME for an approver. To "
+                   "remove another key that only a policy lists, edit that policy",
+                   operand);
 }
 
 static void remove_empty_teams(json_t *owners)
