@@ -235,13 +235,8 @@ bool policy_draft_is_same(const struct document *a, const struct document *b)
     if (policy_body_is_same(a->text, b->text))
         return true;
 
-    /* The same rules may be written in another way. */
-    struct draft first = {0}, second = {0};
-    struct err why = {.code = 0};
-    const bool is_same = policy_body_convert(a->text, &first, &why) == 0 &&
-                         policy_body_convert(b->text, &second, &why) == 0 &&
-                         bytes_equal(buf_view(&first.text), buf_view(&second.text));
-    draft_done(&first);
-    draft_done(&second);
-    return is_same;
+    /* The same rules may be written in another way, and tools sort their keys. Only the order of lists has a meaning.
+     */
+    json_auto_t *first = policy_draft_tree(a), *second = policy_draft_tree(b);
+    return json_equal(first, second);
 }

@@ -46,8 +46,8 @@ MUST_CHECK int policy_draft_replace(struct document **policy, const struct json_
 /* The same with its own rules and another prefix. */
 MUST_CHECK int policy_draft_set_prefix(struct document **policy, const struct policy_prefix *prefix, uint64_t now_ms,
                                        struct err *err);
-/* Returns whether two versions have the same rules, prefix and end date. Other comments and the layout make no
- * difference. */
+/* Returns whether two versions have the same rules, prefix and end date. Other comments, the layout and the order of
+ * keys make no difference. */
 bool policy_draft_is_same(const struct document *a, const struct document *b);
 
 #endif
