@@ -118,12 +118,16 @@ void secret_scratch_free(void *p, size_t bytes)
     heap()->free(p, bytes);
 }
 
+/* The usual limit is enough for any one secret. An export or an import holds many. */
 int secret_fault(size_t len, struct err *err)
 {
+    struct rlimit now;
+    const bool is_low = getrlimit(RLIMIT_MEMLOCK, &now) == 0 && now.rlim_cur < 8 * MIB;
+    const char *enough = is_low && len <= SECRET_MAX ? "8 MiB" : "unlimited (infinity in systemd)";
     return err_set(err, ERR_NOMEM,
                    "no locked memory is left for %zu bytes of a secret: raise the limit of locked memory "
-                   "(LimitMEMLOCK= in systemd, ulimit -l) to 8 MiB" SECRET_OR_SWAP,
-                   len, secret_swap_option());
+                   "(LimitMEMLOCK= in systemd, ulimit -l) to %s" SECRET_OR_SWAP,
+                   len, enough, secret_swap_option());
 }
 
 /* Gramine has no prctl. It has no ptrace and no core dumps either, and the host cannot read an enclave's memory. */

@@ -59,7 +59,10 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     if (o->write_to != NULL && (!has_variables || operands.count > 0))
         return cli_usage("run: with --write-to, give --file, --template or --env-file, and no command");
-    if (o->write_to == NULL && ((!has_variables && ours != 1) || ours + 1 >= operands.count))
+    const bool is_incomplete = (!has_variables && ours != 1) || ours + 1 >= operands.count;
+    if (o->write_to == NULL && is_incomplete && a->is_export)
+        return cli_usage("run: give --export and one prefix, then -- and the command that reads the values");
+    if (o->write_to == NULL && is_incomplete)
         return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
     if (o->write_to == NULL && (o->follows || o->is_group_readable))
         return cli_usage("run: --follow and --group-readable need --write-to");

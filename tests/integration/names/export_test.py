@@ -65,8 +65,13 @@ class Export(unittest.TestCase):
         whole = self.listed().out
         for listed in ("", whole.removesuffix("end\n"), whole + whole, self.net.do("carol", "secret list --json").out):
             self.assert_no_output(listed, 2, "not the whole output")
+        self.assertIn("--export", self.net.do("web-1", "run --export shop/", code=2).err)
         self.assert_no_output("pay/db 1 5\nend\n", 2, "does not begin with shop/")
         self.assert_no_output("".join(f"shop/{number} 1 {LARGEST}\n" for number in range(100, 149)) + "end\n", 2, "in parts")
+
+        large = "".join(f"shop/{number} 1 {LARGEST}\n" for number in range(100, 140)) + "end\n"
+        limited = "prlimit --memlock=8388608 setpriv --bounding-set=-ipc_lock enfilade run --export shop/ -- cat"
+        self.assertIn("to unlimited", self.net["web-1"].run(limited, stdin=large.encode(), code=1).err)
 
         self.put("api", b"A NAME THAT IS ALSO A DIRECTORY")
         self.assert_no_output(whole, 2, "shop/api has changed")
@@ -103,6 +108,15 @@ class Export(unittest.TestCase):
         done = net["web-1"].run("enfilade run --export '' -- touch started", stdin=listed.encode(), code=3, seconds=120)
         self.assertIn("tax/card", done.err)
         net["web-1"].run("test ! -e started")
+
+    def step_6_it_mentions_a_blocked_secret_and_the_prefix_of_another_team(self):
+        net = self.net
+        net.each(("alice", "bob"), "add --team shop/eu/=alice,bob")
+        self.assertEqual(re.findall(r"names (\S+)\*", self.listed("--leave large,closed").err), ["shop/eu/"])
+
+        note = net["carol"].run("enfilade recover export copies >&2; cat $(grep -l tax/card copies/*.note)", seconds=120).out
+        net["c1"].run("cat >card.note; enfilade document status --withdraw card.note", stdin=note.encode())
+        self.assertRegex(net.do("carol", "secret list tax/ --export", code=2).err, r"\(closed\): 1 secret (?s:.*)--leave closed")
 
 
 if __name__ == "__main__":

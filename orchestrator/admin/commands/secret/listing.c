@@ -672,7 +672,7 @@ static const struct command_option list_options[] = {
                 "names it."),
     OPTION_TEXT(struct listing, left_kinds, "leave", "KIND,...",
                 "Let the export leave out `keys` that stay in an HSM, `large` values, `older` versions, or `closed` "
-                "secrets, which are expired, foreign or set aside."),
+                "secrets, which are expired, blocked, foreign or set aside."),
     NAMED_ROWS(struct listing, options),
 };
 

@@ -1,8 +1,12 @@
 /* listing_export: `secret list --export`, which decides what an export takes, and names what it leaves out. */
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
+#include "common/documents/secret_name.h"
+#include "common/documents/team.h"
 #include "orchestrator/admin/commands/secret/listing_inside.h"
 #include "orchestrator/admin/commands/secret/value.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/export_format.h"
 #include <inttypes.h>
 #include <string.h>
@@ -77,6 +81,28 @@ static size_t write_secret(const struct listing *l, const struct row *rows, stru
     return count;
 }
 
+static void omit_blocked(struct omissions *o, size_t count)
+{
+    o->is_found[KIND_CLOSED] = true;
+    (void)fprintf(stderr,
+                  "enfilade: not exported (closed): %zu secret%s that a status has withdrawn; `secret list --removed` "
+                  "shows which\n",
+                  count, description_plural(count));
+}
+
+static void note_other_owners(const struct listing *l)
+{
+    const struct document *root = shelf_root(l->remote->shelf);
+    for (size_t i = 0; i < root->root.owner_count; i++) {
+        const struct root_owner *o = &root->root.owners[i];
+        const bool is_own = root_owner_has_key(o, team_of_key(root, o->prefix, l->remote->key->signer.public));
+        if (!is_own && str_starts_with(o->prefix, l->prefix))
+            (void)fprintf(stderr,
+                          "enfilade: the list leaves out the names %s*, which have another owner; --all adds them\n",
+                          o->prefix);
+    }
+}
+
 static int check_omissions(const struct omissions *o, struct err *err)
 {
     CLEANUP(buf_done) struct buf kinds;
@@ -106,6 +132,10 @@ int listing_write_export(const struct listing *l, struct buf *out, struct err *e
     for (size_t i = 0; i < l->set_aside_count; i++)
         omit(&o, KIND_CLOSED, l->set_aside[i]->envelope.secret_name, l->set_aside[i]->version,
              "is set aside; `secret list` says how to adopt it");
+    if (l->blocked_count > 0)
+        omit_blocked(&o, l->blocked_count);
+    if (!l->is_of_all_owners)
+        note_other_owners(l);
     TRY(check_omissions(&o, err));
 
     if (out->len == 0)
