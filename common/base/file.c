@@ -231,13 +231,20 @@ static bool is_shared_by_root(const struct stat *st)
 
 typedef bool (*mode_exception)(const struct stat *st);
 
+/* Mode 600 would lock out a group with which root has shared the key. */
+static unsigned advised_mode(struct stat st, mode_exception is_allowed)
+{
+    st.st_mode &= 0740;
+    return st.st_gid != 0 && is_allowed(&st) ? 0640 : 0600;
+}
+
 static int check_private(const struct stat *st, const char *path, mode_exception is_allowed, struct err *err)
 {
     if (!S_ISREG(st->st_mode))
         return err_set(err, ERR_CONFIG, "%s: a private key must be a regular file", path);
     if ((st->st_mode & 077) != 0 && !is_allowed(st))
-        return err_set(err, ERR_CONFIG, "%s: mode %03o gives other users access to a private key; run chmod 600", path,
-                       (unsigned)st->st_mode & 0777);
+        return err_set(err, ERR_CONFIG, "%s: mode %03o gives other users access to a private key; run chmod %o", path,
+                       (unsigned)st->st_mode & 0777, advised_mode(*st, is_allowed));
     if (st->st_size <= 0 || st->st_size > FILE_PRIVATE_MAX)
         return err_set(err, ERR_CONFIG, "%s: %s; a private key has 1 to %u bytes", path,
                        st->st_size <= 0 ? "is empty" : "is too large", FILE_PRIVATE_MAX);

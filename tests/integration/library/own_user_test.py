@@ -85,9 +85,9 @@ class OwnUser(unittest.TestCase):
         self.as_user(COMMAND)
 
     def step_4_only_roots_key_may_be_shared_and_only_for_reading(self):
-        for owner, mode in (("root", 644), ("root", 660), ("shop", 640)):
+        for owner, mode, advised in (("root", 644, 640), ("root", 660, 640), ("shop", 640, 600)):
             self.host.run(f"chown {owner} {KEY}; chmod {mode} {KEY}")
-            self.assertIn("gives other users access", self.as_user(COMMAND, code=2).err)
+            self.assertRegex(self.as_user(COMMAND, code=2).err, f"gives other users access.*chmod {advised}")
 
         self.host.run(f"chmod 600 {KEY}")
         self.assert_names_the_step(self.net.opens())
