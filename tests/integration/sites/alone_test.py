@@ -278,6 +278,8 @@ class Sites(unittest.TestCase):
         self.assertIn("kind: tpm2", net["web-1"].run("cat enfilade-trial/client.yaml").out)
         words = re.sub(r"(?ms)^```.*?^```$", "", TRIAL).split() + net.said.split()
         self.assertLessEqual(len(words), 200, net.said)
+        status = net.do("c1", "network status --config enfilade-trial/client.yaml", code=None).out
+        self.assertRegex(" ".join(status.split()), "tester alone can read.*manual: setup.md")
 
         net["c1"].run("enfilade-trial start c1.example.net", code=2)
         net.type("c1", "enfilade network found example.net --address c1.example.net --listen 0.0.0.0 --region central --operator alice")
@@ -295,7 +297,7 @@ class Sites(unittest.TestCase):
 
     def test_trial_after_failures_with_an_hsm_and_no_tpm(self):
         net = Trial(TRIAL.split("# on c1\nenfilade-trial")[0] + "```\n", has_tpm=False)
-        for address, reason in (("no_such..name", "has failed"), ("c1.example.net", "without a line")):
+        for address, reason in (("no_such..name", "`enfilade network found` has failed"), ("c1.example.net", "without a line")):
             self.assertIn(reason, net["c1"].run(f"enfilade-trial start {address}", code=1, stdin=b"no line\n", seconds=90).err)
             self.assert_nothing_is_left(net["c1"], "/root /etc/enfilade /var/lib/enfilade*")
 

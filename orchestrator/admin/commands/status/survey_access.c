@@ -178,7 +178,7 @@ void survey_access_find(struct survey *s)
 
     const char *fix = f->fix;
     if (s->hsm_count == 1 && str_equal(f->way->code, "shares"))
-        fix = "Put only trial values into this network until you have grown it (manual: Grow it with two colleagues)";
+        fix = "Put only trial values into a network with one HSM node (manual: setup.md builds a real one)";
     findings_add(s, FINDING_ACCESS_SINGLE_PERSON, NULL, "%s%s. %s%s", access_findings_describe(f).text,
                  name_other_readers(&s->access, f->who).text, fix,
                  s->access.count > 1 ? ". There are more such ways, which --full lists" : "");
