@@ -131,7 +131,6 @@ class Fleet:
         host, make_key = SIGN_ONCE[0]
         self.follow((host, make_key.replace("fleet-1", key)) for key in keys if key not in self.fingerprints)
         given = " ".join(f"--fleet {key}.pem" for key in keys) or "--fleet none"
-        self.export()
         self.follow((host, line.replace("--fleet fleet-1.pem --fleet fleet-2.pem", f"{given} {options}")) for host, line in CHANGE_KEYS)
 
     def admit(self, machine, key="fleet-1", host_name=None, code=0):

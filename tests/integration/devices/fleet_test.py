@@ -33,6 +33,10 @@ def each(function, items):
         return list(threads.map(function, items))
 
 
+def advice_in(text):
+    return re.findall("`([^`]+)`", text)[-1]
+
+
 class Case(unittest.TestCase):
     @classmethod
     def make_fleet(cls, w):
@@ -140,6 +144,10 @@ class Fleet(Case):
         self.assertEqual((refused.out, "is enrolled" in refused.err), ("", True))
         self.assertEqual((self.w.etc("web-1") / "client.yaml").read_text(), before)
 
+        self.w.on(self.fleet.hosts.boot("asked"), "enroll", self.w.invitation, "--name", "asked", "--key-only", "--wait", "0", "--dir", self.w.etc("asked"))
+        self.fleet.run("asked", advice_in(self.fleet.admit("asked", code=2).err))
+        self.fleet.admit("asked")
+
         for words in ("key fleet-1", "admit fleet-1 a/CN=b true", "admit fleet-1 vm echo welcome", "admit fleet-1 vm yes", "admit absent vm true"):
             self.assertEqual(self.fleet.run("provisioner", f"enfilade-fleet {words}", code=2).out, "")
 
@@ -173,11 +181,14 @@ class Fleet(Case):
         world.until(lambda: following.select(following.once(w, "--since", "1h"), stage=2, code="revoked", subject=self.names["vm-2"]),
                     10, "the feed has the denial")
 
-    def step_9_an_enrolled_key_does_not_hide_a_revoked_machine(self):
+    def step_9_neither_an_enrolled_key_nor_another_host_name_hides_a_revoked_machine(self):
         config = self.w.etc("web-1") / "borrowed.yaml"
         attester = f"attester: {{kind: tpm2, device: \"{self.w.tcti('vm-1')}\", certificate: {self.w.etc('vm-1')}/fleet.pem}}"
         config.write_text(re.sub(r"(?m)^attester:.*", attester, (self.w.etc("web-1") / "client.yaml").read_text()))
         self.assertEqual(self.refusal("web-1", "--config", config), "revoked")
+
+        self.fleet.admit("vm-1", host_name="vm-1b")
+        self.assertEqual(self.refusal("vm-1"), "revoked")
 
     def step_a_compacting_keeps_a_revocation_and_the_administrators_lift_it(self):
         self.w.on("c1", "document", "status", "--compact", "--out", "compacted")
@@ -271,7 +282,7 @@ class Fitted(Case):
 
         self.fleet.export()
         further = "enfilade policy new --defaults --name further --owners web/ --networks 127.0.0.0/8 --out policies/further.yaml"
-        self.fleet.follow([("alice", further), *fleets.CHANGE_KEYS[1:]])
+        self.fleet.follow([("alice", further), *fleets.CHANGE_KEYS[-2:]])
         w.on("alice", "secret", "put", "web/further", "--policy", "further", stdin=b"further")
 
         self.fleet.set_keys("fleet-2")
@@ -304,6 +315,53 @@ class Fitted(Case):
                                  ("--fleet fleet-2.pem --fleet none", "none"), ("--fleet fleet-2.pem --workloads web-1", "combined"),
                                  ("--fleet fleet-2.pem --networks everywhere", "nothing was written")):
             self.assertIn(words, write(arguments, 2))
+        self.assertIn("as web/", self.fleet.run("alice", "enfilade policy new --owners web --fleet none", code=2).err)
+
+    def step_4_files_with_sorted_keys_change_nothing(self):
+        w = self.w
+        self.fleet.run("alice", advice_in(w.on("alice", "plan", "--export", "network.yaml", code=2).err))
+        w.on("alice", "plan", "--export", "network.yaml")
+        for file in (w.etc("vm-1") / "client.yaml", *(w.home("alice") / "policies").iterdir()):
+            file.write_text(yaml.safe_dump(yaml.load(file.read_text(), yaml.BaseLoader)))
+        self.assertEqual(json.loads(w.on("alice", "plan", "--dry-run", "--json").out)["state"], "unchanged")
+        self.fleet.admit("vm-1", "fleet-2")
+        self.assert_opens("vm-1")
+        self.fleet.run("alice", "rm -r network.yaml* policies")
+
+    def step_5_a_machine_passes_its_check_and_learns_owners_with_enroll(self):
+        w, etc = self.w, self.w.etc("vm-1")
+        self.assertNotRegex(w.on("vm-1", "device", "check").out, "enroll|--admit")
+
+        adding.agree(w, ("alice", "bob"), "add --team api/=alice,bob")
+        self.assertIn("group tss", w.on("vm-1", "enroll", "--dir", etc, "--group", "shop", "--wait", "0").err)
+        w.on("vm-1", "enroll", "--dir", etc, "--name", "other", "--wait", "0", code=2)
+        self.assertIn("api/", (etc / "client.yaml").read_text())
+        self.assertEqual(list(etc.glob("device.*")), [])
+        self.assert_opens("vm-1")
+
+    def step_6_the_digits_of_a_revoked_machine_count_in_a_long_list_and_those_of_a_workload_never(self):
+        w, name = self.w, "twin." + self.fleet.admit("vm-1", "fleet-2").split(".")[1]
+        w.enroll(name)
+        adding.agree(w, ("alice", "bob"), f"add --workloads {name} --for api/", name)
+        self.revoke(" ".join([name, *(f"gone.{number:012}" for number in range(30))]))  # later ones go into the status's parts
+        self.fleet.run("c1", advice_in(w.on("alice", "remove", self.admit_new("vm-2", "fleet-2"), code=2).err))
+        self.fleet.admit("vm-2", "fleet-2", host_name="vm-2b")
+        self.assertEqual(self.refusal("vm-2"), "revoked")
+        self.assert_opens("vm-1")
+
+    def step_7_a_removed_team_keeps_its_fleet_until_its_policies_go(self):
+        w = self.w
+        said = " ".join(adding.run(w, "alice", "remove team/web/ --force --dry-run").out.split())
+        self.assertRegex(said, f"{self.fleet.fingerprints['fleet-2']} [a-z ]* can still open web/")
+        self.assertIn("`enfilade remove policy/further`", said)
+        self.assertNotIn("can no longer open web/", said)
+        adding.agree(w, ("alice", "bob"), "remove team/web/ --force")
+        self.assert_opens("vm-1")
+
+        refused = self.fleet.run("alice", "enfilade policy new --fleet none --owners web/ --out .", code=2)
+        adding.agree(w, ("alice", "bob"), advice_in(refused.err).removeprefix("enfilade ") + " policy/further --force")
+        for secret in (SECRET, "web/new", "web/further"):
+            self.assertNotEqual(w.on("vm-1", "secret", "get", secret, code=None).code, 0, secret)
 
 
 @story

@@ -15,6 +15,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/plan/network_file.h"
+#include "orchestrator/cli/shell_word.h"
 #include "orchestrator/client/join/join_request.h"
 #include <ctype.h>
 #include <inttypes.h>
@@ -242,11 +243,22 @@ static int write_workloads(struct exporting *e, const struct document *inventory
 
 /* ---- policies */
 
-static int check_absent(const char *path, struct err *err)
+/* In another directory, relative paths such as those of a fleet's certificates would no longer work. */
+static int check_absent(const char *path, const char *directory, struct err *err)
 {
+    struct description found = {""};
     if (access(path, F_OK) == 0)
-        return err_set(err, ERR_USAGE, "%s exists; export into another directory", path);
-    return 0;
+        description_add(&found, " ", "%s", shell_word(path).text);
+    if (access(directory, F_OK) == 0 && !path_is_empty_directory(directory))
+        description_add(&found, " ", "%s", shell_word(directory).text);
+
+    if (found.text[0] == '\0')
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "the file or its directory of policies exists. Move that away with `mv %s \"$(mktemp -d "
+                   "old.XXXX)\"`, or export into "
+                   "another directory",
+                   found.text);
 }
 
 static int save_policy(const struct document *policy, const char *directory, struct err *err)
@@ -265,9 +277,7 @@ static int save_policy(const struct document *policy, const char *directory, str
 static int save(const struct shelf *s, const char *path, struct bytes text, struct err *err)
 {
     const struct path directory = network_file_path(path, POLICIES);
-    TRY(check_absent(path, err));
-    if (!path_is_empty_directory(directory.text))
-        TRY(check_absent(directory.text, err));
+    TRY(check_absent(path, directory.text, err));
 
     TRY(file_make_folder(directory.text, 0755, err));
     for (size_t i = 0; i < shelf_last_status(s)->status.document_count; i++)
