@@ -144,7 +144,8 @@ class Fleet(Case):
         self.assertEqual((refused.out, "is enrolled" in refused.err), ("", True))
         self.assertEqual((self.w.etc("web-1") / "client.yaml").read_text(), before)
 
-        self.w.on(self.fleet.hosts.boot("asked"), "enroll", self.w.invitation, "--name", "asked", "--key-only", "--wait", "0", "--dir", self.w.etc("asked"))
+        self.fleet.hosts.boot("asked")
+        self.w.on("asked", "enroll", self.w.invitation, "--name", "asked", "--key-only", "--wait", "0", "--dir", self.w.etc("asked"))
         self.fleet.run("asked", advice_in(self.fleet.admit("asked", code=2).err))
         self.fleet.admit("asked")
 
