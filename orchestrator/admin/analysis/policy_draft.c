@@ -235,8 +235,7 @@ bool policy_draft_is_same(const struct document *a, const struct document *b)
     if (policy_body_is_same(a->text, b->text))
         return true;
 
-    /* The same rules may be written in another way, and tools sort their keys. Only the order of lists has a meaning.
-     */
+    /* The same rules may be written in another way, and tools sort the keys, whose order has no meaning. */
     json_auto_t *first = policy_draft_tree(a), *second = policy_draft_tree(b);
     return json_equal(first, second);
 }

@@ -95,6 +95,7 @@ This machine lacks a part of the inventory, so workloads may
 Until the repair is done, %s.
 Workload %s has new keys.
 Workload %s leaves the inventory, so its name can be used ag
+tokend no longer verifies approvals for the values that poli
 """.split("\n")[1:-1]
 
 
