@@ -235,8 +235,7 @@ bool fields_next(struct fields *all, struct field *ret)
 
 /* ---- finding */
 
-/* Returns the rest of the pointer. */
-static const char *take_segment(const char *pointer, char ret[FIELD_KEY_MAX + 1])
+const char *fields_take_segment(const char *pointer, char ret[FIELD_KEY_MAX + 1])
 {
     size_t len = 0;
     for (pointer++; *pointer != '\0' && *pointer != '/' && len < FIELD_KEY_MAX; pointer++) {
@@ -269,7 +268,7 @@ static size_t find_key(struct fields *all, const char *key, const char *below, s
 
         if (is_match && below[0] == '/' && field_is_container(&f)) {
             char inner_key[FIELD_KEY_MAX + 1];
-            const char *further = take_segment(below, inner_key);
+            const char *further = fields_take_segment(below, inner_key);
             struct fields inside = fields_inside(&f);
             count = find_key(&inside, inner_key, further, ret);
             fields_leave(all, inside);
@@ -288,7 +287,7 @@ static size_t find_key(struct fields *all, const char *key, const char *below, s
 static size_t follow_pointer(struct fields all, const char *pointer, struct field *ret)
 {
     char key[FIELD_KEY_MAX + 1];
-    const char *below = take_segment(pointer, key);
+    const char *below = fields_take_segment(pointer, key);
     return find_key(&all, key, below, ret);
 }
 

@@ -67,7 +67,9 @@ bool field_is_container(const struct field *f); /* an object or an array */
 /* `path` is a key or an index, or for JSON a pointer (RFC 6901) if it begins with '/'. Errors: ERR_CONFIG if
  * the field is missing or its key is repeated. The message quotes `path`. */
 MUST_CHECK int fields_find(struct fields all, const char *path, struct field *ret, struct err *err);
-/* fields_init and fields_find. */
+/* Takes the first key of a pointer, and returns the rest of the pointer. */
+const char *fields_take_segment(const char *pointer, char ret[FIELD_KEY_MAX + 1]);
+/* fields_init and fields_find. For many fields of one text, use field_index.h. */
 MUST_CHECK int fields_look_up(struct bytes text, const char *path, struct field *ret, struct err *err);
 
 /* Passes the value to the sink, in pieces: a string without quotes and escapes, and any other JSON value as it is

@@ -1,5 +1,6 @@
 /* run_fuzz: the reader of fields agrees with Jansson, a template always advances, and an escaped value stays text. */
 #include "orchestrator/cli/run/secret_template.h"
+#include "orchestrator/fields/field_index.h"
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,19 @@ static void collect(void *arg, struct bytes piece)
     buf_put(arg, piece);
 }
 
+static void try_index(struct bytes secret, const char *field)
+{
+    struct field_index *index = NULL;
+    struct field f, expected;
+    const bool exists = fields_look_up(secret, field, &expected, NULL) == 0;
+    const bool is_found = field_index_new(secret, &index, NULL) == 0 && field_index_find(index, field, &f, NULL) == 0;
+    if (is_found != exists)
+        abort();
+    if (exists && (f.raw.p != expected.raw.p || f.raw.len != expected.raw.len || f.line != expected.line))
+        abort();
+    field_index_free(index);
+}
+
 static void try_field(struct bytes secret, const char *field)
 {
     struct buf value;
@@ -23,6 +37,7 @@ static void try_field(struct bytes secret, const char *field)
     if (fields_look_up(secret, field, &f, NULL) == 0 && field_write(&f, collect, &value, NULL) != 0 && value.len > 0)
         abort();
     buf_done(&value);
+    try_index(secret, field);
 }
 
 static void compare_value(const struct field *f, struct bytes value, const json_t *expected)

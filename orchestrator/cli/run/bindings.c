@@ -1,6 +1,8 @@
 /* bindings: computes each value twice, first for its length and then into locked memory. */
 #include "orchestrator/cli/run/bindings.h"
+#include "common/base/cleanup.h"
 #include "common/crypto/hash.h"
+#include "orchestrator/fields/field_index.h"
 #include <string.h>
 
 #define ENV_MAX (128u * 1024u) /* execve(2): MAX_ARG_STRLEN with pages of 4 KiB */
@@ -16,6 +18,23 @@ size_t bindings_count_files(const struct bindings *all)
     for (size_t i = 0; i < all->count; i++)
         count += bindings_is_file(&all->at[i]);
     return count;
+}
+
+struct inputs { /* of one computation of all values */
+    const struct sources *sources;
+    struct job *job;
+    struct field_index *indexes[SOURCES_MAX]; /* of each source; NULL until one of its fields is needed */
+};
+
+static void inputs_done(struct inputs *in)
+{
+    for (size_t i = 0; i < in->sources->count; i++)
+        field_index_free(in->indexes[i]);
+}
+
+static struct bytes value_of(const struct source *source)
+{
+    return BYTES(enf_secret_data(source->secret), enf_secret_len(source->secret));
 }
 
 struct writer {
@@ -56,41 +75,48 @@ static int put_field(struct writer *w, const struct field *f, struct err *err)
 }
 
 /* What follows a '#' in a file may be the rest of a value that was written there by mistake, so it is not repeated. */
-static int find_field(struct bytes secret, const struct secret_template_piece *piece, struct field *ret,
-                      struct err *err)
+static int find_field(struct inputs *in, const struct source *source, const struct secret_template_piece *piece,
+                      struct field *ret, struct err *err)
 {
-    struct fields all;
-    TRY(fields_init(&all, secret, err));
+    struct field_index **index = &in->indexes[source - in->sources->at];
+    if (*index == NULL)
+        TRY(field_index_new(value_of(source), index, err));
 
-    int rc = fields_find(all, piece->field, ret, err);
+    int rc = field_index_find(*index, piece->field, ret, err);
     if (rc == 0 || piece->line == 0)
         return rc;
     return err_set(err, rc, "it lacks the field that line %zu of the file asks for, or sets that field twice",
                    piece->line);
 }
 
-static int put_secret(struct writer *w, const struct secret_template_piece *piece, struct bytes secret, struct err *err)
+static int put_secret(struct writer *w, const struct secret_template_piece *piece, struct inputs *in,
+                      const struct source *source, struct err *err)
 {
     w->filter = piece->filter;
     if (piece->field[0] == '\0') {
-        TRY(check_filter(w, secret, err));
-        put_escaped(w, secret);
+        TRY(check_filter(w, value_of(source), err));
+        put_escaped(w, value_of(source));
         return 0;
     }
 
     struct field f;
-    TRY(find_field(secret, piece, &f, err));
+    TRY(find_field(in, source, piece, &f, err));
     return put_field(w, &f, err);
 }
 
-static int put_piece(struct writer *w, const struct secret_template_piece *piece, const struct sources *sources,
-                     struct err *err)
+static int put_piece(struct writer *w, const struct secret_template_piece *piece, struct inputs *in, struct err *err)
 {
-    if (sources_lack(sources, piece->name))
-        return err_plain(err, ERR_UNAVAILABLE);
+    if (!job_continues(in->job))
+        return err_plain(err, ERR_CANCELLED);
 
     put(w, piece->text);
-    const int rc = put_secret(w, piece, sources_value(sources, piece->name), err);
+    const struct source *source = sources_find(in->sources, piece->name);
+    if (source == NULL) /* the piece has only text */
+        return 0;
+    if (source->secret == NULL)
+        return err_plain(err, ERR_UNAVAILABLE);
+
+    const int rc = put_secret(w, piece, in, source, err);
     if (rc != 0)
         return err_wrap(err, rc, "secret '%s'", piece->name);
     return 0;
@@ -141,17 +167,17 @@ static int put_fields(struct writer *w, const struct binding *b, struct bytes se
     return 0;
 }
 
-static int put_value(struct writer *w, const struct binding *b, const struct sources *sources, struct err *err)
+static int put_value(struct writer *w, const struct binding *b, struct inputs *in, struct err *err)
 {
     if (b->kind == BINDING_FILE)
-        return put_piece(w, &b->reference, sources, err);
+        return put_piece(w, &b->reference, in, err);
     if (b->kind == BINDING_ENV) {
         begin_variable(w, b->variable);
-        TRY(put_piece(w, &b->reference, sources, err));
+        TRY(put_piece(w, &b->reference, in, err));
         return end_variable(w, err);
     }
     if (b->kind == BINDING_FIELDS) {
-        int rc = put_fields(w, b, sources_value(sources, b->reference.name), err);
+        int rc = put_fields(w, b, value_of(sources_find(in->sources, b->reference.name)), err);
         if (rc != 0)
             return err_wrap(err, rc, "secret '%s'", b->reference.name);
         return 0;
@@ -160,23 +186,23 @@ static int put_value(struct writer *w, const struct binding *b, const struct sou
     struct secret_template_piece piece;
     for (struct secret_template_position at = {0}; at.offset < b->template.len && w->len <= SECRET_MAX;) {
         TRY(secret_template_next(buf_view(&b->template), &at, &piece, err));
-        TRY(put_piece(w, &piece, sources, err));
+        TRY(put_piece(w, &piece, in, err));
     }
     return 0;
 }
 
 /* The caller frees *value, also after an error. */
-static int compute(const struct binding *b, const struct sources *sources, struct secret **value, struct err *err)
+static int compute(const struct binding *b, struct inputs *in, struct secret **value, struct err *err)
 {
     struct writer counted = {.to = NULL};
-    TRY(put_value(&counted, b, sources, err));
+    TRY(put_value(&counted, b, in, err));
     if (counted.len > SECRET_MAX)
         return err_set(err, ERR_CONFIG, "the %s would have more than 256 KiB",
                        bindings_is_file(b) ? "file" : "variables");
 
     if (secret_new_apart(counted.len, value) != 0)
         return secret_fault(counted.len, err);
-    return put_value(&(struct writer){.to = *value}, b, sources, err);
+    return put_value(&(struct writer){.to = *value}, b, in, err);
 }
 
 struct names {
@@ -221,12 +247,13 @@ static void name_binding(const struct binding *b, struct err *err)
         (void)err_wrap(err, err->code, "%s %s", b->option, b->variable);
 }
 
-int bindings_compute(struct bindings *all, const struct sources *sources, struct err *err)
+int bindings_compute(struct bindings *all, const struct sources *sources, struct job *job, struct err *err)
 {
+    CLEANUP(inputs_done) struct inputs in = {.sources = sources, .job = job};
     struct secret *values[BINDINGS_COUNT_MAX] = {NULL};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
-        rc = compute(&all->at[i], sources, &values[i], err);
+        rc = compute(&all->at[i], &in, &values[i], err);
         if (rc != 0)
             name_binding(&all->at[i], err);
     }
@@ -246,12 +273,13 @@ int bindings_compute(struct bindings *all, const struct sources *sources, struct
     return rc;
 }
 
-int bindings_compute_each_file(struct bindings *all, const struct sources *sources, struct err *err)
+int bindings_compute_each_file(struct bindings *all, const struct sources *sources, struct job *job, struct err *err)
 {
+    CLEANUP(inputs_done) struct inputs in = {.sources = sources, .job = job};
     int result = 0;
     for (struct binding *b = all->at; b < all->at + all->count; b++) {
         struct err why = {0};
-        const int rc = compute(b, sources, &b->value, &why);
+        const int rc = compute(b, &in, &b->value, &why);
         if (rc == 0)
             sha256(secret_borrow(b->value), b->hash);
         else

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_RUN_BINDINGS_H
 #define ENFILADE_ORCHESTRATOR_CLI_RUN_BINDINGS_H
 
+#include "orchestrator/cli/run/job.h"
 #include "orchestrator/cli/run/secret_template.h"
 #include "orchestrator/cli/run/sources.h"
 #include "orchestrator/cli/run/variable_name.h"
@@ -34,11 +35,13 @@ struct bindings { /* zeroed, it is empty */
 bool bindings_is_file(const struct binding *b);
 size_t bindings_count_files(const struct bindings *all);
 /* Computes every value from the sources, which are open. After an error, all values are as before. Errors: ERR_CONFIG
- * if a secret lacks a field or does not fit its use, ERR_NOMEM. */
-MUST_CHECK int bindings_compute(struct bindings *all, const struct sources *sources, struct err *err);
+ * if a secret lacks a field or does not fit its use, ERR_NOMEM, and ERR_CANCELLED if the job has ended
+ * meanwhile. */
+MUST_CHECK int bindings_compute(struct bindings *all, const struct sources *sources, struct job *job, struct err *err);
 /* The same for bindings that are all files, and have no values yet. A file that cannot be computed counts as unchanged,
  * and the first such error is returned. A source that is not open is no error. */
-MUST_CHECK int bindings_compute_each_file(struct bindings *all, const struct sources *sources, struct err *err);
+MUST_CHECK int bindings_compute_each_file(struct bindings *all, const struct sources *sources, struct job *job,
+                                          struct err *err);
 bool bindings_is_changed(const struct binding *b);
 void bindings_wipe(struct bindings *all); /* frees the values */
 void bindings_done(struct bindings *all);

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define TICK_MS 100 /* while the job is being stopped */
+#define TICK_MS 100 /* while the job is being stopped, or this process computes */
 
 static const struct {
     const char *name;
@@ -334,6 +334,7 @@ int job_prepare(const struct job *j, struct pollfd ret_fds[JOB_FDS])
 /* The signals are read after the reports, so a Ctrl-C that has ended the command is always known. */
 void job_step(struct job *j)
 {
+    j->stepped_ms = clock_system_monotonic_ms();
     read_reports(j);
     read_signals(j);
     reap(j);
@@ -346,6 +347,13 @@ void job_step(struct job *j)
         else
             on_time(j, clock_system_monotonic_ms());
     }
+}
+
+bool job_continues(struct job *j)
+{
+    if (clock_system_monotonic_ms() >= j->stepped_ms + TICK_MS)
+        job_step(j);
+    return j->state != JOB_ENDED;
 }
 
 void job_close(struct job *j)

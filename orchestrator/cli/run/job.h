@@ -39,6 +39,7 @@ struct job {
     bool is_empty;         /* no process is left */
     bool is_restarting, is_killing, is_asked_to_stop, is_interrupted;
     uint64_t terminate_at_ms, kill_at_ms; /* 0 if not planned */
+    uint64_t stepped_ms;
 };
 
 /* Returns the number of a signal that is passed on, by its name without "SIG", or 0. */
@@ -51,6 +52,9 @@ MUST_CHECK int job_fork(struct job *j, bool *ret_is_child, struct err *err);
 /* Says what to poll for, and returns the timeout. Call job_step after every poll. */
 int job_prepare(const struct job *j, struct pollfd ret_fds[JOB_FDS]);
 void job_step(struct job *j);
+/* For long work between two polls, so that signals do not wait for it: calls job_step ten times a second. Returns false
+ * once the job has ended. */
+bool job_continues(struct job *j);
 /* Is the job running, so that it can be notified, or restarted if `by_restart`? */
 bool job_takes_changes(const struct job *j, bool by_restart);
 void job_notify(struct job *j, int number);

@@ -12,7 +12,7 @@
 #define PAUSE_MIN_MS 5000u
 #define PAUSE_MAX_MS 900000u /* each attempt may use quota, or ask an approver */
 
-static const struct source *find(const struct sources *all, const char *name)
+const struct source *sources_find(const struct sources *all, const char *name)
 {
     for (size_t i = 0; i < all->count; i++)
         if (str_equal(all->at[i].name, name))
@@ -22,7 +22,7 @@ static const struct source *find(const struct sources *all, const char *name)
 
 int sources_add(struct sources *all, const char *name, const char *label, struct err *err)
 {
-    if (find(all, name) != NULL)
+    if (sources_find(all, name) != NULL)
         return 0;
     if (all->count == SOURCES_MAX)
         return err_set(err, ERR_USAGE, "more than %d secrets: store several values as fields of one", SOURCES_MAX);
@@ -31,18 +31,6 @@ int sources_add(struct sources *all, const char *name, const char *label, struct
     WORDS_COPY(s->name, name);
     WORDS_COPY(s->label, label);
     return 0;
-}
-
-struct bytes sources_value(const struct sources *all, const char *name)
-{
-    const struct source *s = find(all, name);
-    return s != NULL ? BYTES(enf_secret_data(s->secret), enf_secret_len(s->secret)) : BYTES_NONE;
-}
-
-bool sources_lack(const struct sources *all, const char *name)
-{
-    const struct source *s = find(all, name);
-    return s != NULL && s->secret == NULL;
 }
 
 bool sources_are_open(const struct sources *all)

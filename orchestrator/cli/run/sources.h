@@ -47,8 +47,7 @@ struct sources { /* zeroed, it is empty */
  * it was written, and messages show the label until the secret has been found. For other names the label is "". Errors:
  * ERR_USAGE. */
 MUST_CHECK int sources_add(struct sources *all, const char *name, const char *label, struct err *err);
-struct bytes sources_value(const struct sources *all, const char *name);
-bool sources_lack(const struct sources *all, const char *name); /* it was added, and is not open yet */
+const struct source *sources_find(const struct sources *all, const char *name); /* NULL if it was not added */
 bool sources_are_open(const struct sources *all);
 /* Checks the options and reads client.yaml. It starts no walk. `call` is borrowed. */
 MUST_CHECK int sources_open(struct sources *all, const struct walk_call *call, uint64_t check_ms, struct err *err);

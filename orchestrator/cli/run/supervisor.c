@@ -93,6 +93,9 @@ static int read_options(struct supervisor *s, uint64_t *ret_check_ms, struct err
 
 static void warn(const struct supervisor *s, struct err *err)
 {
+    if (s->job.state == JOB_ENDED) /* that has interrupted the computation */
+        return;
+
     (void)err_wrap(err, err->code, "warning: the %s keeps the values that it has",
                    s->options->follows ? "directory" : "command");
     (void)cli_fail(err, s->json);
@@ -114,7 +117,7 @@ static int deliver_computed(struct supervisor *s, bool *ret_is_changed, struct e
 
 static int deliver(struct supervisor *s, bool *ret_is_changed, struct err *err)
 {
-    TRY(bindings_compute(&s->bindings, &s->sources, err));
+    TRY(bindings_compute(&s->bindings, &s->sources, &s->job, err));
     return deliver_computed(s, ret_is_changed, err);
 }
 
@@ -155,7 +158,7 @@ static void replace_earlier_files(struct supervisor *s)
 {
     struct err why = {0};
     bool is_changed;
-    const bool is_usable = bindings_compute_each_file(&s->bindings, &s->sources, &why) == 0;
+    const bool is_usable = bindings_compute_each_file(&s->bindings, &s->sources, &s->job, &why) == 0;
     if (!is_usable)
         warn(s, &why);
 
@@ -331,8 +334,11 @@ static int supervise(struct supervisor *s, const struct walk_call *call, char **
     TRY(sources_open(&s->sources, call, check_ms, err));
 
     const bool writes_once = only_writes && !o->follows;
-    while (s->job.state != JOB_ENDED && !(writes_once && s->has_values))
-        TRY(run_round(s, err));
+    while (s->job.state != JOB_ENDED && !(writes_once && s->has_values)) {
+        const int rc = run_round(s, err);
+        if (rc != 0 && s->job.state != JOB_ENDED)
+            return rc;
+    }
 
     /* SIGTERM is the regular end of a sidecar. */
     const bool has_files = s->has_values || s->directory.was_ready;

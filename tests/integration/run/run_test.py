@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import shutil
 import signal
 import subprocess
@@ -26,6 +27,8 @@ SECRETS = {
     "settings": b"USER=shop\nLD_PRELOAD=/nowhere.so\nLATIN=\xe9\nUNSET= # fill this in\n",
     "hash": b"OTHER=1\nP = #abc",
     "keys": b"GOOD=1\nbad.key=1",
+    "thousand": "".join(f"K{i}=value-{i:040}\n" for i in range(1000)).encode(),
+    "nested": b'{"a": {"x": 1}, "a": {"y": 2}, "b": {"x": 3}, "blank": [' + b" " * 200_000 + b"]}",
     "rotating": b"KEY=one",
     "restarting": b"one",
     "followed": b"KEY=one",
@@ -223,6 +226,27 @@ class Fields(Case):
             said = self.refusal("--env-file", self.file("bad.env", text))
             self.assertRegex(said, words)
             self.assertNotIn("unter2", said)
+
+    def test_a_secret_is_read_once_for_all_its_fields(self):
+        def cpu_s(*options):
+            before = resource.getrusage(resource.RUSAGE_CHILDREN)
+            self.assertEqual(self.output(*options, script="echo $V_K999"), f"value-{999:040}\n")
+            return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - sum(before[:2])
+        names = self.file("thousand.env", "".join(f"V_K{i}=thousand#K{i}\n" for i in range(1000)))
+        template = self.file("thousand.in", "".join(f"{{{{ thousand#K{i} }}}}" for i in range(1000)))
+        at_once = cpu_s("--env-from", "V_=thousand")
+        self.assertLess(cpu_s("--env-file", names, "--template", f"T={template}"), 10 * at_once)
+        self.assertEqual(self.output("--env", "X=nested#/b/x", script="echo $X"), "3\n")
+        self.assertIn("sets 'a' for the second time", self.refusal("--env", "X=nested#/a/x"))
+
+    def test_a_signal_ends_a_long_computation(self):
+        """Each reference skips 200,000 blanks."""
+        def ticks():
+            return int(pathlib.Path(f"/proc/{process.pid}/stat").read_text().split()[13])
+        process = self.start("--template", f"T={self.file('slow.in', '{{nested#blank}}' * 16000)}", script="echo started")
+        until(lambda: ticks() > 50, LONG_S, "it computes")
+        process.terminate()
+        self.assertEqual((process.communicate(timeout=5), process.returncode), ((b"", b""), 128 + signal.SIGTERM))
 
     def test_write_to_leaves_the_files(self):
         def write(*options):
