@@ -3,7 +3,11 @@ import ctypes
 import os
 import sys
 from ctypes import POINTER, c_char_p, c_double, c_int, c_int64, c_size_t, c_uint, c_uint64, c_void_p
-from typing import Any
+
+from ._record import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from typing import Any
 
 SONAME = "libenfilade.so.0"
 
@@ -35,7 +39,7 @@ class enf_result(ctypes.Structure):
 
 
 # name: (what it returns, its arguments…)
-FUNCTIONS: dict[str, tuple[Any, ...]] = {
+FUNCTIONS: "dict[str, tuple[Any, ...]]" = {
     "enf_setup": (c_int, c_uint, c_size_t),
     "enf_open": (c_int, c_char_p, POINTER(c_void_p)),
     "enf_close": (None, c_void_p),

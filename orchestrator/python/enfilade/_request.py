@@ -1,8 +1,6 @@
 """Runs one request. Python waits on its descriptor and then fetches its events, so C never calls Python code.
 Signals are therefore handled normally, and exceptions from callbacks propagate like any others."""
-import asyncio
 import ctypes
-import dataclasses
 import itertools
 import math
 import os
@@ -13,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from . import _c
 from ._c import lib, string, text
 from ._errors import NotFound, error_from
+from ._record import dataclass
 from ._secret import Secret
 from ._values import Notice, Result, Visit, notice_from, result_from, visit_from
 
@@ -42,10 +41,10 @@ class Cancel:
             self._requests.discard(request)
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class Options:
     """Times are in seconds, and math.inf means forever. Callbacks run in the caller's thread or task. If one raises, the request ends."""
-    needs: Mapping[str, str | int | Sequence[str]] = dataclasses.field(default_factory=dict)
+    needs: Mapping[str, str | int | Sequence[str]] = {}
     version: int | None = None  # of one secret or key, in place of the current one
     chain: str | os.PathLike[str] | None = None  # the path of a chain file
     deadline: float | None = None  # for one attempt; replaces deadline_s in client.yaml
@@ -124,6 +123,7 @@ class Request:
         return self.result()
 
     async def finish_async(self) -> Result:
+        import asyncio  # only here, because it takes several times as long to import as this package
         loop, fd, readable = asyncio.get_running_loop(), lib.enf_fd(self.pointer), asyncio.Event()
         loop.add_reader(fd, readable.set)
         try:

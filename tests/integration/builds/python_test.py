@@ -75,6 +75,19 @@ class Python(installation.Installed):
     def test_it_has_the_librarys_version(self):
         self.assertTrue((self.site / "enfilade-{}.{}.{}.dist-info".format(*enfilade.library_version())).is_dir())
 
+    def test_it_imports_no_slow_module(self):
+        modules = must(sys.executable, "-S", "-c", "import sys, enfilade; print(*sys.modules)", env=self.env).split()
+        self.assertEqual({"asyncio", "dataclasses", "typing"} & set(modules), set())
+
+    def test_options_are_values_that_refuse_mistakes(self):
+        options = enfilade.Options(wait=2)
+        self.assertEqual((pickle.loads(pickle.dumps(options)), options.deadline), (enfilade.Options(wait=2), None))
+        self.assertNotEqual(options, enfilade.Options())
+        self.assertIsNot(options.needs, enfilade.Options().needs)
+        self.assertRaises(AttributeError, setattr, options, "wait", 3)
+        self.assertRaises(TypeError, enfilade.Options, {})
+        self.assertRaises(TypeError, enfilade.Options, dead_line=2)
+
     def test_types(self):
         (self.sources / "wrong.py").write_text('import enfilade\nenfilade.Client().unseal("x", enfilade.Options(deadline="2"))\n')
         done = world.execute(["mypy", "--strict", "--cache-dir=/dev/null", "enfilade", "example.py", "wrong.py"], cwd=self.sources)
