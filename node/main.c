@@ -1,12 +1,12 @@
 /* main: the command line of enfilade-node. */
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/heap.h"
 #include "common/base/log.h"
 #include "common/base/moment.h"
 #include "common/base/option_repeats.h"
 #include "common/base/secret.h"
 #include "common/base/signals.h"
-#include "node/heap.h"
 #include "node/operator/erase.h"
 #include "node/operator/export.h"
 #include "node/operator/export_data.h"

@@ -1,6 +1,7 @@
 /* server: starts, runs and stops one node. */
 #include "node/server.h"
 #include "common/admission/guest.h"
+#include "common/base/heap.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "common/base/signals.h"
@@ -17,7 +18,6 @@
 #include "node/documents/closures.h"
 #include "node/documents/intake.h"
 #include "node/documents/papers.h"
-#include "node/heap.h"
 #include "node/ledger/log_gap.h"
 #include "node/operator/control.h"
 #include "node/payloads/payloads.h"

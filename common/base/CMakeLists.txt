@@ -1,4 +1,4 @@
-add_library(enf_base STATIC abort_unless.c arena.c base64url.c bytes.c clock.c decimal.c duration.c err.c file.c io.c unicode_line.c locked_heap_openssl.c locked_heap_private.c log.c moment.c notify.c option_repeats.c options.c normalize.c punycode.c rng.c secret.c signals.c subprocess.c text.c worker.c yaml.c yaml_scan.c yaml_trace.c yaml_typed.c)
+add_library(enf_base STATIC abort_unless.c arena.c base64url.c bytes.c clock.c decimal.c duration.c err.c file.c heap.c io.c unicode_line.c locked_heap_openssl.c locked_heap_private.c log.c moment.c notify.c option_repeats.c options.c normalize.c punycode.c rng.c secret.c signals.c subprocess.c text.c worker.c yaml.c yaml_scan.c yaml_trace.c yaml_typed.c)
 target_link_libraries(enf_base PUBLIC PkgConfig::OPENSSL PkgConfig::SODIUM PkgConfig::UV PkgConfig::CYAML PkgConfig::YAML Threads::Threads)
 if(MUTANTS)
   target_sources(enf_base PRIVATE mutant.c)

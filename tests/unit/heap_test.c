@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/heap.h"
+#include "common/base/heap.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

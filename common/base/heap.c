@@ -2,7 +2,7 @@
  *
  * Two arenas take 0.5 MB less than one for each thread; with a single one the loop and the
  * workers would wait for each other. The soak test fails without these settings and the periodic trim. */
-#include "node/heap.h"
+#include "common/base/heap.h"
 #include <stdlib.h> /* defines __GLIBC__ */
 
 #ifdef __GLIBC__
