@@ -70,7 +70,6 @@ static int derive_for_share(struct vault *v, const struct release *r, const stru
     return rc;
 }
 
-/* Unwraps the share and wraps it under the KEK at once, so that the unwrapped share exists as briefly as possible. */
 static int rewrap_share(struct vault *v, const struct release *r, const struct release_share *s, struct key_handle kek,
                         uint8_t ret[SEALED_LEN], struct err *err)
 {

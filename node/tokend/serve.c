@@ -26,6 +26,8 @@
 
 #define REPLY_MAX (32u * 1024u)
 #define PROVEN_MS 5000
+#define SWEEP_FIRST_COUNT 16 /* objects. Destroying all that many shares leave could take a request's whole deadline   \
+                              */
 #define IDENTITY_MAX (8u * 1024u)
 
 struct server {
@@ -33,6 +35,7 @@ struct server {
     int fd;
     struct vault vault;
     struct leaf_key *leaf_key;
+    size_t garbage_max;  /* the vault's during a release */
     uint64_t proven_ms;  /* of the last canary; monotonic */
     struct buf identity; /* DER */
     struct buf scratch;  /* what a reply's views point to */
@@ -66,6 +69,9 @@ static int server_open(struct server *s, struct err *err)
     TRY(secret_setup(err));
     TRY(vault_open(s->config, &s->vault, err));
     TRY(check_identity(s, err));
+
+    /* With SoftHSM a call takes no round trip, so nothing is gained by deferring it. */
+    s->garbage_max = s->vault.p.token[PKCS11_MAIN].is_softhsm ? 0 : VAULT_GARBAGE_MAX;
     return prove(s, err);
 }
 
@@ -161,19 +167,35 @@ static int check_rules(struct server *s, const struct release *r, struct err *er
     return 0;
 }
 
+/* The objects of a release are destroyed after its answer has left. Modules have no common code for a lack of room, so
+ * any refusal is tried once more without those objects. If that helps, this worker keeps fewer from then on. */
+static int make_release(struct server *s, const struct release *r, struct err *err)
+{
+    struct vault *v = &s->vault;
+    v->garbage_max = s->garbage_max;
+    const int rc = release_make(v, r, &s->scratch, err);
+    v->garbage_max = 0;
+    if (rc != ERR_TOKEN || s->garbage_max == 0 || v->is_stale)
+        return rc;
+
+    /* If the module has reconnected instead, the handles of those objects may belong to others by now. */
+    if (vault_confirm(v, NULL) != 0)
+        return rc;
+    vault_sweep(v, VAULT_GARBAGE_MAX);
+    TRY(release_make(v, r, &s->scratch, err));
+    s->garbage_max /= 2;
+    return 0;
+}
+
 static int on_release(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
     TRY(tpm_check_release(&m->token_release, &self, &r, err));
-    while (vault_sweep_one(&s->vault)) /* the token holds the objects of only one release for each worker */
-        continue;
+    vault_sweep(&s->vault, SWEEP_FIRST_COUNT);
     if (r.input.use != KEY_USE_NONE)
         TRY(check_rules(s, &r, err));
-    s->vault.defers_destroying = !s->vault.p.token[PKCS11_MAIN].is_softhsm; /* there a call takes no round trip */
-    int rc = release_make(&s->vault, &r, &s->scratch, err);
-    s->vault.defers_destroying = false;
-    TRY(rc);
+    TRY(make_release(s, &r, err));
     TRY(counts_add_release(&m->token_release, r.input.use != KEY_USE_NONE, err));
     reply->type = MESSAGE_TOKEN_ANSWER;
     reply->token_answer.answer = buf_view(&s->scratch);
@@ -182,8 +204,7 @@ static int on_release(struct server *s, const struct message *m, struct message 
 
 static int on_repair(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
-    while (vault_sweep_one(&s->vault))
-        continue;
+    vault_sweep(&s->vault, SWEEP_FIRST_COUNT);
     reply->type = MESSAGE_TOKEN_REPAIRED;
     TRY(transfer_run(&s->vault, s->config, &m->token_repair, &s->transferred, &reply->token_repaired, err));
 
@@ -346,7 +367,7 @@ static int unpack(struct bytes record, struct message **ret, struct err *err)
     return 0;
 }
 
-/* Destroys the objects of the last release while no request is waiting, and then waits for one. */
+/* Destroys the objects of earlier releases while no request is waiting, and then waits for one. */
 static ssize_t next_record(struct server *s)
 {
     while (s->vault.garbage_count > 0) {
@@ -354,7 +375,7 @@ static ssize_t next_record(struct server *s)
         if (n >= 0 || errno != EAGAIN)
             return n;
         watchdog_start(s->config->timeout_s);
-        (void)vault_sweep_one(&s->vault);
+        vault_sweep(&s->vault, 1);
         watchdog_stop();
     }
     sessions_set_idle(true);

@@ -90,19 +90,21 @@ void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o)
 {
     if (*o == CK_INVALID_HANDLE)
         return;
-    if (v->defers_destroying && v->garbage_count < VAULT_GARBAGE_MAX)
+    if (v->garbage_count < v->garbage_max)
         v->garbage[v->garbage_count++] = *o;
     else
         destroy(v, *o);
     *o = CK_INVALID_HANDLE;
 }
 
-bool vault_sweep_one(struct vault *v)
+/* The oldest go first, so that none stays for as long as the worker is busy. */
+void vault_sweep(struct vault *v, size_t count)
 {
-    if (v->garbage_count == 0)
-        return false;
-    destroy(v, v->garbage[--v->garbage_count]);
-    return true;
+    for (; count > 0 && v->garbage_count > 0; count--) {
+        destroy(v, v->garbage[0]);
+        v->garbage_count--;
+        memmove(v->garbage, v->garbage + 1, v->garbage_count * sizeof(v->garbage[0]));
+    }
 }
 
 static int report_stale(struct vault *v, struct err *err)

@@ -15,7 +15,7 @@
 #include "node/tokend/peer_cache.h"
 #include "node/tokend/request.h"
 
-#define VAULT_GARBAGE_MAX 16
+#define VAULT_GARBAGE_MAX (3 * CHAIN_ENVELOPES_MAX + 16) /* each share leaves up to three objects */
 
 struct vault {
     struct pkcs11 p;
@@ -32,8 +32,8 @@ struct vault {
     struct peer_cache peers;
     bool skips_cache; /* the neighbours are the canary's */
 
-    bool defers_destroying; /* until vault_sweep_one */
-    CK_OBJECT_HANDLE garbage[VAULT_GARBAGE_MAX];
+    size_t garbage_max; /* how many objects may wait for vault_sweep; 0: each is destroyed at once */
+    CK_OBJECT_HANDLE garbage[VAULT_GARBAGE_MAX]; /* the oldest first */
     size_t garbage_count;
 
     unsigned unconfirmed; /* a bit for each enum key that was used since vault_confirm */
@@ -57,8 +57,8 @@ const struct owner_key *vault_owner_key(struct vault *v, enum key_use use, const
 void vault_close(const struct tokend_config *c, struct vault *v);
 /* Destroys a session object. *o may be empty. */
 void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o);
-/* Destroys one of the objects whose destruction was deferred. Returns false if there was none. */
-bool vault_sweep_one(struct vault *v);
+/* Destroys up to `count` of the objects whose destruction was deferred. */
+void vault_sweep(struct vault *v, size_t count);
 
 /* Call it before a result of vault_ecdh or of the cache leaves the process. If a handle refers to another key, it sets
  * is_stale and returns ERR_TOKEN. */

@@ -43,6 +43,11 @@ def calls_by_process(node):
     return found
 
 
+def count_objects(node):
+    calls = calls_by_process(node)[w.token_pids(node)[-1]]
+    return sum(name.startswith(("DeriveKey", "UnwrapKey")) for name in calls) - calls.count("DestroyObject")
+
+
 def open_sessions(node):
     """{pid: how many sessions or logins it has not ended}"""
     left = {pid: max(calls.count("OpenSession") - calls.count("CloseSession"), calls.count("Login") - calls.count("Logout"))
@@ -54,9 +59,7 @@ class Calls(unittest.TestCase):
     def release(self, node, objects):
         """The calls of a release whose neighbour is known already, up to its last one before the answer."""
         def settled():
-            calls = calls_by_process(node)[w.token_pids(node)[-1]]
-            made = sum(name.startswith(("DeriveKey", "UnwrapKey")) for name in calls)
-            return made - calls.count("DestroyObject") == objects
+            return count_objects(node) == objects
         opens()
         until(settled, 20, "all objects but the cached ones are destroyed")
         before = len(metered[node].calls())
@@ -72,6 +75,27 @@ class Calls(unittest.TestCase):
 
     def test_a_release_in_host_memory(self):
         self.assertEqual(self.release("n3", objects=0), [*["DeriveKey.ecdh", "GetAttributeValue"] * 2, "GetAttributeValue"])
+
+    def test_the_objects_of_many_shares_are_destroyed_after_the_answer_if_there_is_room(self):
+        def open_all():
+            """Returns n2's calls up to the last share's."""
+            before = len(metered["n2"].calls())
+            w.run("run", "--config", w.config(), *(f"--env=V{i}=many-{i}" for i in range(30)), "--", "true")
+            calls = metered["n2"].calls()[before:]
+            until(lambda: count_objects("n2") == 1, 20, "all objects but the cached one are destroyed")
+            return calls[calls.index("WrapKey"):len(calls) - calls[::-1].index("WrapKey")]
+        for i in range(30):
+            w.add_secret(f"many-{i}", "unlock")
+            w.seal(name=f"many-{i}", out=w.client_envelope(f"many-{i}"))
+        calls = open_all()
+        self.assertEqual((calls.count("WrapKey"), calls.count("Encrypt"), calls.count("DestroyObject")), (30, 0, 0))
+
+        worker, room = w.token_pids("n2")[-1], metered["n2"].dir / "room"
+        self.addCleanup(os.kill, worker, signal.SIGTERM)  # its successor defers again
+        self.addCleanup(room.unlink)
+        room.write_bytes(bytes(40))
+        self.assertEqual([open_all().count("WrapKey") > 30 for _ in range(3)], [True, True, False])
+        self.assertEqual(w.token_pids("n2")[-1], worker)
 
     def test_a_certificate_reads_no_attribute(self):
         calls = [calls for calls in calls_by_process("n2").values() if "Sign.ecdsa" in calls and "GenerateKeyPair" not in calls][-1]

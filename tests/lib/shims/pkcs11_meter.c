@@ -7,6 +7,7 @@
  *   delays    lines "NAME MS". "Sign" covers "Sign.cosignature", "*" covers every call, and the last match counts.
  *   serial    if it exists, delays do not overlap, as in a device that does one thing at a time
  *   gate      if it exists, a call waits while another process has locked it
+ *   room      if it exists, its length is the number of objects that a process can have made and not destroyed
  *   renamed   if it exists, the token reports another manufacturer, so that tokend treats SoftHSM like a real HSM
  */
 #include <dlfcn.h>
@@ -18,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -95,6 +97,27 @@ static void meter(const char *name)
     close_if_open(device);
 }
 
+static long object_count;
+
+static bool makes_object(const char *name)
+{
+    return covers("DeriveKey", name) || covers("UnwrapKey", name) || covers("CreateObject", name);
+}
+
+static bool lacks_room(const char *name)
+{
+    char path[PATH_MAX];
+    struct stat room;
+    return makes_object(name) && stat(beside("room", path), &room) == 0 && object_count >= room.st_size;
+}
+
+static CK_RV count_objects(const char *name, CK_RV rv)
+{
+    if (rv == CKR_OK)
+        object_count += makes_object(name) - covers("DestroyObject", name);
+    return rv;
+}
+
 static const char *signature_name(const CK_BYTE *data, CK_ULONG len, const CK_BYTE *signature)
 {
     if (signature == NULL)
@@ -160,8 +183,10 @@ static const char *derivation_name(const CK_MECHANISM *m)
 #define DEFINE(function, name, parameters, arguments)                                                                  \
     static CK_RV metered_##function parameters                                                                         \
     {                                                                                                                  \
+        if (lacks_room(name))                                                                                          \
+            return CKR_DEVICE_MEMORY;                                                                                  \
         meter(name);                                                                                                   \
-        return inner->C_##function arguments;                                                                          \
+        return count_objects(name, inner->C_##function arguments);                                                     \
     }
 FUNCTIONS(DEFINE)
 
