@@ -9,16 +9,27 @@
 #include <malloc.h>
 
 /* Naming a threshold also ends its growing by itself. */
+static void set_thresholds(int piece_len, int slack_len)
+{
+    (void)mallopt(M_MMAP_THRESHOLD, piece_len);
+    (void)mallopt(M_TRIM_THRESHOLD, slack_len);
+}
+
 void heap_setup(void)
 {
-    (void)mallopt(M_MMAP_THRESHOLD, HEAP_PIECE);
-    (void)mallopt(M_TRIM_THRESHOLD, HEAP_SLACK);
+    set_thresholds(HEAP_PIECE, HEAP_SLACK);
     (void)mallopt(M_ARENA_MAX, HEAP_ARENAS);
 }
 
 void heap_trim(void)
 {
+    set_thresholds(HEAP_PIECE, HEAP_SLACK);
     (void)malloc_trim(0);
+}
+
+void heap_expect_transfer(void)
+{
+    set_thresholds(HEAP_TRANSFER, HEAP_TRANSFER);
 }
 #else
 void heap_setup(void)
@@ -26,6 +37,10 @@ void heap_setup(void)
 }
 
 void heap_trim(void)
+{
+}
+
+void heap_expect_transfer(void)
 {
 }
 #endif

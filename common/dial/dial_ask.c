@@ -9,17 +9,22 @@ int dial_ask_tell(struct dial_ask *a, const struct message *m, struct err *err)
     return conn_send(dial_conn(a->dial), m, err);
 }
 
+static void await_answer(struct dial_ask *a)
+{
+    conn_deadline(dial_conn(a->dial), a->limit_ms, "the node did not answer in time");
+}
+
 static int send_question(struct dial_ask *a, struct err *err)
 {
     TRY(dial_ask_tell(a, &a->question, err));
-    conn_deadline(dial_conn(a->dial), a->limit_ms, "the node did not answer in time");
+    await_answer(a);
     return 0;
 }
 
 /* `a` may be gone afterwards. */
 static void finish(struct dial_ask *a, struct message *answer, const struct err *why)
 {
-    a->is_asking = false;
+    a->unanswered_count--;
     a->on_answer(a->arg, answer, why);
 }
 
@@ -44,6 +49,8 @@ static void on_message(void *arg, struct message *m)
     }
 
     conn_deadline(dial_conn(a->dial), 0, "");
+    if (a->unanswered_count > 1)
+        await_answer(a);
     if (m->type == a->expected) {
         finish(a, m, NULL);
         return;
@@ -61,7 +68,7 @@ static void on_close(void *arg, const struct err *reason)
     struct err why = {0}; /* a copy, because on_answer may free `a` and its dial */
     (void)err_set(&why, reason->code != 0 ? reason->code : ERR_CLOSED, "%s", reason->text);
     a->closed = why;
-    if (a->is_asking)
+    if (a->unanswered_count > 0)
         finish(a, NULL, &why);
 }
 
@@ -69,7 +76,7 @@ static bool is_allowed(void *arg, enum message_type type)
 {
     const struct dial_ask *a = arg;
     const bool is_refusal = type == MESSAGE_DENY || type == MESSAGE_BUSY;
-    return a->is_asking && (type == a->expected || type == MESSAGE_WORKING || is_refusal);
+    return a->unanswered_count > 0 && (type == a->expected || type == MESSAGE_WORKING || is_refusal);
 }
 
 int dial_ask_open(struct dial_ask *a, uv_loop_t *loop, struct tls_context *tls, const struct dial_target *to,
@@ -82,14 +89,15 @@ int dial_ask_open(struct dial_ask *a, uv_loop_t *loop, struct tls_context *tls, 
 int dial_ask(struct dial_ask *a, const struct message *question, enum message_type expected, unsigned limit_ms,
              struct err *err)
 {
-    assert(a->dial != NULL && !a->is_asking && limit_ms > 0);
+    assert(a->dial != NULL && limit_ms > 0);
+    assert(a->unanswered_count == 0 || (a->is_ready && expected == a->expected));
     a->question = *question;
     a->expected = expected;
     a->limit_ms = limit_ms;
 
     if (a->is_ready || a->closed.code != 0)
         TRY(send_question(a, err));
-    a->is_asking = true;
+    a->unanswered_count++;
     return 0;
 }
 

@@ -1,4 +1,4 @@
-/* dial_ask: asks one node one question at a time, over a connection of its own or from a pool. */
+/* dial_ask: asks one node questions and awaits their answers, over a connection of its own or from a pool. */
 #ifndef ENFILADE_DIAL_DIAL_ASK_H
 #define ENFILADE_DIAL_DIAL_ASK_H
 
@@ -15,7 +15,8 @@ struct dial_ask {
     struct message question;
     enum message_type expected;
     unsigned limit_ms;
-    bool is_ready, is_asking;
+    unsigned unanswered_count;
+    bool is_ready;
     struct err closed; /* why the connection has ended; code 0: it has not */
 };
 
@@ -24,7 +25,9 @@ MUST_CHECK int dial_ask_open(struct dial_ask *a, uv_loop_t *loop, struct tls_con
                              struct err *err);
 /* Sends the question, and then waits up to limit_ms for an answer of the expected type. The first question is sent
  * after the handshake, so what it points to must stay valid until on_answer. After an error, on_answer is not called.
- * The errors are those of conn_send, or say why the connection has ended since the last answer. */
+ * Once that has been answered, several questions with one type of answer may be under way. If the connection ends,
+ * on_answer runs once for all of them. The errors are those of conn_send, or say why the connection has ended since the
+ * last answer. */
 MUST_CHECK int dial_ask(struct dial_ask *a, const struct message *question, enum message_type expected,
                         unsigned limit_ms, struct err *err);
 /* Sends a message that the node does not answer. Call it only between an answer and the next question. */

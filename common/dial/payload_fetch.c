@@ -10,19 +10,30 @@
 struct payload_fetch {
     struct dial_ask ask;
     struct payload_fetch_order order;
-    uint64_t offset;
+    uint64_t asked_len, received_len;
 };
 
-static size_t next_len(const struct payload_fetch *f)
+static size_t chunk_len(const struct payload_fetch *f, uint64_t offset)
 {
-    return (size_t)min_u64(f->order.len - f->offset, PAYLOAD_TRANSFER_LEN);
+    return (size_t)min_u64(f->order.len - offset, PAYLOAD_TRANSFER_LEN);
 }
 
+static int ask_for_chunk(struct payload_fetch *f, struct err *err)
+{
+    const struct message m = {
+        .type = MESSAGE_PAYLOAD_GET,
+        .payload_get = {BYTES_OF(f->order.envelope_hash), f->asked_len, chunk_len(f, f->asked_len)}};
+    f->asked_len += m.payload_get.length;
+    return dial_ask(&f->ask, &m, MESSAGE_PAYLOAD, ANSWER_MS, err);
+}
+
+/* A node answers the requests of one connection in their order, and reads the next when it has sent an answer. */
 int payload_fetch_next(struct payload_fetch *f, struct err *err)
 {
-    const struct message m = {.type = MESSAGE_PAYLOAD_GET,
-                              .payload_get = {BYTES_OF(f->order.envelope_hash), f->offset, next_len(f)}};
-    return dial_ask(&f->ask, &m, MESSAGE_PAYLOAD, ANSWER_MS, err);
+    const uint64_t last_offset = f->received_len + (uint64_t)f->order.ahead_count * PAYLOAD_TRANSFER_LEN;
+    while (f->asked_len < f->order.len && f->asked_len <= last_offset)
+        TRY(ask_for_chunk(f, err));
+    return 0;
 }
 
 static void on_answer(void *arg, struct message *m, const struct err *why)
@@ -32,10 +43,10 @@ static void on_answer(void *arg, struct message *m, const struct err *why)
     struct payload_fetch *f = arg;
     if (m == NULL) {
         f->order.on_chunk(f->order.arg, BYTES_NONE, why->code == ERR_NOT_FOUND ? &no_copy : why);
-    } else if (m->payload.data.len != next_len(f)) {
+    } else if (m->payload.data.len != chunk_len(f, f->received_len)) {
         f->order.on_chunk(f->order.arg, BYTES_NONE, &wrong_length);
     } else {
-        f->offset += m->payload.data.len;
+        f->received_len += m->payload.data.len;
         f->order.on_chunk(f->order.arg, m->payload.data, NULL);
     }
     message_free(m);
@@ -52,7 +63,7 @@ int payload_fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct d
     f->ask = (struct dial_ask){.on_answer = on_answer, .arg = f};
     int rc = dial_ask_open(&f->ask, loop, tls, from, err);
     if (rc == 0)
-        rc = payload_fetch_next(f, err);
+        rc = ask_for_chunk(f, err);
     if (rc != 0) {
         payload_fetch_free(f);
         return rc;

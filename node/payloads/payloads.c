@@ -1,6 +1,7 @@
 /* payloads: checks each request on the loop, and reads or writes its chunk on the thread. */
 #include "node/payloads/payloads.h"
 #include "common/admission/guest.h"
+#include "common/base/heap.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "common/documents/payload_holders.h"
@@ -132,6 +133,9 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
     const struct envelope *e = &d->envelope;
     if (get->offset > e->payload_len || get->length > e->payload_len - get->offset)
         return ERR_FORMAT;
+
+    if (get->length == PAYLOAD_TRANSFER_LEN)
+        heap_expect_transfer();
 
     const struct transfer t = {.job = {.run = run_get, .done = on_transferred},
                                .payloads = n->payloads,

@@ -1,6 +1,7 @@
 /* transfer_progress: prints whole lines, so that they can be read in a log too. */
 #include "orchestrator/cli/transfer_progress.h"
 #include "common/base/clock.h"
+#include "common/base/heap.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -11,6 +12,8 @@ void transfer_progress_print(uint64_t done_len, uint64_t len)
 {
     static uint64_t due_ms;
     uint64_t now_ms = clock_system_monotonic_ms();
+    heap_expect_transfer();
+
     if (due_ms == 0)
         due_ms = now_ms + FIRST_MS;
     if (now_ms < due_ms)
@@ -24,4 +27,5 @@ void transfer_progress_ignore(uint64_t done_len, uint64_t len)
 {
     (void)done_len;
     (void)len;
+    heap_expect_transfer();
 }

@@ -1,4 +1,6 @@
-/* transfer_progress: reports on stderr how far the upload or download of a large value has come. */
+/* transfer_progress: reports on stderr how far the upload or download of a large value has come.
+ *
+ * Only commands call these functions, so they also prepare the heap for the next chunks, which a library must not. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_TRANSFER_PROGRESS_H
 #define ENFILADE_ORCHESTRATOR_CLI_TRANSFER_PROGRESS_H
 

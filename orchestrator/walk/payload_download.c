@@ -16,6 +16,7 @@
 #define ROUNDS 4u /* a holder may receive the envelope a moment later than the workload */
 #define ROUND_PAUSE_MS 700u
 #define REASONS_MAX 600u
+#define CHUNKS_AHEAD 15u /* 8 MiB for each round trip. They wait in the sockets, and take no memory here */
 
 int payload_temporary_file(const char *directory, FILE **ret, struct err *err)
 {
@@ -59,6 +60,9 @@ static void fail_locally(struct attempt *a)
 static void on_chunk(void *arg, struct bytes chunk, const struct err *err)
 {
     struct attempt *a = arg;
+    if (a->err.code != 0) /* further answers may arrive before the loop returns */
+        return;
+
     a->is_waiting = false;
     a->received += chunk.len;
     if (err != NULL) {
@@ -108,7 +112,8 @@ static int receive_chunks(const struct payload_download *d, struct payload_fetch
 static int download_from(const struct payload_download *d, const struct roster_node *node, struct attempt *a)
 {
     const struct envelope *e = &a->envelope->envelope;
-    struct payload_fetch_order order = {.len = e->payload_len, .on_chunk = on_chunk, .arg = a};
+    struct payload_fetch_order order = {
+        .len = e->payload_len, .ahead_count = CHUNKS_AHEAD, .on_chunk = on_chunk, .arg = a};
     struct dial_target target = {.node = node, .source = d->config->source, .proxy = d->config->proxy};
 
     for (size_t i = 0; i < d->config->server_count; i++)

@@ -198,7 +198,7 @@ enf_unit(softhsm enf_tokend)
 target_link_options(softhsm_test PRIVATE -Wl,--wrap=readdir)
 
 if(NOT SANITIZE) # a sanitizer brings an allocator of its own
-  enf_unit(heap enf_node)
+  enf_unit(heap enf_base)
   enf_unit(store_start enf_node) # and has its own word on what LMDB does with damaged pages
   set_tests_properties(unit.store_start PROPERTIES ENVIRONMENT ENFILADE_EXPECTED_CRASH=SIGABRT)
 endif()

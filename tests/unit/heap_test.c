@@ -74,11 +74,27 @@ static void small_pieces_leave_with_a_trim(void **state)
     free_all(stay, 256);
 }
 
+static void a_transfer_keeps_large_pieces_until_a_trim(void **state)
+{
+    void *pieces[8], *stay[8];
+    size_t before = own_bytes();
+    heap_expect_transfer();
+    fill(pieces, stay, 8, MIB / 2);
+    free_all(pieces, 8);
+    assert_true(own_bytes() > before + 3 * MIB);
+
+    free_all(stay, 8);
+    heap_trim();
+    assert_true(own_bytes() < before + MIB);
+    large_pieces_leave_at_once(state);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(large_pieces_leave_at_once),
         cmocka_unit_test(small_pieces_leave_with_a_trim),
+        cmocka_unit_test(a_transfer_keeps_large_pieces_until_a_trim),
     };
     heap_setup();
     return cmocka_run_group_tests(tests, NULL, NULL);

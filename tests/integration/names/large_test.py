@@ -3,10 +3,12 @@
 import json
 import os
 import subprocess
+import types
 import unittest
 
 import connected
 import named_network
+import traffic
 from world import BIN, LONG_S, execute, until
 
 INLINE_MAX = 262080
@@ -50,6 +52,13 @@ class Large(unittest.TestCase):
         self.assertEqual(len(self.get("shop/sizes", "--version", "2")), INLINE_MAX + 1)
         self.assertRegex(self.w.run("list", "shop/sizes", "--config", self.config).out, "^ready")
         self.assertIn("more than can be returned", self.w.run("run", "shop/sizes", "--config", self.config, "--", "true", code=2).err)
+
+    def test_several_chunks_are_in_flight(self):
+        self.put("shop/pipelined", stdin=b"x" * 7 * MIB)
+        workload = types.SimpleNamespace(config=self.config, env=self.w.env, home=self.home)
+        cost = traffic.measure(self.net, workload, "secret", "get", "shop/pipelined")
+        self.assertTrue(cost.out == "x" * 7 * MIB and cost.bytes > 7 * MIB)
+        self.assertLess(cost.rounds, 10)  # it has 15 chunks
 
     def test_directories(self):
         source = self.owner.home / "-my tree\\n"
