@@ -34,13 +34,14 @@ class Vault:
         world.until(lambda: self.answers("sys/seal-status"), 120, "Vault listens")
         with self.connect() as connection:
             keys = ask(connection, "sys/init", {"secret_shares": 1, "secret_threshold": 1})
+            self.root_token = keys["root_token"]
             ask(connection, "sys/unseal", {"key": keys["keys"][0]})
             world.until(lambda: self.answers("sys/health"), 120, "Vault is active")
             for path, body in {"sys/audit/file": {"type": "file", "options": {"file_path": str(folder / "audit.log")}},
                                "sys/mounts/kv": {"type": "kv"}, "kv/secret": {"value": secret.decode()}, "sys/auth/cert": {"type": "cert"},
                                "sys/policy/reader": {"policy": 'path "kv/*" { capabilities = ["read"] }'},
                                "auth/cert/certs/reader": {"certificate": (folder / "tls.pem").read_text(), "policies": "reader"}}.items():
-                ask(connection, path, body, keys["root_token"])
+                ask(connection, path, body, self.root_token)
 
     def connect(self):
         return contextlib.closing(http.client.HTTPSConnection(self.address, context=self.tls))
