@@ -78,6 +78,9 @@ static void on_transferred(struct worker_job *job, bool cancelled)
 
 static int submit(const struct transfer *wanted, const uint8_t *owner, const uint8_t *hash)
 {
+    if (wanted->upload.len == PAYLOAD_TRANSFER_LEN || wanted->download_len == PAYLOAD_TRANSFER_LEN)
+        heap_expect_transfer();
+
     struct transfer *t = malloc(sizeof(*t));
     if (t == NULL)
         return ERR_NOMEM;
@@ -133,9 +136,6 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
     const struct envelope *e = &d->envelope;
     if (get->offset > e->payload_len || get->length > e->payload_len - get->offset)
         return ERR_FORMAT;
-
-    if (get->length == PAYLOAD_TRANSFER_LEN)
-        heap_expect_transfer();
 
     const struct transfer t = {.job = {.run = run_get, .done = on_transferred},
                                .payloads = n->payloads,
