@@ -26,8 +26,7 @@
 
 #define REPLY_MAX (32u * 1024u)
 #define PROVEN_MS 5000
-#define SWEEP_FIRST_COUNT 16 /* objects. Destroying all that many shares leave could take a request's whole deadline   \
-                              */
+#define SWEEP_FIRST_COUNT 16 /* objects. Destroying all those of a batch could take the next request's deadline */
 #define IDENTITY_MAX (8u * 1024u)
 
 struct server {
