@@ -2,6 +2,7 @@
 #include "node/payloads/payloads.h"
 #include "common/admission/guest.h"
 #include "common/base/cleanup.h"
+#include "common/base/heap.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "common/documents/payload_holders.h"
@@ -79,6 +80,9 @@ static void on_transferred(struct worker_job *job, bool cancelled)
 
 static int submit(const struct transfer *wanted, const uint8_t *owner, const uint8_t *hash)
 {
+    if (wanted->upload.len == PAYLOAD_TRANSFER_LEN || wanted->download_len == PAYLOAD_TRANSFER_LEN)
+        heap_expect_transfer();
+
     struct transfer *t = malloc(sizeof(*t));
     if (t == NULL)
         return ERR_NOMEM;
