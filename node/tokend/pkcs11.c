@@ -340,18 +340,19 @@ static bool was_refused(const struct pin_file *f)
            r->changed.tv_nsec == f->changed.tv_nsec;
 }
 
-static int say_wrong(const char *path, struct err *err)
+static int say_wrong(const char *path, CK_RV verdict, struct err *err)
 {
-    return err_set(err, ERR_CONFIG,
-                   "pin_file: the token refused the PIN of %s, so it is not tried again until the file changes: write "
-                   "the right PIN into it. If the token has this PIN by now, `touch` the file",
-                   path);
+    return err_set(
+        err, ERR_CONFIG,
+        "pin_file: the token refused the PIN of %s (%s), so it is not tried again until the file changes: write "
+        "the right PIN into it. If the token has this PIN by now, `touch` the file",
+        path, pkcs11_codes_name(verdict));
 }
 
 static int say_refused(const char *path, struct err *err)
 {
     if (is_wrong(tries->why))
-        return say_wrong(path, err);
+        return say_wrong(path, tries->why, err);
     return err_set(err, ERR_CONFIG, "pin_file: the token refused the PIN of %s (%s), so it is not tried again: %s",
                    path, pkcs11_codes_name(tries->why),
                    tries->why == CKR_PIN_LOCKED ? "have its security officer unlock it, and restart tokend"
@@ -362,16 +363,16 @@ static int say_refused(const char *path, struct err *err)
  * token's tries. The note names the token, whose name may be what was wrong. It omits the device, whose number can
  * change at a reboot. */
 struct refusal_note {
-    char path[TOKEND_PATH_MAX + 16], file[80], text[TOKEND_PATH_MAX + 96];
+    char path[TOKEND_PATH_MAX + 16], file[80], text[TOKEND_PATH_MAX + 128];
 };
 
-static struct refusal_note note_for(const char *path, const char *token)
+static struct refusal_note note_for(const char *path, const char *token, CK_RV verdict)
 {
     struct refusal_note n;
     (void)snprintf(n.path, sizeof(n.path), "%s.refused", path);
     (void)snprintf(n.file, sizeof(n.file), "inode %ju, changed at %jd.%09ld", (uintmax_t)read_last.inode,
                    (intmax_t)read_last.changed.tv_sec, read_last.changed.tv_nsec);
-    (void)snprintf(n.text, sizeof(n.text), "%s, token %s\n", n.file, token);
+    (void)snprintf(n.text, sizeof(n.text), "%s, token %s, code %lu\n", n.file, token, verdict);
     return n;
 }
 
@@ -380,14 +381,17 @@ static int check_not_refused(const char *path, const char *token, struct err *er
     if (was_refused(&read_last))
         return say_refused(path, err);
 
-    const struct refusal_note n = note_for(path, token);
+    const struct refusal_note n = note_for(path, token, CKR_OK);
     CLEANUP(buf_done) struct buf found;
     if (file_read(n.path, sizeof(n.text), &found, NULL) != 0)
         return 0;
 
     if (!bytes_start_with(buf_view(&found), n.file))
         (void)unlink(n.path);
-    return bytes_is(buf_view(&found), n.text) ? say_wrong(path, err) : 0;
+    for (CK_RV verdict = CKR_PIN_INCORRECT; is_wrong(verdict); verdict++) /* their numbers are consecutive */
+        if (bytes_is(buf_view(&found), note_for(path, token, verdict).text))
+            return say_wrong(path, verdict, err);
+    return 0;
 }
 
 int pkcs11_pin_try(const char *path, const char *token, struct err *err)
@@ -411,7 +415,7 @@ void pkcs11_pin_tried(const char *path, const char *token, CK_RV verdict)
         tries->why = verdict;
     }
 
-    const struct refusal_note n = note_for(path, token);
+    const struct refusal_note n = note_for(path, token, verdict);
     struct err why = {0};
     if (is_wrong(verdict) && file_write(n.path, bytes_str(n.text), 0600, &why) != 0)
         log_warn("the next start will try this PIN again, because %s", why.text);
