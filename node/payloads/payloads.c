@@ -144,9 +144,10 @@ int payloads_get(struct node *n, const struct caller *who, const struct message 
     shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, get->envelope_hash.p);
     const struct document *d = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, get->envelope_hash.p);
     const bool sees_all = (who->rights & (LOGIN_READ | CALLER_MEMBER)) != 0;
-    CLEANUP_POINTER(document_unref) struct document *set_aside = NULL;
-    if (d == NULL && sees_all)
-        d = set_aside = find_set_aside(n, get->envelope_hash.p);
+    CLEANUP_POINTER(document_unref)
+    struct document *set_aside = d == NULL && sees_all ? find_set_aside(n, get->envelope_hash.p) : NULL;
+    if (set_aside != NULL)
+        d = set_aside;
     if (d == NULL || d->type != DOCUMENT_ENVELOPE || !payload_is_on_nodes(&d->envelope) || !may_read(n, who, d))
         return ERR_NOT_FOUND;
 

@@ -110,7 +110,8 @@ class KeyUse(Request):
         super().__init__(name, workload)
         e = self.envelope = copy.copy(self.envelope)
         member, = [member for member in e["stages"][-1]["members"] if member["node"] == "n3"]
-        context = walk.share_context(1, NETWORK, e["owner"], e["policy"], e["id"], e["generation"], 1, member["slot"], bound=(e["operation"], template))
+        context = walk.share_context(1, NETWORK, e["owner"], e["policy"], e["id"], e["generation"], 1, member["slot"],
+                                     bound=(e["operation"], template))
         point, sealed = walk.seal_share(1, member["seal"], b"\0" + os.urandom(31), context, bytes(32), bytes(32))
         e.fields = e.fields | {"stages": [{"need": 1, "members": [member | {"point": point, "sealed": sealed}]}]}
         self.walk = Walk(net, e, f"sign: '{sha256(message).hex()}'\n" + f"template: {template}\n" * bool(template))
@@ -129,7 +130,8 @@ class Approvals(unittest.TestCase):
 
     def obtained(self):
         """Runs the ordinary commands. The CI job has no token, so it asks as KeyUse does."""
-        names = {name for name, machine in zip(SECRETS, (LAPTOP, "build-1")) if net.do(machine, f"secret get {name}", code=None, seconds=90).out == VALUE}
+        names = {name for name, machine in zip(SECRETS, (LAPTOP, "build-1"))
+                 if net.do(machine, f"secret get {name}", code=None, seconds=90).out == VALUE}
         signed = net["build-1"].run("echo text | enfilade sign release/app | base64", code=None, seconds=90)
         return names | ({"release/app"} if signed.out else set()) | ({"shop/ci"} if KeyUse("shop/ci", None).succeeds([]) else set())
 
@@ -151,7 +153,8 @@ class Approvals(unittest.TestCase):
 
     def step_04_a_signature_of_another_key_or_without_a_touch(self):
         request = Request()
-        for forged in (request.approval("carol", signer="alice"), request.approval("carol", sign=lambda key, text: ssh_forms.fido2(key, text, flags=0))):
+        for forged in (request.approval("carol", signer="alice"),
+                       request.approval("carol", sign=lambda key, text: ssh_forms.fido2(key, text, flags=0))):
             self.assert_needs("TOKEND_SIGNATURE", request, [request.approval("bob"), forged], "wrong signature")
 
     def step_05_the_requester_and_an_approver_of_another_policy(self):

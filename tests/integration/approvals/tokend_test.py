@@ -82,7 +82,8 @@ class Changes(Case):
         self.assertEqual(job.wait().out, 2 * VALUE)
 
         def comments():
-            return set(re.findall(r'"comment": ?"([^"]*)"', json.dumps(json.loads(self.net.do("alice", "audit report --json").out), ensure_ascii=False)))
+            report = json.loads(self.net.do("alice", "audit report --json").out)
+            return set(re.findall(r'"comment": ?"([^"]*)"', json.dumps(report, ensure_ascii=False)))
         until(lambda: comments() == {"x" * 126, "geprüft"}, 20, "the report has the approvers' own words")
 
     def step_3_a_new_approver_counts_at_once(self):

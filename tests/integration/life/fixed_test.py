@@ -53,6 +53,8 @@ LISTS = {
               "replace_node n1 n6", "settle", "halt network", "lift_halt", "boot_machine", "rotate_key", "restore web/secret", "add_approvers web/"],
 
     # A network that shrinks
+    "ended_prefix": ["add_prefix old/ alice", "add_prefix other/ bob", "end_prefix old/ remove", "replace_node n1 n5", "settle", "replace_node n2 n6",
+                     "settle", "replace_node n3 n7", "settle"],
     "node_given_back": [*GROWN, "put shop/new", "remove_node n5", "fit shop/", "renew shop/new"],
     "hidden_loses_spare": [*GROWN, "hide_share n5", "remove_node n5", "restore_all"],
     "fit_during_replacement": ["add_node n5 dave", "give_share n3", "replace_node n3 n6", "put shop/new", "repair", "fit shop/"],

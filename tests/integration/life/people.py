@@ -88,6 +88,7 @@ class People(Follower):
         self.off = set()  # for the present step
         self.configured = set()  # the nodes that have NODE_SETTINGS
         self.closing_nodes = set()  # the last set whose failure has closed a secret
+        self.forced = set()  # the steps whose signers all add --force
         self.fleet = None
         self.enrolling = {}  # the running `enroll` of each workload
         self.record.changes = {name: Change("setup", {"applied"}) for name in self.listed("--all")}
@@ -229,7 +230,11 @@ class People(Follower):
         command = request.command
         if command.startswith("plan "):
             command = f"change sign {name}" if name else f"{command} --sign"
-        done = self.type_past_rivals(who, command + " --wait 10s" * bool(record.failed and "plan " not in command), step)
+        command += " --wait 10s" * bool(record.failed and "plan " not in command) + " --force" * (step in self.forced)
+        done = self.type_past_rivals(who, command, step)
+        if done.code == 2 and "secrets would close" in done.err and words.closes_only_forgotten(record, done.out):
+            self.forced.add(step)
+            done = self.type_past_rivals(who, f"{command} --force", step)
 
         if name not in record.waiting().values() or "You are proposing" in done.out:
             assert name not in record.waiting().values() or record.failed, f"change {name} was listed as waiting, but:\n{done.out}"

@@ -60,7 +60,7 @@ class Record:
         self.replacement = None  # the old node, the new node and its operator, until the repair
         self.failed = set()  # nodes that stay down until people follow the advice
         self.joined, self.former_nodes = set(nodes), set()
-        self.halted = None
+        self.halted, self.has_removed_policy = None, False
 
         self.owners, self.former_owners, self.auditors = {"shop/": ["carol", "bob"]}, set(), set()
         self.kernels = {"web-1": 0}  # what each workload has booted
@@ -149,6 +149,8 @@ class Record:
         self.hidden.setdefault(secret, []).extend(self.versions.pop(secret))
 
     def forget_hidden(self, *policies):
+        """These policies are about to be removed."""
+        self.has_removed_policy = True
         self.hidden = {secret: versions for secret, versions in self.hidden.items() if all(one.policy not in policies for one in versions)}
 
     def stored_versions(self, secret):

@@ -37,6 +37,15 @@ def may_be_rivals(record, change, step):
     return subjects(change.step) & subjects(step)
 
 
+def closes_only_forgotten(record, description):
+    """Nothing repairs the versions of a removed policy, so a later change of nodes needs people to give them up."""
+    closing = set(re.findall(r"Secret (\S+) of \S+ closes", description))
+    if not closing or closing & {*record.current, *record.hidden}:
+        return False
+    allow("removed policy", record.has_removed_policy, description)
+    return True
+
+
 def check_access(description, real, policies):
     named = {row for row in access_in(description) if row[3] in policies and row[2] == policies[row[3]].prefix}
     if "could not be listed" in description:  # An owner who is no administrator sees only their own secrets.

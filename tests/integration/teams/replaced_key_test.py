@@ -2,7 +2,6 @@
 # replaced_key_test: the removal of a member's key takes back no put, and a version that it sets aside is not overlooked.
 import hashlib
 import json
-import re
 import time
 import unittest
 
