@@ -70,9 +70,9 @@ class Changes(Case):
 
     def step_1_show_says_what_tokend_demands(self):
         self.await_protection()
-        self.assertIn("tokend still demands the TPM of web-1, and 2 approvals.", self.net.do("carol", "secret show glass/root").out)
+        self.assertIn("The hosts still demand the TPM of web-1, and 2 approvals.", self.net.do("carol", "secret show glass/root").out)
         self.assertRegex(self.net.do("n1", "node tpm-check").out, r"(?m)^Under policy \w+, the list demands 2 approvals\.$")
-        self.assertIn("tokend still demands the TPM of web-1.", self.net.do("carol", f"secret show {setup_page.NAME}").out)
+        self.assertIn("The hosts still demand the TPM of web-1.", self.net.do("carol", f"secret show {setup_page.NAME}").out)
 
     def step_2_one_approval_covers_several_secrets_and_keeps_its_comment(self):
         job, request = self.ask(BOTH)

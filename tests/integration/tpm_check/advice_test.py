@@ -55,7 +55,7 @@ class Advice(unittest.TestCase):
             for text in self.texts("tpm-check-list-stale"):
                 self.assertRegex(text, "disk is full[^`]*$")
             self.assertEqual(self.people.tolerances(), {NAME: 1})
-            self.assertIn("No check of tokend is known to protect it", net.do("carol", f"secret show {NAME}").out)
+            self.assertIn("No check of the hosts is known to protect it", net.do("carol", f"secret show {NAME}").out)
 
             for node in NODES:
                 net[node].run(f"rm {DIRECTORY}/filler")

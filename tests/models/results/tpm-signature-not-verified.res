@@ -1,4 +1,4 @@
 model walk.py tpm-signature-not-verified
-sha256 9077086067a3b798d48f8706296a9ebc187c111691a099d0b11d1e9fcd58f6da
+sha256 92ce7b4a5ebd75d4b9227f458c8bfa889c87503b4e0cb213f743d24872ead2b2
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict attack

@@ -163,11 +163,11 @@ static void write_demands(const struct question *tpm, const struct question *app
 {
     const bool needs_tpm = is_protected(tpm), needs_approvals = is_protected(approvals);
     if (!needs_tpm && !needs_approvals) {
-        buf_str(out, "  No check of tokend is known to protect it.\n");
+        buf_str(out, "  No check of the hosts is known to protect it.\n");
         return;
     }
 
-    buf_str(out, "  tokend still demands ");
+    buf_str(out, "  The hosts still demand ");
     if (needs_tpm)
         write_tpms(tpm, out);
     if (needs_approvals) {
