@@ -71,7 +71,7 @@ def check_status(record, report, closed):
 def check_advised_fits(record, report):
     advice = [row["text"] for row in findings_named(report, "policy-weak", "policy-no-spare") if FIT in row["text"]]
     advised = {prefix for text in advice for prefix in names_in(text.partition(FIT)[2]) & record.owners.keys()}
-    if record.replacement or record.halted == "network":
+    if (record.replacement and not record.failed) or record.halted == "network":  # After a failure, it may have been given up.
         assert not advice, f"status advises a fit during a replacement or a halt: {advice}"
     elif not record.failed and not record.halted:
         assert advised == record.unfitted(), f"a fit is due for {record.unfitted()}, and status advises: {advice}"

@@ -121,7 +121,7 @@ static void test_killed_anywhere(void **state)
         token_world_stop(&world);
         assert_int_equal(init(), EXIT_USAGE);
         assert_non_null(strstr(said, "identity.pem exists"));
-        assert_int_equal(files_in(world.folder), 5); /* configuration, softhsm2.conf, tokens, pin, out */
+        assert_int_equal(files_in(world.folder), 6); /* configuration, marker, softhsm2.conf, tokens, pin, out */
         if (token_world_command(&world, (const char *const[]){"pin", "--config", world.config, NULL}, said,
                                 sizeof(said)) != EXIT_DONE)
             fail_msg("killed before change %u of %u: %s", at, all, said);
