@@ -142,7 +142,7 @@ class Changes(Case):
 
         self.net.sign("alice")
         shown = self.net.do("carol", "secret show glass/new --full").out
-        self.assertRegex(shown, r"demands the TPM of web-1\.\n  The check of approvals does not protect it, because .* takes standing ones")
+        self.assertRegex(shown, r"demand the TPM of web-1\.\n  The check of approvals does not protect it, because .* takes standing ones")
 
 
 @story
