@@ -168,7 +168,7 @@ def bundle(notes):
 
 
 def key_of(net, person):
-    private = load_pem_private_key(net.path(person, "/root/.config/enfilade/key.pem").read_bytes(), None)
+    private = load_pem_private_key(net[person].run("cat .config/enfilade/key.pem").out.encode(), None)
     return note.seed_key(note.seed_of(private), f"{NETWORK}/{person}")
 
 
