@@ -543,17 +543,3 @@ int survey_nodes_take_brief(struct survey *s, struct err *err)
         s->remote->nodes[i]->err = errors[i];
     return 0;
 }
-
-int survey_nodes_assume_serving(struct survey *s, struct err *err)
-{
-    s->is_brief = true;
-    s->now_ms = clock_system_now_ms();
-    TRY(list_nodes(s, err));
-
-    for (size_t i = 0; i < s->node_count; i++) {
-        s->nodes[i].state = SURVEY_SERVING;
-        s->impact[i].serves = true;
-    }
-    impact_count_mirrors(s->roster, s->impact);
-    return 0;
-}

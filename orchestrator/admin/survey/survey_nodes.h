@@ -15,8 +15,6 @@ MUST_CHECK int survey_nodes_take(struct survey *s, const struct cli_list *withou
  * remote_node.err as it was. Errors: ERR_NOMEM, ERR_DOCUMENTS. */
 MUST_CHECK int survey_nodes_take_brief(struct survey *s, struct err *err);
 void survey_nodes_ask_early(struct remote *r);
-/* Asks no node, so that only the documents can close a secret. The errors are the same. */
-MUST_CHECK int survey_nodes_assume_serving(struct survey *s, struct err *err);
 void survey_nodes_done(struct survey *s);
 
 const struct survey_node *survey_nodes_find(const struct survey *s, const char *name); /* NULL if unknown */

@@ -199,7 +199,7 @@ static int read_nodes(struct reading *k, struct err *err)
     if (list_rc != 0 || q->scope != VERSIONS_ALL)
         return list_rc;
 
-    TRY(remote_envelopes_list_set_aside(q->remote, q->owner, NULL, &set_aside, err));
+    TRY(versions_lists_set_aside(q, &set_aside, err));
     return read_list(k, &set_aside, err);
 }
 

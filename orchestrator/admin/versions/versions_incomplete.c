@@ -20,6 +20,13 @@ const struct envelope_member *versions_incomplete_find(const struct document *en
     return NULL;
 }
 
+bool versions_incomplete_is_lost(const struct shelf *shelf, const struct document *envelope)
+{
+    const struct tolerance_question q = {
+        {shelf_roster(shelf), shelf_last_status(shelf), NULL}, .envelope = envelope, .ignores_mirrors = true};
+    return tolerance_of_envelope(&q, NULL).margin < 0;
+}
+
 struct search {
     const struct shelf *shelf;
     void (*visit)(void *arg, const struct document *sample);

@@ -8,6 +8,10 @@
 const struct envelope_member *versions_incomplete_find(const struct document *envelope, const struct document *roster,
                                                        const struct document *status);
 
+/* Have so many of its members left or been revoked that it can be neither opened nor repaired? */
+bool versions_incomplete_is_lost(const struct shelf *shelf, const struct document *envelope);
+#define VERSIONS_LOST "too few of the nodes that have its shares are left"
+
 /* Visits one such version of each layout, for a report that is repeated often. It asks no node if none has ever left or
  * been revoked. Nor does it if it has found nothing before, with the same nodes and the same `current_digest`, which
  * stands for the current versions. It visits nothing while the nodes disagree about the layouts. */

@@ -1,5 +1,6 @@
 /* versions_lists: chooses the request that fits a query. */
 #include "orchestrator/admin/versions/versions_lists.h"
+#include "common/base/cleanup.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/versions/versions_cache.h"
 
@@ -18,7 +19,14 @@ int versions_lists_get(const struct versions_query *q, struct remote_envelopes *
 
 int versions_lists_set_aside(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)
 {
-    return remote_envelopes_list_set_aside(q->remote, q->owner, NULL, ret, err);
+    return remote_envelopes_list_set_aside(q->remote, q->owner, q->set_aside_id, ret, err);
+}
+
+int versions_lists_each_set_aside(const struct versions_query *q, remote_envelope_visit visit, struct err *err)
+{
+    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
+    TRY(versions_lists_set_aside(q, &list, err));
+    return remote_batches_fetch(q->remote, list.at, list.count, visit, q->arg, err);
 }
 
 int versions_lists_claims(const struct versions_query *q, struct remote_envelopes *ret, struct err *err)

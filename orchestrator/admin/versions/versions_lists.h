@@ -13,6 +13,9 @@ MUST_CHECK int versions_lists_get(const struct versions_query *q, struct remote_
 MUST_CHECK int versions_lists_claims(const struct versions_query *q, struct remote_envelopes *ret, struct err *err);
 /* Lists only those that are set aside. The nodes are asked only if a prefix has ever had a team. */
 MUST_CHECK int versions_lists_set_aside(const struct versions_query *q, struct remote_envelopes *ret, struct err *err);
+/* Fetches and visits those, and also the records that are set aside. */
+MUST_CHECK int versions_lists_each_set_aside(const struct versions_query *q, remote_envelope_visit visit,
+                                             struct err *err);
 
 /* *ret gets one entry for each secret whose current version is closed by a status, and not by its owner.
  * *ret_older_count counts the other secrets that have such a version. The nodes are asked only if a status may have

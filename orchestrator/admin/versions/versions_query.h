@@ -21,6 +21,7 @@ struct versions_query { /* all borrowed; unused members are zero */
     enum versions_scope scope;
     const uint8_t *owner;
     const char *prefix;
+    const uint8_t *set_aside_id; /* of the versions that are set aside, only those of this secret */
 
     /* These two save downloads, so the caller may still get other versions. The first is asked about one version of
      * each layout of `policies`, or of all policies if there are none. The second may remove entries from the nodes'

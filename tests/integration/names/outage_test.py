@@ -83,6 +83,22 @@ class Outage(unittest.TestCase):
         self.carol("network publish three.note --earlier keep")
         self.assertEqual(self.carol_json("secret show shop/offline")["policy"], self.mail)
 
+    def test_7a_a_restore_and_a_rollback_say_that_members_are_down(self):
+        for value in ("one", "two"):
+            self.carol("secret put shop/down", value=value)
+        stage = self.net.stages(name="shop/down")[0]
+        for node in stage["members"]:
+            self.net[node].run("kill $(cat /run/enfilade-tokend.pid)")
+        until(lambda: "closed" in self.carol_json("secret show shop/down"), 30, "the members have noticed")
+
+        self.assertIn("no workload can open shop/down now", self.carol("secret rollback shop/down 1").err)
+        self.carol("secret rm shop/down --yes")
+        self.assertRegex(self.carol("secret restore shop/down", code=3).err, f"the nodes keep 'shop/down' now.*{stage['name']}")
+
+        for node in stage["members"]:
+            self.net.do(node, "node start")
+        until(lambda: self.value("shop/down") == "one", 30, "the restored version opens")
+
     def test_8_a_halt_stops_no_rollback_or_restore_and_they_name_it(self):
         for value in ("one", "two"):
             self.carol("secret put shop/c", value=value)
@@ -95,6 +111,18 @@ class Outage(unittest.TestCase):
         self.assertRegex(restored.err, "the nodes keep 'shop/c' now.*is halted")
         self.assertNotIn("Restored", restored.out)
         self.assertEqual(self.carol_json("secret show shop/c")["version"], 1)
+
+    def test_9_versions_that_have_lost_their_members_are_marked(self):
+        self.carol("secret rm shop/a --yes")
+        self.assertEqual({row["lost"] for row in self.carol_json("secret history shop/json")["versions"]}, {False})
+        self.assertNotIn("too few", self.carol("secret list --removed").out)
+
+        stage = self.net.stages(name="shop/json")[0]
+        self.net.do("c1", "revoke " + " ".join(stage["members"][stage["need"] - 1:]), code=None)
+        until(lambda: all(row["lost"] for row in self.carol_json("secret history shop/json")["versions"]), 30, "all versions are lost")
+        for command in ("show", "history"):
+            self.assertRegex(self.carol(f"secret {command} shop/down").out, "These cannot be opened.*: version 2, version 1[.]")
+        self.assertRegex(self.carol("secret list --removed").out, "Version 1 of shop/a is removed. It would not open.* too few of the nodes")
 
 
 if __name__ == "__main__":

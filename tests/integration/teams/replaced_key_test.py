@@ -239,6 +239,10 @@ class SetAside(Team):
         for words in (("rollback", "shop/large0", 1), ("restore", "shop/large1", "--adopt", 1)):
             self.assertIn("has a copy of its large value", w.on("heidi", "secret", *words, code=3).err)
 
+        w.on("c1", "revoke", "n5", "n6", code=None)
+        until(lambda: "is set aside. It cannot be opened" in w.on("heidi", "secret", "history", "shop/large1").out, 20, "the version is lost")
+        self.assertIn("too few of the nodes", w.on("heidi", "secret", "restore", "shop/large1", "--adopt", 1, code=3).err)
+
     def copies_at(self, *nodes):
         return [path for node in nodes for path in (self.w.state(node) / "payloads").glob("*")]
 

@@ -9,17 +9,11 @@
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_publish.h"
+#include "orchestrator/admin/versions/versions_incomplete.h"
+#include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/warnings.h"
 #include "orchestrator/documents/depot.h"
 #include <inttypes.h>
-
-int adopt_each_set_aside(struct remote *r, const uint8_t *owner, const uint8_t *id, remote_envelope_visit visit,
-                         void *arg, struct err *err)
-{
-    CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
-    TRY(remote_envelopes_list_set_aside(r, owner, id, &list, err));
-    return remote_batches_fetch(r, list.at, list.count, visit, arg, err);
-}
 
 static int keep_highest(void *highest, struct document *d, struct err *err)
 {
@@ -34,8 +28,9 @@ int adopt_find_set_aside(struct remote *r, const struct named *n, const struct r
                          struct err *err)
 {
     struct secret_version highest = {0};
+    const struct versions_query q = {r, .owner = n->owner, .set_aside_id = n->id, .arg = &highest};
     if (held->current == NULL)
-        TRY(adopt_each_set_aside(r, n->owner, n->id, keep_highest, &highest, err));
+        TRY(versions_lists_each_set_aside(&q, keep_highest, err));
 
     /* For a moment after a removal, a node still lists such a version with the others. */
     if (held->current == NULL && held->list.count > 0) {
@@ -52,7 +47,8 @@ int adopt_find_set_aside(struct remote *r, const struct named *n, const struct r
 static int fetch(const struct edit_job *j, struct document **ret, struct err *err)
 {
     CLEANUP(remote_envelopes_done) struct remote_envelopes list = {0};
-    TRY(remote_envelopes_list_set_aside(j->remote, j->secret.owner, j->secret.id, &list, err));
+    const struct versions_query q = {j->remote, .owner = j->secret.owner, .set_aside_id = j->secret.id};
+    TRY(versions_lists_set_aside(&q, &list, err));
 
     const struct remote_envelope *best = NULL;
     for (size_t i = 0; i < list.count; i++) {
@@ -79,18 +75,6 @@ static void replace_policy_hash(const struct document *policy, struct buf *text)
     uint8_t *at = memmem(text->p, text->len, key, strlen(key));
     if (at != NULL && (size_t)(text->p + text->len - at) > strlen(key) + strlen(hex))
         memcpy(at + strlen(key), hex, sizeof(hex) - 1);
-}
-
-static bool has_enough_members(const struct remote *r, const struct envelope *e)
-{
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++) {
-        size_t count = 0;
-        for (size_t i = 0; i < s->count; i++)
-            count += roster_find(shelf_roster(r->shelf), bytes_str(s->members[i].node)) != NULL;
-        if (count < s->need)
-            return false;
-    }
-    return true;
 }
 
 static bool has_team_signed(struct remote *r, const struct envelope *e)
@@ -138,7 +122,7 @@ static int name_policy_in_force(const struct edit_job *j, const struct document 
         return err_set(err, ERR_FORMAT, "the version is not written as usual; put the secret again");
 
     /* Repair records are bound to the policy version that an envelope names, so they cannot be taken along. */
-    if (!stays && !has_enough_members(j->remote, &(*ret)->envelope))
+    if (!stays && versions_incomplete_is_lost(s, *ret))
         return err_set(
             err, ERR_POLICY,
             "its policy has changed, and too few of the nodes that it was put on are left; put the secret again");
@@ -157,8 +141,8 @@ static uint64_t time_left_ms(const struct document *d)
 static int check_is_whole(struct remote *r, const struct document *d, struct err *err)
 {
     const char *loss = NULL;
-    if (!has_enough_members(r, &d->envelope))
-        loss = "too few of the nodes that have its shares are left";
+    if (versions_incomplete_is_lost(r->shelf, d))
+        loss = VERSIONS_LOST;
     else if (closed_lacks_payload(r, d))
         loss = CLOSED_NO_PAYLOAD;
 

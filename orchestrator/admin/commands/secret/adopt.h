@@ -4,9 +4,6 @@
 
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 
-/* Visits those envelopes and records of one secret, or with NULL for `id` or `owner` those of several. */
-MUST_CHECK int adopt_each_set_aside(struct remote *r, const uint8_t *owner, const uint8_t *id,
-                                    remote_envelope_visit visit, void *arg, struct err *err);
 /* For a secret without a current version, finds the highest version that is set aside and that no holder has removed
  * or withdrawn since. *ret is 0 if there is none, or if the secret has a current version. */
 MUST_CHECK int adopt_find_set_aside(struct remote *r, const struct named *n, const struct remote_secret *held,

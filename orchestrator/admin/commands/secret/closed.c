@@ -3,7 +3,6 @@
 #include "common/base/cleanup.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
-#include "orchestrator/client/remote/remote_early.h"
 
 void closed_check(struct survey *s, struct document *envelope, struct closed *ret)
 {
@@ -64,21 +63,11 @@ bool closed_lacks_payload(struct remote *r, const struct document *stored)
     return remote_ask_all(r, &last_byte, MESSAGE_PAYLOAD, REMOTE_WAIT_ALL) == 0;
 }
 
-static int ask_nodes(struct survey *s, struct err *err)
-{
-    survey_nodes_ask_early(s->remote);
-    int rc = remote_sync(s->remote, err);
-    if (rc == 0)
-        rc = survey_nodes_take_brief(s, err);
-    remote_early_forget(s->remote);
-    return rc;
-}
-
-int closed_check_next(struct remote *r, struct document *current, struct document *next, bool asks_nodes,
-                      struct closed *ret, bool *ret_is_outage, struct err *err)
+int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
+                      bool *ret_is_outage, struct err *err)
 {
     CLEANUP(closed_release_survey) struct survey survey = {.remote = r};
-    TRY(asks_nodes ? ask_nodes(&survey, err) : survey_nodes_assume_serving(&survey, err));
+    TRY(survey_nodes_take_brief(&survey, err));
 
     closed_check(&survey, next, ret);
     *ret_is_outage = false;

@@ -21,9 +21,8 @@ bool closed_is_alike(const struct envelope *a, const struct envelope *b);
 #define CLOSED_NO_PAYLOAD "no reachable node has a copy of its large value"
 bool closed_lacks_payload(struct remote *r, const struct document *stored);
 /* Examines a version that is to become current. *ret_is_outage says whether that would be worse than keeping `current`,
- * which may be NULL. Without asks_nodes, all count as serving. Errors: those of remote_sync and
- * survey_nodes_take_brief. */
-MUST_CHECK int closed_check_next(struct remote *r, struct document *current, struct document *next, bool asks_nodes,
-                                 struct closed *ret, bool *ret_is_outage, struct err *err);
+ * which may be NULL. The remote must be synchronised. Errors: those of survey_nodes_take_brief. */
+MUST_CHECK int closed_check_next(struct remote *r, struct document *current, struct document *next, struct closed *ret,
+                                 bool *ret_is_outage, struct err *err);
 
 #endif

@@ -71,7 +71,7 @@ int earlier_check_opens(struct remote *r, const struct named *n, struct document
 
     struct closed closed;
     bool is_outage = false;
-    TRY(closed_check_next(r, current, next, true, &closed, &is_outage, err));
+    TRY(closed_check_next(r, current, next, &closed, &is_outage, err));
     if (closed.why[0] == '\0' || (!is_outage && !is_required))
         return 0;
     return err_set(err, ERR_POLICY,

@@ -12,10 +12,9 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/commands/secret/adopt.h"
 #include "orchestrator/admin/commands/secret/listing_inside.h"
 #include "orchestrator/admin/commands/secret/show.h"
-#include "orchestrator/admin/versions/versions.h"
+#include "orchestrator/admin/versions/versions_incomplete.h"
 #include "orchestrator/admin/versions/versions_lists.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/json.h"
@@ -70,6 +69,7 @@ static int add_row(void *arg, const struct stored_version *v, struct err *err)
     const struct root_owner *owner = named_root_owner(l->remote, name);
     row->is_foreign = owner != NULL && !root_owner_has_key(owner, e->owner);
     row->is_unverified = holders_have_unverified(e);
+    row->is_lost = versions_incomplete_is_lost(l->remote->shelf, d);
     WORDS_COPY(row->name, name);
     WORDS_COPY(row->policy, e->policy_name);
     WORDS_COPY(row->signer, e->repairs.signer);
@@ -190,7 +190,7 @@ static int collect_secrets(struct listing *l, const uint8_t *owner, struct err *
     q.is_repeated = true;
     TRY(versions_each(&q, add_row, err));
     TRY(count_blocked(l, &q, err));
-    return adopt_each_set_aside(l->remote, owner, NULL, add_set_aside, l, err);
+    return versions_lists_each_set_aside(&q, add_set_aside, err);
 }
 
 static int collect_history(struct listing *l, struct err *err)
@@ -211,7 +211,8 @@ static int collect_history(struct listing *l, struct err *err)
         TRY(add_row(l, &v, err));
     }
 
-    TRY(adopt_each_set_aside(l->remote, n.owner, n.id, add_set_aside, l, err));
+    const struct versions_query q = {l->remote, .owner = n.owner, .set_aside_id = n.id, .arg = l};
+    TRY(versions_lists_each_set_aside(&q, add_set_aside, err));
     if (l->secret.highest == 0 && l->set_aside_count == 0)
         return named_absent(l->name, &l->secret, err);
     return 0;
@@ -290,6 +291,7 @@ static void write_row(const struct row *row, struct json *j)
     json_text(j, "signer", row->signer);
     json_text(j, "first_signer", row->first_signer);
     json_flag(j, "unverified", row->is_unverified);
+    json_flag(j, "lost", row->is_lost);
     json_hex(j, "owner", BYTES_OF(row->owner));
     json_hex(j, "envelope", BYTES_OF(row->id));
     if (row->bridge_key[0] != '\0')
@@ -319,8 +321,10 @@ static void write_set_aside_json(const struct listing *l, struct json *j)
         json_text(j, "type", document_type_name(d->type));
         json_number(j, "version", d->version);
         json_text(j, "signer", signer_of(l, d));
-        if (d->type == DOCUMENT_ENVELOPE)
+        if (d->type == DOCUMENT_ENVELOPE) {
             json_text(j, "policy", d->envelope.policy_name);
+            json_flag(j, "lost", versions_incomplete_is_lost(l->remote->shelf, d));
+        }
         json_text(j, "issued", issued);
         json_close(j, '}');
     }
@@ -339,6 +343,12 @@ static void write_set_aside(const struct listing *l, const struct document *d, s
                    "their removal, restore or rollback of %s is set aside. If the secret does not open, a holder runs "
                    "`enfilade secret rollback %s VERSION`.\n",
                    issued, name);
+    else if (versions_incomplete_is_lost(l->remote->shelf, d))
+        buf_printf(out,
+                   "their version %" PRIu64
+                   " of %s, dated %s, is set aside. It cannot be opened, because " VERSIONS_LOST
+                   ". A holder can put a new value.\n",
+                   d->version, name, issued);
     else
         buf_printf(out,
                    "their version %" PRIu64
@@ -489,6 +499,8 @@ static void write_closed_lines(const struct listing *l, struct buf *out)
             buf_str(out, " by a withdrawal in the status, which only the administrators can lift.\n");
         else if (is_being_deleted(row))
             buf_str(out, ", and the nodes are deleting it.\n");
+        else if (row->is_lost)
+            buf_str(out, ". It would not open after a restore, because " VERSIONS_LOST ".\n");
         else if (has_halted_policy(l, row))
             buf_printf(out, ". Its policy %s is halted or removed, so it would not open after a restore.\n",
                        row->policy);
@@ -500,6 +512,7 @@ static void write_closed_lines(const struct listing *l, struct buf *out)
 /* ---- the remarks below the table: one line for each cause, with the rows that it affects */
 
 enum cause {
+    CAUSE_LOST,
     CAUSE_CLASSICAL,
     CAUSE_NO_RECOVERY,
     CAUSE_OTHER_RECOVERY,
@@ -511,6 +524,8 @@ enum cause {
 };
 
 static const char *const remarks[CAUSE_COUNT] = {
+    [CAUSE_LOST] = "These cannot be opened, because too few of the nodes that have their shares are left (manual: A "
+                   "stage has too few members)",
     [CAUSE_CLASSICAL] = "These were sealed classically, so change their values to protect them from quantum computers",
     [CAUSE_NO_RECOVERY] = "These are sealed to none of their policy's recovery keys, so put or reseal them",
     [CAUSE_OTHER_RECOVERY] = "These are sealed to others than their policy's recovery keys, so put or reseal them",
@@ -531,6 +546,8 @@ static bool needs_new_value(const struct listing *l, const struct row *row)
 static bool is_affected(const struct listing *l, const struct row *row, enum cause cause)
 {
     const bool is_readable = row->access == SECRET_READABLE, is_history = l->name != NULL;
+    if (row->is_lost && (is_readable || is_history)) /* no other advice helps then */
+        return cause == CAUSE_LOST;
     if (is_readable && is_history)
         return cause == CAUSE_REBUILT && row->is_unverified;
     if (is_readable)
@@ -686,7 +703,8 @@ static const char list_description[] =
     "administrators can restore one that is `blocked` by the status. In JSON, those three are in the array `removed`, "
     "with `restorable_until` if the nodes will delete them. Without --removed, `withdrawn_count` counts the secrets "
     "whose current version is blocked, if there are any. `value_of` is the version in which the value was put, which "
-    "is lower after a reseal. `recovery` says whether the version is encrypted to its policy's recovery keys: "
+    "is lower after a reseal. `lost` is true if " VERSIONS_LOST
+    ". `recovery` says whether the version is encrypted to its policy's recovery keys: "
     "`current`, `missing`, `outdated` if other keys still open it, or `none` if it needs none.\n"
     "\n"
     "A future quantum computer could open a value whose SEALING is `classical` or `once-classical`. To prevent that, "

@@ -20,6 +20,7 @@ struct row {
     bool is_current, is_token_key;
     bool is_foreign;    /* any owner can seal any name, but workloads ask only for that of the owner in the root */
     bool is_unverified; /* it has a rebuilt share that no walk has verified */
+    bool is_lost;
 };
 
 struct listing {

@@ -21,8 +21,7 @@ static int check_next(const struct edit_job *j, struct closed *ret, struct err *
         return 0;
 
     struct document *current = j->held.current;
-    const bool asks_nodes = current != NULL && current != next && !closed_is_alike(&current->envelope, &next->envelope);
-    TRY(closed_check_next(j->remote, current, next, asks_nodes, ret, &is_outage, err));
+    TRY(closed_check_next(j->remote, current, next, ret, &is_outage, err));
     if (ret->why[0] == '\0' && current != next && closed_lacks_payload(j->remote, next)) {
         *ret = (struct closed){.now.margin = -1, .why = CLOSED_NO_PAYLOAD};
         is_outage = current != NULL;
