@@ -69,7 +69,7 @@ extern "C" {
  * stays libenfilade.so.ENF_ABI in every release. It would change only if that rule were broken, and then both
  * libraries could be installed side by side. */
 #define ENF_VERSION_MAJOR 0
-#define ENF_VERSION_MINOR 10
+#define ENF_VERSION_MINOR 11
 #define ENF_VERSION_PATCH 0
 #define ENF_VERSION (ENF_VERSION_MAJOR * 10000 + ENF_VERSION_MINOR * 100 + ENF_VERSION_PATCH)
 #define ENF_ABI 0

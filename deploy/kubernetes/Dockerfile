@@ -1,5 +1,5 @@
 # Dockerfile: the image that the manifests in this directory run. Its context is a directory with the packages from deploy/make-debs:
-#   docker build -f deploy/kubernetes/Dockerfile -t registry.example/enfilade-bridge:0.10 build/debs/12
+#   docker build -f deploy/kubernetes/Dockerfile -t registry.example/enfilade-bridge:0.11 build/debs/12
 ARG BASE=debian:bookworm-slim
 FROM ${BASE}
 COPY libenfilade0_*.deb enfilade-bridge_*.deb /tmp/packages/

@@ -41,7 +41,7 @@ items:
                 seccompProfile: {type: RuntimeDefault}
               containers:
                 - name: publish
-                  image: registry.example/enfilade:0.10
+                  image: registry.example/enfilade:0.11
                   workingDir: /tmp
                   env:
                     # Set it if the API server does not list the signing key, as on EKS. It must use HTTPS, and gets no token.

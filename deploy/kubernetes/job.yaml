@@ -37,7 +37,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.10
+          image: registry.example/enfilade:0.11
           args:
             - run
             - --write-to=/run/enfilade/secrets

@@ -14,7 +14,7 @@ spec:
   automountServiceAccountToken: false
   containers:
     - name: bridge
-      image: registry.example/enfilade-bridge:0.10
+      image: registry.example/enfilade-bridge:0.11
       args: [kms, --socket, /run/enfilade-bridge/kms/socket, --key, shop/kubernetes, --hold, 1h, --refresh, 15m]
       resources:
         requests: {cpu: 10m, memory: 32Mi}

@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade:0.10
+          image: registry.example/enfilade:0.11
           restartPolicy: Always
           args:
             - run

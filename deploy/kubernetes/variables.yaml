@@ -36,7 +36,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       initContainers:
         - name: enfilade
-          image: registry.example/enfilade-archive:0.10
+          image: registry.example/enfilade-archive:0.11
           command: [cp, -RT, /opt/enfilade, /enfilade/archive]
           securityContext:
             allowPrivilegeEscalation: false

@@ -40,7 +40,7 @@ spec:
       automountServiceAccountToken: false
       initContainers:
         - name: bridge
-          image: registry.example/enfilade-bridge:0.10
+          image: registry.example/enfilade-bridge:0.11
           restartPolicy: Always
           args: [vault, --socket, /run/enfilade-bridge/vault/socket, --key, shop/vault, --user, "100"]
           startupProbe:
