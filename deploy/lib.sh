@@ -135,7 +135,7 @@ is_moved() {
 }
 
 # commit_of RELEASE: the commit of a release such as 0.10
-commit_of() { awk -v release="$1" '$1 == release { print $2 }' "$top/tests/releases"; }
+commit_of() { sed -n "s/^$1 //p" "$top/tests/releases"; }
 
 # source_version: that of these sources, as MAJOR.MINOR.PATCH
 source_version() {
