@@ -2,40 +2,28 @@
 #include "node/collateral/collateral_quota.h"
 #include "common/evidence/build_statement.h"
 #include "common/evidence/issuer_keys.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
-#define PREFIX "collateral-quota/"
-#define PREFIX_LEN (sizeof(PREFIX) - 1)
-#define KEY_LEN (PREFIX_LEN + ED25519_PUBLIC_LEN)
-
-/* The first PREFIX_LEN bytes are the key of the row for all owners. */
-static void make_key(const struct collateral_quota *q, uint8_t ret[KEY_LEN])
-{
-    memcpy(ret, PREFIX, PREFIX_LEN);
-    memcpy(ret + PREFIX_LEN, q->owner, ED25519_PUBLIC_LEN);
-}
+#define ALL_KEY bytes_str("collateral-quota/")
+#define OWN_KEY(quota) STORE_KEY(ALL_KEY, BYTES_OF((quota)->owner))
 
 static int read_usage(struct store_txn *t, struct bytes key, struct collateral_usage *ret)
 {
-    struct cursor c = {BYTES_NONE};
-    *ret = (struct collateral_usage){.len = 0};
-
-    int rc = store_get(t, STORE_DOCUMENTS, key, &c.left);
-    if (rc != 0)
-        return rc == ERR_NOT_FOUND ? 0 : rc;
-    return cursor_u64be(&c, &ret->name_count) == 0 && cursor_u64be(&c, &ret->len) == 0 ? 0 : ERR_STORAGE;
+    uint64_t numbers[2];
+    const int rc = store_get_numbers(t, STORE_DOCUMENTS, key, numbers, 2);
+    *ret = (struct collateral_usage){numbers[0], numbers[1]};
+    return rc;
 }
 
 int collateral_quota_load(struct store *store, struct collateral_quota *q, struct err *err)
 {
     struct store_txn *t = NULL;
-    uint8_t key[KEY_LEN];
-    make_key(q, key);
 
     TRY(store_begin(store, false, &t, err));
-    int rc = read_usage(t, BYTES_OF(key), &q->own);
+    int rc = read_usage(t, OWN_KEY(q), &q->own);
     if (rc == 0)
-        rc = read_usage(t, BYTES(key, PREFIX_LEN), &q->all);
+        rc = read_usage(t, ALL_KEY, &q->all);
     store_abort(t);
     if (rc != 0)
         return err_set(err, rc, "cannot read the quotas for collateral: %s", err_advice_text(rc));
@@ -78,22 +66,17 @@ int collateral_quota_take(struct collateral_quota *q, const struct collateral_se
 
 static int write_usage(struct store_txn *t, struct bytes key, struct collateral_usage used, struct err *err)
 {
-    uint8_t value[16];
-    u64be_put(used.name_count, value);
-    u64be_put(used.len, value + 8);
-    return store_put(t, STORE_DOCUMENTS, key, BYTES_OF(value), false, err);
+    return store_put_numbers(t, STORE_DOCUMENTS, key, (uint64_t[]){used.name_count, used.len}, 2, err);
 }
 
 int collateral_quota_save(struct store *store, const struct collateral_quota *q, struct err *err)
 {
     struct store_txn *t = NULL;
-    uint8_t key[KEY_LEN];
-    make_key(q, key);
 
     TRY(store_begin(store, true, &t, err));
-    int rc = write_usage(t, BYTES_OF(key), q->own, err);
+    int rc = write_usage(t, OWN_KEY(q), q->own, err);
     if (rc == 0)
-        rc = write_usage(t, BYTES(key, PREFIX_LEN), q->all, err);
+        rc = write_usage(t, ALL_KEY, q->all, err);
 
     return store_finish(t, rc, true, err);
 }

@@ -2,6 +2,7 @@
 #include "node/collateral/collateral_store.h"
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
+#include "node/store/store_rows.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -33,25 +34,18 @@ static int write_item(struct store_txn *t, const struct collateral_item *item, s
     if (item->size > 0)
         TRY(message_pack(&m, &b, err));
 
-    char key[PREFIX_LEN + sizeof(name_text)];
-    (void)snprintf(key, sizeof(key), PREFIX "%s", item->label.name);
-    checksum(bytes_str(key), BYTES(b.p + HASH_LEN, b.len - HASH_LEN), b.p);
-    return store_put(t, STORE_DOCUMENTS, bytes_str(key), buf_view(&b), false, err);
+    const struct bytes key = STORE_KEY(bytes_str(PREFIX), bytes_str(item->label.name));
+    checksum(key, BYTES(b.p + HASH_LEN, b.len - HASH_LEN), b.p);
+    return store_put(t, STORE_DOCUMENTS, key, buf_view(&b), false, err);
 }
 
 /* Only old build statements are ever removed. */
 static int delete_removed(struct store_txn *t, const struct collateral_set *before, const struct collateral_set *next)
 {
     for (size_t i = 0; i < collateral_set_count(before); i++) {
-        const char *name = collateral_set_at(before, i)->label.name;
-        char key[PREFIX_LEN + sizeof(name_text)];
-        if (collateral_set_find(next, bytes_str(name)) != NULL)
-            continue;
-
-        (void)snprintf(key, sizeof(key), PREFIX "%s", name);
-        int rc = store_delete(t, STORE_DOCUMENTS, bytes_str(key));
-        if (rc != 0 && rc != ERR_NOT_FOUND)
-            return rc;
+        const struct bytes name = bytes_str(collateral_set_at(before, i)->label.name);
+        if (collateral_set_find(next, name) == NULL)
+            TRY(store_drop(t, STORE_DOCUMENTS, STORE_KEY(bytes_str(PREFIX), name)));
     }
     return 0;
 }

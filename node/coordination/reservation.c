@@ -7,6 +7,7 @@
 #include "node/base/membership.h"
 #include "node/documents/record_store.h"
 #include "node/documents/set_aside.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define ROW_KEY_MAX (1 + ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN)
@@ -180,15 +181,15 @@ static void numbers_set_aside(struct store_txn *t, const uint8_t *owner, const u
 
 static int count_new_secret(struct store_txn *t, const struct reservation *r, struct err *err)
 {
-    uint8_t key[ROW_KEY_MAX], value[8];
+    uint8_t key[ROW_KEY_MAX];
     struct row count;
     TRY(read_row(t, row_key('n', r->member, NULL, key), &count));
     if (count.version >= RESERVATION_SECRETS_MAX)
         return ERR_FULL;
 
     TRY(store_check_reserve(t, err));
-    u64be_put(count.version + 1, value);
-    return store_put(t, STORE_RESERVATIONS, row_key('n', r->member, NULL, key), BYTES_OF(value), false, err);
+    count.version++;
+    return store_put_numbers(t, STORE_RESERVATIONS, row_key('n', r->member, NULL, key), &count.version, 1, err);
 }
 
 static bool on_count(void *most, struct bytes key, struct bytes value)
@@ -311,14 +312,13 @@ int reservation_list(struct store_txn *t, struct bytes from, struct reservation_
 /* The row gets no attempt, so the number is not granted to anybody again. */
 int reservation_learn(struct store_txn *t, const struct reservation_row *row, struct err *err)
 {
-    uint8_t key_bytes[ROW_KEY_MAX], value[8];
+    uint8_t key_bytes[ROW_KEY_MAX];
     struct bytes key =
         row->is_secret ? row_key('e', row->key, row->id, key_bytes) : row_key('s', row->key, NULL, key_bytes);
     struct row own;
     TRY(read_row(t, key, &own));
 
-    u64be_put(row->version, value);
     if (row->version > own.version)
-        TRY(store_put(t, STORE_RESERVATIONS, key, BYTES_OF(value), false, err));
+        TRY(store_put_numbers(t, STORE_RESERVATIONS, key, &row->version, 1, err));
     return row->is_secret ? fence_raise(t, row->key, row->id, row->fence, err) : 0;
 }

@@ -7,6 +7,7 @@
 #include "node/documents/late_arrivals.h"
 #include "node/documents/layout_index.h"
 #include "node/documents/secret_index.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define NOTE_PREFIX "envelope/"
@@ -80,8 +81,7 @@ static int put(struct store_txn *t, struct key k, struct bytes value, struct err
 
 static int drop(struct store_txn *t, struct key k)
 {
-    int rc = store_delete(t, STORE_DOCUMENTS, view(&k));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return store_drop(t, STORE_DOCUMENTS, view(&k));
 }
 
 /* ---- records */
@@ -259,12 +259,7 @@ int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struc
 
 static int read_number(struct store_txn *t, struct key k, uint64_t *ret)
 {
-    struct cursor c = {BYTES_NONE};
-    int rc = get(t, k, &c.left);
-    *ret = 0;
-    if (rc != 0)
-        return rc == ERR_NOT_FOUND ? 0 : rc;
-    return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+    return store_get_numbers(t, STORE_DOCUMENTS, view(&k), ret, 1);
 }
 
 int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
@@ -302,11 +297,7 @@ static int mark_feed_complete(struct store_txn *t, struct err *err)
 
 static int change_number(struct store_txn *t, struct key k, size_t more, size_t less, struct err *err)
 {
-    uint64_t number = 0;
-    uint8_t value[8];
-    TRY(read_number(t, k, &number));
-    u64be_put(number + more > less ? number + more - less : 0, value);
-    return put(t, k, BYTES_OF(value), err);
+    return store_change_number(t, STORE_DOCUMENTS, view(&k), more, less, err);
 }
 
 int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more, size_t less,
@@ -476,22 +467,16 @@ struct old_row {
     struct bytes note; /* empty: there is none */
 };
 
-static bool on_old_row(void *arg, struct bytes key, struct bytes value)
-{
-    struct old_row *r = arg;
-    if (!bytes_start_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
-        return false;
-    r->key = key_of("", key);
-    r->note = value;
-    return false;
-}
-
 static int next_old_row(struct store_txn *t, struct old_row *r)
 {
-    struct key after = r->key;
-    key_add(&after, BYTES("", 1));
-    r->note = BYTES_NONE;
-    return store_scan(t, STORE_DOCUMENTS, view(&after), on_old_row, r);
+    struct bytes key;
+    TRY(store_seek(t, STORE_DOCUMENTS, STORE_KEY(view(&r->key), BYTES("", 1)), &key, &r->note));
+
+    if (bytes_start_with(key, NOTE_PREFIX) && key.len < sizeof(r->key.at))
+        r->key = key_of("", key);
+    else
+        r->note = BYTES_NONE;
+    return 0;
 }
 
 static int add_indexes(struct store_txn *t, const struct document *d, size_t note_len, struct err *err)

@@ -1,7 +1,7 @@
 /* feed_store: encodes the feed's rows and keeps their chain of hashes. */
 #include "node/documents/feed_store.h"
 #include "common/base/macros.h"
-#include "node/documents/hash_key.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define HEAD_KEY "head"
@@ -179,33 +179,18 @@ int feed_store_each(struct store_txn *t, struct feed_position *at, bool (*visit)
     return 0;
 }
 
-struct key_search {
-    struct bytes after, key, value;
-};
-
-static bool take_next(void *arg, struct bytes key, struct bytes value)
-{
-    struct key_search *s = arg;
-    if (bytes_equal(key, s->after))
-        return true;
-
-    s->key = key;
-    s->value = value;
-    return false;
-}
-
 int feed_store_next_key(struct store_txn *t, void *key, size_t key_len, size_t common_len, void *ret_value,
                         size_t value_len)
 {
-    struct key_search s = {.after = BYTES(key, key_len)};
-    TRY(store_scan(t, STORE_FEED, s.after, take_next, &s));
-    if (s.key.len != key_len || memcmp(s.key.p, key, common_len) != 0)
+    struct bytes next, value;
+    TRY(store_seek(t, STORE_FEED, STORE_KEY(BYTES(key, key_len), BYTES("", 1)), &next, &value));
+    if (next.len != key_len || memcmp(next.p, key, common_len) != 0)
         return ERR_NOT_FOUND;
-    if (s.value.len != value_len)
+    if (value.len != value_len)
         return ERR_STORAGE;
 
-    memcpy(key, s.key.p, key_len);
-    memcpy(ret_value, s.value.p, value_len);
+    memcpy(key, next.p, key_len);
+    memcpy(ret_value, value.p, value_len);
     return 0;
 }
 
@@ -223,11 +208,9 @@ static int delete_row(struct store_txn *t, const uint8_t hash[HASH_LEN])
 
 int feed_store_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    int rc = store_delete(t, STORE_FEED, HASH_KEY(ORIGIN_PREFIX, hash));
-    if (rc != 0 && rc != ERR_NOT_FOUND)
-        return rc;
+    TRY(store_drop(t, STORE_FEED, HASH_KEY(ORIGIN_PREFIX, hash)));
 
-    rc = delete_row(t, hash);
+    const int rc = delete_row(t, hash);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -255,10 +238,8 @@ int feed_store_add(struct store_txn *t, const struct feed_row *row, struct err *
     if (feed_store_repairs(row).len > 0)
         TRY(store_put(t, STORE_FEED, HASH_KEY(REPAIRS_PREFIX, row->hash), BYTES_OF(row->repairs), false, err));
 
-    uint8_t origin_value[8];
-    u64be_put(row->origin, origin_value);
     if (row->origin != 0)
-        TRY(store_put(t, STORE_FEED, HASH_KEY(ORIGIN_PREFIX, row->hash), BYTES_OF(origin_value), false, err));
+        TRY(store_put_numbers(t, STORE_FEED, HASH_KEY(ORIGIN_PREFIX, row->hash), &row->origin, 1, err));
 
     return store_put(t, STORE_FEED, bytes_str(HEAD_KEY), BYTES_OF_VALUE(head), false, err);
 }

@@ -2,27 +2,24 @@
 #include "node/documents/layout_index.h"
 #include "common/base/macros.h"
 #include "node/documents/envelope_layout.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define LAYOUT_PREFIX "layout/"
 #define HASH_PREFIX "layout-of/"
 
-struct layout_key { /* Both keys have only byte arrays, so they are their own encoding. */
+struct layout_key { /* It has only byte arrays, so it is its own encoding. */
     uint8_t prefix[sizeof(LAYOUT_PREFIX) - 1];
     struct layout_position position;
     uint8_t hash[HASH_LEN];
 };
 
-struct hash_key {
-    uint8_t prefix[sizeof(HASH_PREFIX) - 1], hash[HASH_LEN];
-};
-
-static void make_keys(const uint8_t hash[HASH_LEN], struct layout_key *ret, struct hash_key *ret_by_hash)
+static struct layout_key key_of(const uint8_t hash[HASH_LEN])
 {
-    memcpy(ret->prefix, LAYOUT_PREFIX, sizeof(ret->prefix));
-    memcpy(ret->hash, hash, HASH_LEN);
-    memcpy(ret_by_hash->prefix, HASH_PREFIX, sizeof(ret_by_hash->prefix));
-    memcpy(ret_by_hash->hash, hash, HASH_LEN);
+    struct layout_key k = {};
+    memcpy(k.prefix, LAYOUT_PREFIX, sizeof(k.prefix));
+    memcpy(k.hash, hash, HASH_LEN);
+    return k;
 }
 
 static void set_policy(struct layout_position *p, struct bytes name)
@@ -34,12 +31,8 @@ static void set_policy(struct layout_position *p, struct bytes name)
 
 int layout_index_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct layout_position *ret)
 {
-    struct layout_key key;
-    struct hash_key by_hash;
-    make_keys(hash, &key, &by_hash);
-
     struct bytes position;
-    TRY(store_get(t, STORE_FEED, BYTES_OF_VALUE(by_hash), &position));
+    TRY(store_get(t, STORE_FEED, HASH_KEY(HASH_PREFIX, hash), &position));
     if (position.len != sizeof(*ret))
         return ERR_STORAGE;
     memcpy(ret, position.p, position.len);
@@ -48,29 +41,25 @@ int layout_index_find(struct store_txn *t, const uint8_t hash[HASH_LEN], struct 
 
 int layout_index_delete(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    struct layout_key key;
-    struct hash_key by_hash;
-    make_keys(hash, &key, &by_hash);
+    struct layout_key key = key_of(hash);
 
     const int rc = layout_index_find(t, hash, &key.position);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
 
     TRY(store_delete(t, STORE_FEED, BYTES_OF_VALUE(key)));
-    return store_delete(t, STORE_FEED, BYTES_OF_VALUE(by_hash));
+    return store_delete(t, STORE_FEED, HASH_KEY(HASH_PREFIX, hash));
 }
 
 int layout_index_put(struct store_txn *t, const struct document *envelope, struct err *err)
 {
-    struct layout_key key;
-    struct hash_key by_hash;
-    make_keys(envelope->hash, &key, &by_hash);
+    struct layout_key key = key_of(envelope->hash);
     set_policy(&key.position, bytes_str(envelope->envelope.policy_name));
     TRY(envelope_layout_digest(envelope, key.position.layout));
 
     TRY(layout_index_delete(t, envelope->hash));
     TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(key), bytes_str(""), false, err));
-    return store_put(t, STORE_FEED, BYTES_OF_VALUE(by_hash), BYTES_OF_VALUE(key.position), false, err);
+    return store_put(t, STORE_FEED, HASH_KEY(HASH_PREFIX, envelope->hash), BYTES_OF_VALUE(key.position), false, err);
 }
 
 int layout_index_next(struct store_txn *t, struct bytes policy, struct layout_position *at, struct feed_row *ret)

@@ -21,6 +21,7 @@
 #include "node/documents/set_aside.h"
 #include "node/documents/stored_notes.h"
 #include "node/documents/stored_parts.h"
+#include "node/store/store_rows.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,9 +151,7 @@ static int delete_document(struct store_txn *t, const struct note_item *item)
     if (!buf_ok(&key))
         return ERR_NOMEM;
 
-    int rc = store_delete(t, STORE_DOCUMENTS, buf_view(&key));
-    if (rc != 0 && rc != ERR_NOT_FOUND)
-        return rc;
+    TRY(store_drop(t, STORE_DOCUMENTS, buf_view(&key)));
     TRY(stored_notes_unindex_policy(t, item->hash));
     return feed_store_delete(t, item->hash);
 }

@@ -3,24 +3,11 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "node/documents/envelope_store.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
-#define PREFIX "past/"
+#define KEY(owner, id) STORE_KEY(bytes_str("past/"), BYTES(owner, ED25519_PUBLIC_LEN), BYTES(id, ENVELOPE_ID_LEN))
 #define ROW_MAX ((size_t)(RECORD_HISTORY_MAX + 1) * OWNER_RECORD_APPROVED_MAX)
-
-/* It has only byte arrays, so it is its own encoding. */
-struct history_key {
-    uint8_t prefix[sizeof(PREFIX) - 1], owner[ED25519_PUBLIC_LEN], id[ENVELOPE_ID_LEN];
-};
-
-static struct history_key key_of(const uint8_t *owner, const uint8_t *id)
-{
-    struct history_key k;
-    memcpy(k.prefix, PREFIX, sizeof(k.prefix));
-    memcpy(k.owner, owner, sizeof(k.owner));
-    memcpy(k.id, id, sizeof(k.id));
-    return k;
-}
 
 static int decode(struct cursor *c, struct record_history *ret)
 {
@@ -43,11 +30,10 @@ static int decode(struct cursor *c, struct record_history *ret)
 int record_history_read(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                         struct record_history *ret)
 {
-    const struct history_key key = key_of(owner, id);
     struct cursor c;
     *ret = (struct record_history){.count = 0};
 
-    int rc = store_get(t, STORE_FEED, BYTES_OF_VALUE(key), &c.left);
+    int rc = store_get(t, STORE_FEED, KEY(owner, id), &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     return decode(&c, ret) == 0 ? 0 : ERR_STORAGE;
@@ -69,8 +55,7 @@ int record_history_write(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC
     if (!buf_ok(&value))
         return ERR_NOMEM;
 
-    const struct history_key key = key_of(owner, id);
-    TRY(store_put(t, STORE_FEED, BYTES_OF_VALUE(key), buf_view(&value), false, err));
+    TRY(store_put(t, STORE_FEED, KEY(owner, id), buf_view(&value), false, err));
     return envelope_store_count(t, owner, value.len, h->stored_len, err);
 }
 

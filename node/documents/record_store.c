@@ -7,10 +7,12 @@
 #include "node/documents/late_arrivals.h"
 #include "node/documents/record_history.h"
 #include "node/documents/secret_index.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define NOTE_PREFIX "record/"
-#define STATE_PREFIX "state/"
+#define STATE_KEY(owner, id)                                                                                           \
+    STORE_KEY(bytes_str("state/"), BYTES(id, ENVELOPE_ID_LEN), BYTES(owner, ED25519_PUBLIC_LEN))
 #define SLOT_NEWEST 'n'
 #define SLOT_APPROVED 'a'
 #define STATE_NUMBERS 8u
@@ -18,9 +20,6 @@
 /* These structs have only byte arrays, so they are their own encoding. */
 struct note_row_key {
     uint8_t prefix[sizeof(NOTE_PREFIX) - 1], id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN], slot;
-};
-struct state_key {
-    uint8_t prefix[sizeof(STATE_PREFIX) - 1], id[ENVELOPE_ID_LEN], owner[ED25519_PUBLIC_LEN];
 };
 struct state_value {
     uint8_t hash[HASH_LEN], numbers[STATE_NUMBERS][8];
@@ -30,15 +29,6 @@ static struct note_row_key note_key(const uint8_t *owner, const uint8_t *id, uin
 {
     struct note_row_key k = {.slot = slot};
     memcpy(k.prefix, NOTE_PREFIX, sizeof(k.prefix));
-    memcpy(k.id, id, sizeof(k.id));
-    memcpy(k.owner, owner, sizeof(k.owner));
-    return k;
-}
-
-static struct state_key state_key(const uint8_t *owner, const uint8_t *id)
-{
-    struct state_key k;
-    memcpy(k.prefix, STATE_PREFIX, sizeof(k.prefix));
     memcpy(k.id, id, sizeof(k.id));
     memcpy(k.owner, owner, sizeof(k.owner));
     return k;
@@ -62,12 +52,11 @@ static uint64_t *state_number(struct stored_state *s, size_t index)
 int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                        struct stored_state *ret)
 {
-    const struct state_key key = state_key(owner, id);
     struct cursor c;
     struct bytes hash;
     *ret = (struct stored_state){.deleted_below = 0};
 
-    int rc = store_get(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), &c.left);
+    int rc = store_get(t, STORE_DOCUMENTS, STATE_KEY(owner, id), &c.left);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     if (c.left.len != sizeof(struct state_value))
@@ -83,12 +72,11 @@ int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_L
 static int put_state(struct store_txn *t, const uint8_t *owner, const uint8_t *id, struct stored_state *s,
                      struct err *err)
 {
-    const struct state_key key = state_key(owner, id);
     struct state_value value;
     memcpy(value.hash, s->hash, HASH_LEN);
     for (size_t i = 0; i < STATE_NUMBERS; i++)
         u64be_put(*state_number(s, i), value.numbers[i]);
-    return store_put(t, STORE_DOCUMENTS, BYTES_OF_VALUE(key), BYTES_OF_VALUE(value), false, err);
+    return store_put(t, STORE_DOCUMENTS, STATE_KEY(owner, id), BYTES_OF_VALUE(value), false, err);
 }
 
 int record_store_raise_deleted(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],

@@ -6,8 +6,8 @@
 #include "common/documents/secret_kind.h"
 #include "node/base/node.h"
 #include "node/documents/feed_store.h"
-#include "node/documents/hash_key.h"
 #include "node/documents/record_store.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define MARK_PREFIX "closed/"
@@ -27,21 +27,7 @@ struct mark {
     name_text policy;
 };
 
-/* This struct has only byte arrays, so it is its own encoding. */
-struct sum_key {
-    uint8_t prefix[sizeof(SUM_PREFIX) - 1], owner[ED25519_PUBLIC_LEN];
-};
-
 /* ---- rows */
-
-static struct bytes sum_key(const uint8_t *owner, struct sum_key *ret)
-{
-    memcpy(ret->prefix, SUM_PREFIX, sizeof(ret->prefix));
-    if (owner == NULL)
-        return BYTES_OF(ret->prefix);
-    memcpy(ret->owner, owner, sizeof(ret->owner));
-    return BYTES(ret, sizeof(*ret));
-}
 
 static int decode_mark(struct bytes value, struct mark *ret)
 {
@@ -82,27 +68,15 @@ static int put_mark(struct store_txn *t, const uint8_t hash[HASH_LEN], const str
 
 int removals_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
 {
-    struct sum_key key;
-    struct cursor c;
-    *ret = 0;
-    int rc = store_get(t, STORE_DOCUMENTS, sum_key(owner, &key), &c.left);
-    if (rc != 0)
-        return rc == ERR_NOT_FOUND ? 0 : rc;
-    return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+    const struct bytes key = STORE_KEY(bytes_str(SUM_PREFIX), BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0));
+    return store_get_numbers(t, STORE_DOCUMENTS, key, ret, 1);
 }
 
 int removals_count(struct store_txn *t, const uint8_t *owner, uint64_t more, uint64_t less, struct err *err)
 {
-    const uint8_t *const accounts[] = {owner, NULL};
-    for (size_t i = 0; i < 2; i++) {
-        struct sum_key key;
-        uint64_t sum = 0;
-        uint8_t value[8];
-        TRY(removals_bytes(t, accounts[i], &sum));
-        u64be_put(sum + more > less ? sum + more - less : 0, value);
-        TRY(store_put(t, STORE_DOCUMENTS, sum_key(accounts[i], &key), BYTES_OF(value), false, err));
-    }
-    return 0;
+    const struct bytes own = STORE_KEY(bytes_str(SUM_PREFIX), BYTES(owner, ED25519_PUBLIC_LEN));
+    TRY(store_change_number(t, STORE_DOCUMENTS, own, more, less, err));
+    return store_change_number(t, STORE_DOCUMENTS, bytes_str(SUM_PREFIX), more, less, err);
 }
 
 /* ---- marking */

@@ -1,6 +1,7 @@
 /* secret_index: encodes the keys, and adds and deletes rows. */
 #include "node/documents/secret_index.h"
 #include "common/base/macros.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define NAME_PREFIX "named/"
@@ -34,8 +35,7 @@ int secret_index_put_record(struct store_txn *t, const struct feed_row *record, 
 int secret_index_delete(struct store_txn *t, const struct feed_row *envelope, uint64_t issued_ms)
 {
     struct secret_index_key k = key_of(envelope, issued_ms);
-    int rc = store_delete(t, STORE_FEED, BYTES_OF_VALUE(k));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return store_drop(t, STORE_FEED, BYTES_OF_VALUE(k));
 }
 
 int secret_index_delete_record(struct store_txn *t, const struct feed_row *record)
@@ -97,18 +97,11 @@ int secret_index_put_name(struct store_txn *t, const struct feed_row *secret, st
     return store_put(t, STORE_FEED, BYTES(k.at, k.len), bytes_str(""), false, err);
 }
 
-static bool take_key(void *ret, struct bytes key, struct bytes value)
-{
-    (void)value;
-    *(struct bytes *)ret = key;
-    return false;
-}
-
 /* Finds the first key at or after `from`. ERR_NOT_FOUND unless its first common_len bytes are those of `from`. */
 static int find_key(struct store_txn *t, struct bytes from, size_t common_len, struct bytes *ret)
 {
-    *ret = BYTES_NONE;
-    TRY(store_scan(t, STORE_FEED, from, take_key, ret));
+    struct bytes value;
+    TRY(store_seek(t, STORE_FEED, from, ret, &value));
     return ret->len > common_len && memcmp(ret->p, from.p, common_len) == 0 ? 0 : ERR_NOT_FOUND;
 }
 
@@ -125,8 +118,7 @@ int secret_index_delete_name(struct store_txn *t, const struct feed_row *secret,
         return rc;
 
     const struct name_key k = name_key_of(secret, name);
-    rc = store_delete(t, STORE_FEED, BYTES(k.at, k.len));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return store_drop(t, STORE_FEED, BYTES(k.at, k.len));
 }
 
 int secret_index_next_name(struct store_txn *t, struct bytes prefix, struct secret_index_name *position)

@@ -3,9 +3,9 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "node/documents/envelope_store.h"
-#include "node/documents/hash_key.h"
 #include "node/documents/record_store.h"
 #include "node/documents/removals.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define ROW_PREFIX "aside/"

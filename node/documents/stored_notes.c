@@ -5,9 +5,9 @@
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
-#include "node/documents/hash_key.h"
 #include "node/documents/record_store.h"
 #include "node/documents/roster_history.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -64,8 +64,7 @@ int stored_notes_index_policy(struct store_txn *t, const struct document *policy
 
 int stored_notes_unindex_policy(struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
-    const int rc = store_delete(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return store_drop(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash));
 }
 
 /* Earlier releases kept no index of names, so all keys are scanned for a policy that one of them has stored. */

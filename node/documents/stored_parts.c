@@ -2,28 +2,16 @@
 #include "node/documents/stored_parts.h"
 #include "common/base/cleanup.h"
 #include "common/documents/shelf_parts.h"
+#include "node/store/store_rows.h"
 #include <stdio.h>
 #include <string.h>
 
 #define PREFIX "part/"
 
-struct key {
-    uint8_t at[sizeof(PREFIX) - 1 + HASH_LEN];
-};
-
-static struct key key_of(const uint8_t hash[HASH_LEN])
-{
-    struct key k;
-    memcpy(k.at, PREFIX, sizeof(PREFIX) - 1);
-    memcpy(k.at + sizeof(PREFIX) - 1, hash, HASH_LEN);
-    return k;
-}
-
 static int load_stored(struct store_txn *t, struct parts *p, const uint8_t hash[HASH_LEN])
 {
-    const struct key k = key_of(hash);
     struct bytes text;
-    TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF(k.at), &text));
+    TRY(store_get(t, STORE_DOCUMENTS, HASH_KEY(PREFIX, hash), &text));
     return parts_add(p, text, "store", NULL);
 }
 
@@ -54,7 +42,6 @@ static bool is_named_too(const struct parts *p, unsigned number, const struct pa
 
 static int put_one(struct store_txn *t, const struct parts *p, unsigned number, struct err *err)
 {
-    const struct key k = key_of(hash_of(p, number));
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, DOCUMENT_MAX);
     if (number < p->count)
@@ -64,13 +51,7 @@ static int put_one(struct store_txn *t, const struct parts *p, unsigned number, 
     if (!buf_ok(&text))
         return ERR_NOMEM;
 
-    return store_put(t, STORE_DOCUMENTS, BYTES_OF(k.at), buf_view(&text), false, err);
-}
-
-static int delete_key(struct store_txn *t, struct bytes key)
-{
-    int rc = store_delete(t, STORE_DOCUMENTS, key);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return store_put(t, STORE_DOCUMENTS, HASH_KEY(PREFIX, hash_of(p, number)), buf_view(&text), false, err);
 }
 
 static int replace_parts(struct store_txn *t, const struct parts *next, const struct parts *previous,
@@ -84,11 +65,9 @@ static int replace_parts(struct store_txn *t, const struct parts *next, const st
     if (previous == NULL)
         return 0;
 
-    for (unsigned i = 0; i <= previous->count; i++) {
-        const struct key k = key_of(hash_of(previous, i));
+    for (unsigned i = 0; i <= previous->count; i++)
         if (!is_named_too(previous, i, next) && !is_named_too(previous, i, kept))
-            TRY(delete_key(t, BYTES_OF(k.at)));
-    }
+            TRY(store_drop(t, STORE_DOCUMENTS, HASH_KEY(PREFIX, hash_of(previous, i))));
     return 0;
 }
 
@@ -102,16 +81,14 @@ int stored_parts_put(struct store_txn *t, const struct document *d, bool as_base
     (void)snprintf(own, sizeof(own), "parts/%s/%s", document_type_name(d->type), as_baseline ? SHELF_BASELINE : "");
     (void)snprintf(other, sizeof(other), "parts/%s/%s", document_type_name(d->type), as_baseline ? "" : SHELF_BASELINE);
 
-    struct parts *previous = named_by(t, own, list), *kept = named_by(t, other, list);
-    int rc = replace_parts(t, d->parts, previous, kept, repair, err);
-    if (rc == 0 && d->parts != NULL)
-        rc = store_put(t, STORE_DOCUMENTS, bytes_str(own), BYTES_OF(d->parts->hash), false, err);
-    else if (rc == 0 && previous != NULL)
-        rc = delete_key(t, bytes_str(own));
+    CLEANUP_POINTER(parts_unref) struct parts *previous = named_by(t, own, list), *kept = named_by(t, other, list);
+    TRY(replace_parts(t, d->parts, previous, kept, repair, err));
 
-    parts_unref(previous);
-    parts_unref(kept);
-    return rc;
+    if (d->parts != NULL)
+        return store_put(t, STORE_DOCUMENTS, bytes_str(own), BYTES_OF(d->parts->hash), false, err);
+    if (previous == NULL)
+        return 0;
+    return store_drop(t, STORE_DOCUMENTS, bytes_str(own));
 }
 
 /* ---- reading */

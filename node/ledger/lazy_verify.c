@@ -1,10 +1,10 @@
 /* lazy_verify: finds a log's tail, stores its damage mark, and verifies older entries on demand. */
 #include "node/ledger/lazy_verify.h"
 #include "common/base/minmax.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
-#define MARK "doubted/"
-#define MARK_MAX (sizeof(MARK) + AUTHOR_MAX)
+#define MARK_KEY(author) STORE_KEY(bytes_str("doubted/"), author)
 
 uint64_t lazy_verify_tail_start(struct bytes author, uint64_t low, uint64_t size)
 {
@@ -13,31 +13,21 @@ uint64_t lazy_verify_tail_start(struct bytes author, uint64_t low, uint64_t size
     return max_u64(first, low);
 }
 
-static struct bytes mark_key(struct bytes author, uint8_t ret[MARK_MAX])
-{
-    memcpy(ret, MARK, sizeof(MARK));
-    if (author.len > 0)
-        memcpy(ret + strlen(MARK), author.p, author.len);
-    return BYTES(ret, strlen(MARK) + author.len);
-}
-
 bool lazy_verify_is_marked_damaged(const struct held_log *l)
 {
-    uint8_t key[MARK_MAX];
     struct bytes value;
-    return store_get(l->txn, STORE_META, mark_key(l->author, key), &value) != ERR_NOT_FOUND;
+    return store_get(l->txn, STORE_META, MARK_KEY(l->author), &value) != ERR_NOT_FOUND;
 }
 
 int lazy_verify_mark_damaged(struct store *s, struct bytes author, bool is_damaged, struct err *err)
 {
-    uint8_t key[MARK_MAX];
     struct store_txn *t = NULL;
     TRY(store_begin(s, true, &t, err));
     /* If the write fails, so does the commit. */
     if (is_damaged)
-        (void)!store_put(t, STORE_META, mark_key(author, key), bytes_str(""), false, err);
+        (void)!store_put(t, STORE_META, MARK_KEY(author), bytes_str(""), false, err);
     else
-        (void)!store_delete(t, STORE_META, mark_key(author, key));
+        (void)!store_delete(t, STORE_META, MARK_KEY(author));
     return store_commit(t, err);
 }
 

@@ -1,17 +1,12 @@
 /* lost: rows of STORE_LOST. */
 #include "node/ledger/lost.h"
 #include "common/walk/context.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
 
-#define WALK_KEY_LEN (1u + WALK_ID_LEN)
+#define WALK_KEY(walk_id) STORE_KEY(bytes_str("w"), BYTES((walk_id).p, WALK_ID_LEN))
 #define TIME_KEY_LEN 17u
-
-static void walk_key(struct bytes walk_id, uint8_t ret[WALK_KEY_LEN])
-{
-    ret[0] = 'w';
-    memcpy(ret + 1, walk_id.p, WALK_ID_LEN);
-}
 
 static void time_key(uint64_t time_ms, uint64_t index, uint8_t ret[TIME_KEY_LEN])
 {
@@ -22,15 +17,13 @@ static void time_key(uint64_t time_ms, uint64_t index, uint8_t ret[TIME_KEY_LEN]
 
 int lost_put(struct store_txn *t, const struct msg_entry *e, struct err *err)
 {
-    uint8_t walk[WALK_KEY_LEN], time[TIME_KEY_LEN], index[8];
+    uint8_t time[TIME_KEY_LEN];
     if (e->type != ENTRY_GRANT)
         return 0;
     if (e->walk_id.len != WALK_ID_LEN)
         return err_set(err, ERR_FORMAT, "entry %" PRIu64 ": a grant without a walk", e->index);
-    walk_key(e->walk_id, walk);
     time_key(e->time_ms, e->index, time);
-    u64be_put(e->index, index);
-    TRY(store_put(t, STORE_LOST, BYTES_OF(walk), BYTES_OF(index), false, err));
+    TRY(store_put_numbers(t, STORE_LOST, WALK_KEY(e->walk_id), &e->index, 1, err));
     return store_put(t, STORE_LOST, BYTES_OF(time), e->walk_id, false, err);
 }
 
@@ -61,16 +54,12 @@ int lost_count(struct store_txn *t, uint64_t from_ms, uint64_t most, uint64_t *r
 
 int lost_walk(struct store_txn *t, struct bytes walk_id, uint64_t *ret_index, struct err *err)
 {
-    uint8_t key[WALK_KEY_LEN];
-    struct bytes value;
     struct cursor c;
     if (walk_id.len != WALK_ID_LEN)
         return err_set(err, ERR_INTERNAL, "a walk id of %zu bytes", walk_id.len);
-    walk_key(walk_id, key);
-    int rc = store_get(t, STORE_LOST, BYTES_OF(key), &value);
+    int rc = store_get(t, STORE_LOST, WALK_KEY(walk_id), &c.left);
     if (rc == ERR_NOT_FOUND)
         return 0;
-    c = (struct cursor){value};
     if (rc == 0 && (cursor_u64be(&c, ret_index) != 0 || c.left.len != 0))
         rc = ERR_INTEGRITY;
     if (rc != 0)

@@ -8,6 +8,7 @@
 #include "node/store/salts.h"
 #include "node/store/store_erase.h"
 #include "node/store/store_fence.h"
+#include "node/store/store_rows.h"
 
 #define POSITION_KEY 0xfeu
 #define BYTES_KEY 0xffu
@@ -53,15 +54,6 @@ static void read_numbers(struct store_txn *t, enum store_table table, struct byt
         (void)!cursor_u64be(&c, io[i]);
 }
 
-static int write_numbers(struct store_txn *t, enum store_table table, struct bytes key, const uint64_t *numbers,
-                         size_t count, struct err *err)
-{
-    uint8_t value[sizeof(struct names_position)];
-    for (size_t i = 0; i < count; i++)
-        u64be_put(numbers[i], value + i * sizeof(*numbers));
-    return store_put(t, table, key, BYTES(value, count * sizeof(*numbers)), false, err);
-}
-
 void names_read_position(const struct held_log *log, struct names_position *ret)
 {
     const struct key key = author_key(POSITION_KEY, log->author);
@@ -72,7 +64,8 @@ void names_read_position(const struct held_log *log, struct names_position *ret)
 int names_write_position(const struct held_log *log, const struct names_position *p, struct err *err)
 {
     const struct key key = author_key(POSITION_KEY, log->author);
-    return write_numbers(log->txn, STORE_NAMES, VIEW(key), (uint64_t[]){p->from, p->next, p->gap, p->missing}, 4, err);
+    return store_put_numbers(log->txn, STORE_NAMES, VIEW(key), (uint64_t[]){p->from, p->next, p->gap, p->missing}, 4,
+                             err);
 }
 
 void names_read_erasure(struct store_txn *t, struct names_erasure *ret)
@@ -93,31 +86,27 @@ static int count_bytes(const struct held_log *log, uint64_t added, uint64_t remo
         return before > 0 ? store_delete(log->txn, STORE_NAMES, VIEW(key)) : 0;
     if (after / FENCE_BYTES > before / FENCE_BYTES)
         TRY(store_fence(log->txn, STORE_NAMES, VIEW(prefix), err));
-    return write_numbers(log->txn, STORE_NAMES, VIEW(key), &after, 1, err);
+    return store_put_numbers(log->txn, STORE_NAMES, VIEW(key), &after, 1, err);
 }
 
 /* ---- rows */
 
 struct first {
-    struct key key;
     uint64_t index; /* UINT64_MAX if the author has no further row */
     struct bytes value;
 };
 
-static bool take_first(void *arg, struct bytes key, struct bytes value)
-{
-    struct first *f = arg;
-    const size_t prefix_len = f->key.len - sizeof(f->index);
-    if (key.len == f->key.len && memcmp(key.p, f->key.p, prefix_len) == 0)
-        (void)!cursor_u64be(&(struct cursor){BYTES(key.p + prefix_len, sizeof(f->index))}, &f->index);
-    f->value = value;
-    return false;
-}
-
 static int find_first(const struct held_log *log, uint64_t from, struct first *ret)
 {
-    *ret = (struct first){row_key(log->author, from), UINT64_MAX, BYTES_NONE};
-    return store_scan(log->txn, STORE_NAMES, VIEW(ret->key), take_first, ret);
+    const struct key start = row_key(log->author, from);
+    struct bytes key;
+    ret->index = UINT64_MAX;
+    TRY(store_seek(log->txn, STORE_NAMES, VIEW(start), &key, &ret->value));
+
+    const size_t prefix_len = start.len - sizeof(ret->index);
+    if (key.len == start.len && memcmp(key.p, start.p, prefix_len) == 0)
+        (void)!cursor_u64be(&(struct cursor){BYTES(key.p + prefix_len, sizeof(ret->index))}, &ret->index);
+    return 0;
 }
 
 static int decode(struct bytes value, struct names_row *ret)
@@ -286,14 +275,6 @@ int names_evict(struct store *s, char ret_author[AUTHOR_MAX + 1], struct err *er
 
 /* ---- the operator's erasure */
 
-static bool take_author(void *arg, struct bytes key, struct bytes value)
-{
-    char *author = arg;
-    (void)value;
-    WORDS_COPY_BYTES(*(char(*)[AUTHOR_MAX + 1]) author, BYTES(key.p + 1, key.len - 1));
-    return false;
-}
-
 static bool is_dated_from(const struct held_log *log, uint64_t index, uint64_t time_ms)
 {
     CLEANUP_POINTER(message_free) struct message *m = NULL;
@@ -307,7 +288,10 @@ static int find_erased(struct store_txn *t, uint64_t time_ms, char io_author[AUT
     struct key after = author_key(BYTES_KEY, bytes_str(io_author));
     after.len++; /* with a zero appended, it is the next possible key */
     io_author[0] = '\0';
-    TRY(store_scan(t, STORE_NAMES, VIEW(after), take_author, io_author));
+    struct bytes key, value;
+    TRY(store_seek(t, STORE_NAMES, VIEW(after), &key, &value));
+    if (key.len > 0)
+        words_copy_bytes(io_author, AUTHOR_MAX + 1, BYTES(key.p + 1, key.len - 1));
 
     const struct held_log log = {t, bytes_str(io_author)};
     for (struct first f = {.index = UINT64_MAX}; io_author[0] != '\0';) {
@@ -365,7 +349,7 @@ static int erase_next_author(struct store *s, const struct names_erasure *e, uin
     struct names_erasure earlier;
     names_read_erasure(t, &earlier);
     const uint64_t furthest[] = {max_u64(e->own_index, earlier.own_index), max_u64(e->time_ms, earlier.time_ms)};
-    int rc = write_numbers(t, STORE_META, ERASURE_KEY, furthest, COUNT_OF(furthest), err);
+    int rc = store_put_numbers(t, STORE_META, ERASURE_KEY, furthest, COUNT_OF(furthest), err);
     if (rc == 0)
         rc = find_erased(t, time_ms, io_author, &end);
 

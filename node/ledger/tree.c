@@ -3,6 +3,7 @@
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -69,25 +70,20 @@ int tree_follow(struct tree *t, struct store_txn *txn, const struct msg_entry *e
     return rc;
 }
 
-static bool first_key(void *arg, struct bytes key, struct bytes value)
-{
-    (void)value;
-    if (key.len == 8)
-        memcpy(arg, key.p, 8);
-    return false;
-}
-
 int tree_put_checkpoint(struct store_txn *txn, uint64_t size, struct bytes note, struct err *err)
 {
-    uint8_t key[8], oldest[8] = {0};
+    uint8_t key[8];
     uint64_t count = 0;
     tree_key(size, key);
     TRY(store_put(txn, STORE_CHECKPOINTS, BYTES_OF(key), note, false, err));
     int rc = store_count(txn, STORE_CHECKPOINTS, &count);
     for (; rc == 0 && count > STORE_CHECKPOINTS_MAX; count--) {
-        rc = store_scan(txn, STORE_CHECKPOINTS, BYTES_NONE, first_key, oldest);
+        struct bytes oldest, value;
+        rc = store_seek(txn, STORE_CHECKPOINTS, BYTES_NONE, &oldest, &value);
+        if (rc == 0 && oldest.len != sizeof(key))
+            rc = ERR_NOT_FOUND;
         if (rc == 0)
-            rc = store_delete(txn, STORE_CHECKPOINTS, BYTES_OF(oldest));
+            rc = store_delete(txn, STORE_CHECKPOINTS, STORE_KEY(oldest)); /* a copy, because deleting ends the view */
     }
     return rc == 0 ? 0 : err_set(err, rc, "old checkpoints cannot be removed");
 }

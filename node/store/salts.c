@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "node/store/store_erase.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -75,12 +76,13 @@ struct row {
     struct bytes value;
 };
 
-static bool take_first(void *arg, struct bytes key, struct bytes value)
+/* Leaves the index unchanged if there is no further row. */
+static int find_row(struct store_txn *t, enum store_table table, struct bytes from, struct row *r)
 {
-    struct row *r = arg;
-    r->value = value;
-    (void)!cursor_u64be(&(struct cursor){key}, &r->index);
-    return false;
+    struct cursor key;
+    TRY(store_seek(t, table, from, &key.left, &r->value));
+    (void)!cursor_u64be(&key, &r->index);
+    return 0;
 }
 
 /* An approver's refusal has a signed text but no salt, so two tables are searched. */
@@ -89,9 +91,9 @@ int salts_next(struct store_txn *t, uint64_t from, struct msg_salt *ret_views)
     uint8_t key[KEY_LEN];
     struct row salt = {.index = UINT64_MAX}, approvals = salt, input = salt;
     u64be_put(from, key);
-    TRY(store_scan(t, STORE_SALTS, BYTES_OF(key), take_first, &salt));
-    TRY(store_scan(t, STORE_APPROVED, BYTES_OF(key), take_first, &approvals));
-    TRY(store_scan(t, STORE_INPUTS, BYTES_OF(key), take_first, &input));
+    TRY(find_row(t, STORE_SALTS, BYTES_OF(key), &salt));
+    TRY(find_row(t, STORE_APPROVED, BYTES_OF(key), &approvals));
+    TRY(find_row(t, STORE_INPUTS, BYTES_OF(key), &input));
 
     const uint64_t index = min_u64(salt.index, approvals.index);
     if (index == UINT64_MAX)

@@ -6,9 +6,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "node/store/store_rows.h"
+
 #define FILE_KEY "file"
-#define PEER_PREFIX "peer/"
-#define PEER_KEY_MAX (sizeof(PEER_PREFIX) + sizeof(name_text))
+#define PEER_KEY(peer) STORE_KEY(bytes_str("peer/"), bytes_str(peer))
 #define IDENTITY_LEN 24u
 
 /* Inode numbers are reused, so the creation time is needed too. It is 0 on file systems that do not record it. */
@@ -52,21 +53,14 @@ int sync_state_put_intact(struct store_txn *t, const struct node_config *config)
     return store_put(t, STORE_FEED, bytes_str(FILE_KEY), BYTES_OF(identity), false, NULL);
 }
 
-static struct bytes peer_key(const char *peer, char key[PEER_KEY_MAX])
-{
-    (void)snprintf(key, PEER_KEY_MAX, PEER_PREFIX "%s", peer);
-    return bytes_str(key);
-}
-
 void sync_state_get_cursor(const struct node *n, const char *peer, struct sync_cursor *ret)
 {
     struct store_txn *t = NULL;
     struct bytes value = BYTES_NONE;
-    char key[PEER_KEY_MAX];
     ret->len = 0;
 
     const bool is_stored =
-        store_begin(n->store, false, &t, NULL) == 0 && store_get(t, STORE_FEED, peer_key(peer, key), &value) == 0;
+        store_begin(n->store, false, &t, NULL) == 0 && store_get(t, STORE_FEED, PEER_KEY(peer), &value) == 0;
     if (is_stored && value.len > 0 && value.len <= sizeof(ret->at)) {
         memcpy(ret->at, value.p, value.len);
         ret->len = value.len;
@@ -76,6 +70,5 @@ void sync_state_get_cursor(const struct node *n, const char *peer, struct sync_c
 
 int sync_state_put_cursor(struct store_txn *t, const char *peer, const struct sync_cursor *cursor)
 {
-    char key[PEER_KEY_MAX];
-    return store_put(t, STORE_FEED, peer_key(peer, key), BYTES(cursor->at, cursor->len), false, NULL);
+    return store_put(t, STORE_FEED, PEER_KEY(peer), BYTES(cursor->at, cursor->len), false, NULL);
 }
