@@ -157,16 +157,14 @@ static int status_numbers(struct store_txn *t, const struct reservation *r, uint
 
 static int stored_numbers(struct store_txn *t, const uint8_t *owner, const uint8_t *id, uint64_t *highest)
 {
-    struct envelope_record from = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, found;
     struct stored_state stored;
     TRY(record_store_state(t, owner, id, &stored));
     raise_to(highest, stored.state.number);
     raise_to(highest, stored.deleted_below > 0 ? stored.deleted_below - 1 : 0);
 
-    memcpy(from.owner, owner, sizeof(from.owner));
-    memcpy(from.id, id, sizeof(from.id));
-    int rc = envelope_store_seek(t, &from, &found);
-    if (rc == 0 && envelope_record_is_same_secret(&from, &found))
+    struct envelope_record found;
+    const int rc = envelope_store_find(t, owner, id, UINT64_MAX, UINT64_MAX, &found);
+    if (rc == 0)
         raise_to(highest, found.generation);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }

@@ -43,21 +43,12 @@ static int put_record(struct store_txn *t, uint64_t entry_index, const struct do
     return salts_put_details(t, entry_index, NULL, &details, err);
 }
 
-/* Is an earlier envelope of the same generation stored? A secret's records are sorted from the newest to the oldest. */
-static bool is_renewal(struct store_txn *t, const struct document *d)
-{
-    struct envelope_record from = envelope_record_of(d), found;
-    from.issued_ms--;
-    return envelope_store_seek(t, &from, &found) == 0 && envelope_record_is_same_secret(&from, &found) &&
-           found.generation == from.generation;
-}
-
 static int put_envelope(struct store_txn *t, uint64_t entry_index, const struct document *d, struct bytes signer,
                         struct err *err)
 {
     struct msg_entry_details details = entry_details_of_envelope(d);
     details.action = bytes_str(d->envelope.origin == d->envelope.generation ? "put" : "reseal");
-    if (is_renewal(t, d))
+    if (envelope_store_has_generation(t, d, d->issued_ms - 1))
         details.action = bytes_str("renew");
     details.signer = signer;
     return salts_put_details(t, entry_index, NULL, &details, err);

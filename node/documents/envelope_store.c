@@ -102,7 +102,7 @@ struct secret_version envelope_record_version(const struct envelope_record *c)
     return (struct secret_version){c->generation, c->origin != 0 ? c->origin : c->generation};
 }
 
-bool envelope_record_is_same_secret(const struct envelope_record *a, const struct envelope_record *b)
+static bool is_same_secret(const struct envelope_record *a, const struct envelope_record *b)
 {
     return memcmp(a->id, b->id, ENVELOPE_ID_LEN) == 0 && memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN) == 0;
 }
@@ -148,7 +148,7 @@ struct scan {
 
 static enum envelope_rank rank_after(const struct envelope_store_cursor *p, const struct envelope_record *c)
 {
-    if (!p->has_begun || !envelope_record_is_same_secret(c, &p->last))
+    if (!p->has_begun || !is_same_secret(c, &p->last))
         return ENVELOPE_RANK_NEWEST;
     return c->generation != p->last.generation ? ENVELOPE_RANK_OLDER : ENVELOPE_RANK_RENEWED;
 }
@@ -187,6 +187,28 @@ int envelope_store_seek(struct store_txn *t, const struct envelope_record *from,
     return 0;
 }
 
+int envelope_store_find(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                        uint64_t generation, uint64_t issued_ms, struct envelope_record *ret)
+{
+    struct envelope_record from = {.generation = generation, .issued_ms = issued_ms}, found;
+    memcpy(from.owner, owner, ED25519_PUBLIC_LEN);
+    memcpy(from.id, id, ENVELOPE_ID_LEN);
+
+    TRY(envelope_store_seek(t, &from, &found));
+    if (!is_same_secret(&from, &found))
+        return ERR_NOT_FOUND;
+    *ret = found;
+    return 0;
+}
+
+bool envelope_store_has_generation(struct store_txn *t, const struct document *envelope, uint64_t issued_ms)
+{
+    const struct envelope *e = &envelope->envelope;
+    struct envelope_record c;
+    return envelope_store_find(t, e->owner, e->id, envelope->version, issued_ms, &c) == 0 &&
+           c.generation == envelope->version;
+}
+
 int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *cursor,
                         bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank), void *arg)
 {
@@ -210,7 +232,7 @@ static bool on_version(void *arg, const struct envelope_record *c, enum envelope
 {
     const struct secret_scan *s = arg;
     (void)rank;
-    return envelope_record_is_same_secret(c, &s->secret) && s->visit(s->arg, c);
+    return is_same_secret(c, &s->secret) && s->visit(s->arg, c);
 }
 
 int envelope_store_each_of(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],

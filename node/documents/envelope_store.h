@@ -60,6 +60,12 @@ MUST_CHECK int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_
 /* Finds the first record at or after `from`, in key order. It may belong to a different envelope. */
 MUST_CHECK int envelope_store_seek(struct store_txn *t, const struct envelope_record *from,
                                    struct envelope_record *ret);
+/* Finds a secret's newest record that is no newer than this generation and time of issue. UINT64_MAX sets no limit. */
+MUST_CHECK int envelope_store_find(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                   const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation, uint64_t issued_ms,
+                                   struct envelope_record *ret);
+/* Returns true if an envelope of the same secret and generation is stored that was issued by this time. */
+bool envelope_store_has_generation(struct store_txn *t, const struct document *envelope, uint64_t issued_ms);
 bool envelope_store_has(struct store_txn *t, const uint8_t hash[HASH_LEN]);
 /* Finds the name without parsing the envelope, which would slow down a scan of a large store. It is "" if there is
  * none. */
@@ -85,6 +91,5 @@ MUST_CHECK int envelope_store_owned(struct store_txn *t, const uint8_t owner[ED2
 
 struct envelope_record envelope_record_of(const struct document *envelope); /* leaves layout and operation empty */
 struct secret_version envelope_record_version(const struct envelope_record *c);
-bool envelope_record_is_same_secret(const struct envelope_record *a, const struct envelope_record *b);
 
 #endif

@@ -36,13 +36,9 @@ int fence_raise(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], co
 /* Returns false for a resealed or repaired envelope, and for a renewal of a stored generation. */
 static bool adds_value(struct store_txn *t, const struct document *envelope)
 {
-    struct envelope_record from = envelope_record_of(envelope), found;
-    if (from.origin != 0 || envelope->envelope.repairs.count > 0)
+    if (envelope_record_of(envelope).origin != 0 || envelope->envelope.repairs.count > 0)
         return false;
-
-    from.issued_ms = UINT64_MAX;
-    return envelope_store_seek(t, &from, &found) != 0 || !envelope_record_is_same_secret(&from, &found) ||
-           found.generation != from.generation;
+    return !envelope_store_has_generation(t, envelope, UINT64_MAX);
 }
 
 int fence_check(struct store_txn *t, const struct document *d, struct err *err)

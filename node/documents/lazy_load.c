@@ -130,16 +130,11 @@ static int load_next(struct node *n, struct store_txn *t, struct envelope_record
                      uint64_t issued_ms)
 {
     struct envelope_record c;
-    from.generation = generation;
-    from.issued_ms = issued_ms;
-    int rc = envelope_store_seek(t, &from, &c);
+    const int rc = envelope_store_find(t, from.owner, from.id, generation, issued_ms, &c);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
 
-    bool matches =
-        envelope_record_is_same_secret(&c, &from) && (generation == UINT64_MAX || c.generation == generation);
-
-    if (!matches)
+    if (generation != UINT64_MAX && c.generation != generation)
         return 0;
     return load(n, t, DOCUMENT_ENVELOPE, c.hash);
 }

@@ -56,22 +56,15 @@ static void find_owner(void *arg, struct document *d)
         s->is_found = true;
 }
 
-static bool note_version(void *has_version, const struct envelope_record *c)
-{
-    (void)c;
-    *(bool *)has_version = true;
-    return false;
-}
-
 /* A full quota must not prevent a removal. That adds at most one record for each envelope that had room. */
 static int check_first(const struct node *n, struct store_txn *t, const struct document *record, struct err *err)
 {
     const struct owner_record *o = &record->record;
     struct owner_search search = {.owner = o->owner};
-    bool has_version = false;
-    TRY(envelope_store_each_of(t, o->owner, o->id, note_version, &has_version));
-    if (has_version)
-        return 0;
+    struct envelope_record newest;
+    const int rc = envelope_store_find(t, o->owner, o->id, UINT64_MAX, UINT64_MAX, &newest);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
 
     shelf_each(n->shelf, find_owner, &search);
     if (!search.is_found)

@@ -82,10 +82,7 @@ bool set_aside_has_generation(struct store_txn *t, const struct document *envelo
 bool set_aside_is_new(struct store_txn *t, const struct document *envelope)
 {
     const struct envelope *e = &envelope->envelope;
-    struct envelope_record from = envelope_record_of(envelope), found;
-    from.issued_ms = UINT64_MAX;
-    const bool is_stored = envelope_store_seek(t, &from, &found) == 0 &&
-                           envelope_record_is_same_secret(&found, &from) && found.generation == from.generation;
+    const bool is_stored = envelope_store_has_generation(t, envelope, UINT64_MAX);
     return !is_stored && !set_aside_has_generation(t, envelope) &&
            !record_store_was_deleted(t, e->owner, e->id, secret_version_of(envelope));
 }

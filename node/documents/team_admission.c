@@ -16,15 +16,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const struct document *root_of(const struct node *n)
-{
-    return shelf_root(n->shelf);
-}
-
 /* Only a member needs the root to list an owner for the name. */
 static int check_name(const struct node *n, const struct document *d, const char *name, struct err *err)
 {
-    const struct root *root = &root_of(n)->root;
+    const struct root *root = &shelf_root(n->shelf)->root;
     const struct root_owner *owner = root_owner_of(root, name);
     if (d->signed_by.role == TEAM_FIRST_KEY && (owner == NULL || name[0] == '\0'))
         return 0;
@@ -46,17 +41,12 @@ static int check_revoked(const struct node *n, const struct document *d, bool is
     return rc != 0 ? err_set(err, rc, "this node lacks a part of the status") : 0;
 }
 
-static bool take_record(void *ret, const struct envelope_record *c)
-{
-    *(struct envelope_record *)ret = *c;
-    return false;
-}
-
 /* Its generation is 0 if the secret has no stored version. */
 static int find_newest(struct store_txn *t, const uint8_t *owner, const uint8_t *id, struct envelope_record *ret)
 {
     *ret = (struct envelope_record){.generation = 0};
-    return envelope_store_each_of(t, owner, id, take_record, ret);
+    const int rc = envelope_store_find(t, owner, id, UINT64_MAX, UINT64_MAX, ret);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* ---- writers */
@@ -106,7 +96,7 @@ static int compare_with_secret(const struct node *n, struct store_txn *t, const 
     if (newest.generation == 0 && secret.state.number != 0 && !is_replica)
         return err_set(err, ERR_POLICY, "the secret was removed and deleted, so a holder must put it first");
 
-    const struct secret_version v = {newest.generation, newest.origin != 0 ? newest.origin : newest.generation};
+    const struct secret_version v = envelope_record_version(&newest);
     if (newest.generation != 0 && (secret.best.generation == 0 || secret_state_prefers(&secret.state, v, secret.best)))
         TRY(check_no_weaker(n, t, e, newest.hash, err));
     if (secret.best.generation != 0)
@@ -227,7 +217,7 @@ static bool was_approved(const struct node *n, const struct document *record, bo
 static int check_new_owner(const struct node *n, const struct document *record, const char *name, bool is_replica,
                            struct err *err)
 {
-    if (!team_is_new_owner(root_of(n), record->record.owner, name, record->signed_by.key.public))
+    if (!team_is_new_owner(shelf_root(n->shelf), record->record.owner, name, record->signed_by.key.public))
         return err_set(err, ERR_REVOKED, "the root does not give the name %s to the record's signer", name);
     if (record->record.destroys)
         return err_set(err, ERR_POLICY, "a new owner cannot destroy the former owner's versions");
@@ -259,7 +249,7 @@ int team_admission_check_record(const struct node *n, struct store_txn *t, const
 
     /* A removal's list has kept it, or it may date from before the takeover and this node cannot have seen it yet. */
     const struct team_signature signature = team_signature_of(record);
-    const bool is_kept = shelf_team_find_removal(root_of(n), &signature) != NULL;
+    const bool is_kept = shelf_team_find_removal(shelf_root(n->shelf), &signature) != NULL;
     if (is_kept || (is_replica && (n->is_catching_up || newest.generation == 0)))
         return 0;
     return check_name(n, record, name, err);

@@ -36,11 +36,9 @@ static int check_bridge_key(struct store_txn *t, const struct document *d, struc
     if (secret_kind_id_in(e->secret_name) == NULL || secret_kind_of(e) == SECRET_KIND_DECRYPTING)
         return 0;
 
-    struct envelope_record from = envelope_record_of(d), newest;
-    from.generation = UINT64_MAX;
-    from.issued_ms = UINT64_MAX;
-    const bool replaces = envelope_store_seek(t, &from, &newest) == 0 &&
-                          envelope_record_is_same_secret(&from, &newest) && newest.generation < d->version;
+    struct envelope_record newest;
+    const bool replaces =
+        envelope_store_find(t, e->owner, e->id, UINT64_MAX, UINT64_MAX, &newest) == 0 && newest.generation < d->version;
     struct bytes note;
     if (!replaces || envelope_store_note(t, newest.hash, &note) != 0)
         return 0;
