@@ -128,12 +128,8 @@ static int transact(struct row_job *j)
     struct store_txn *t = NULL;
     TRY(store_begin(j->store, true, &t, &j->err));
 
-    int rc = j->work(j, t);
-    if (rc != 0) {
-        store_abort(t);
-        return rc;
-    }
-    return store_commit(t, &j->err);
+    const int rc = j->work(j, t);
+    return store_finish(t, rc, true, &j->err);
 }
 
 static void run(struct worker_job *job)

@@ -81,12 +81,10 @@ static void load_removed_policy(const struct node *n, struct store_txn *t, struc
 static bool is_stored(void *arg, const struct document *d)
 {
     const struct node *n = arg;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes note;
-    bool is_there = store_begin(n->store, false, &t, NULL) == 0 && stored_notes_find(t, d->type, d->hash, &note) == 0 &&
-                    bytes_equal(note, d->note);
-    store_abort(t);
-    return is_there;
+    return store_begin(n->store, false, &t, NULL) == 0 && stored_notes_find(t, d->type, d->hash, &note) == 0 &&
+           bytes_equal(note, d->note);
 }
 
 static int find_intact(struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN],
@@ -293,11 +291,9 @@ static int read_secret(void *arg, const uint8_t owner[ED25519_PUBLIC_LEN], const
                        struct shelf_secret *secret)
 {
     const struct node *n = arg;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(n->store, false, &t, NULL));
-    int rc = record_store_read_secret(t, owner, id, secret);
-    store_abort(t);
-    return rc;
+    return record_store_read_secret(t, owner, id, secret);
 }
 
 void lazy_load_attach(struct node *n)

@@ -185,13 +185,10 @@ bool papers_is_written(const struct papers *p, const struct note_item *item)
     if (item->claim.type == DOCUMENT_ROOT || item->claim.type == DOCUMENT_RECORD)
         return papers_is_stored(p, item->claim.type, item->hash);
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
-    bool is_stored =
-        item->claim.type == DOCUMENT_ENVELOPE ? is_envelope_written(t, item, d) : is_note_written(t, item, d);
-    store_abort(t);
-    return is_stored;
+    return item->claim.type == DOCUMENT_ENVELOPE ? is_envelope_written(t, item, d) : is_note_written(t, item, d);
 }
 
 static void add_unwritten(struct papers *p, struct document *d)
@@ -240,13 +237,8 @@ static void put_run(struct worker_job *job)
     int rc = 0;
     for (const struct paper *each = p; each != NULL && rc == 0; each = each->next)
         rc = put_document(t, each, &p->err);
-    if (rc == 0) {
-        (void)!store_commit(t, &p->err);
-        return;
-    }
-
-    store_abort(t);
-    if (p->err.code == 0)
+    rc = store_finish(t, rc, true, &p->err);
+    if (rc != 0 && p->err.code == 0)
         (void)err_plain(&p->err, rc);
 }
 
@@ -363,22 +355,18 @@ bool papers_has_stored_envelope(const struct papers *p, const struct note_item *
     if (item->claim.type != DOCUMENT_ENVELOPE || !shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE))
         return false;
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes stored;
-    bool has = store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
-               bytes_equal(stored, item->text);
-    store_abort(t);
-    return has;
+    return store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
+           bytes_equal(stored, item->text);
 }
 
 static int check_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes note;
     TRY(store_begin(p->node->store, false, &t, NULL));
-    const int rc = stored_notes_find_intact(t, type, hash, &note);
-    store_abort(t);
-    return rc;
+    return stored_notes_find_intact(t, type, hash, &note);
 }
 
 bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
@@ -392,13 +380,10 @@ static bool is_row_damaged(const struct papers *p, enum document_type type, bool
     char key[32];
     (void)snprintf(key, sizeof(key), "%s/%s", document_type_name(type), is_baseline ? "step" : "");
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes note;
-    const bool is_damaged = store_begin(p->node->store, false, &t, NULL) == 0 &&
-                            store_get(t, STORE_DOCUMENTS, bytes_str(key), &note) == 0 &&
-                            stored_notes_is_damaged(bytes_str(key), note);
-    store_abort(t);
-    return is_damaged;
+    return store_begin(p->node->store, false, &t, NULL) == 0 &&
+           store_get(t, STORE_DOCUMENTS, bytes_str(key), &note) == 0 && stored_notes_is_damaged(bytes_str(key), note);
 }
 
 void papers_store_again(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
@@ -412,12 +397,10 @@ void papers_store_again(struct papers *p, enum document_type type, const uint8_t
 
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN])
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct feed_row row;
-    bool has = store_begin(p->node->store, false, &t, NULL) == 0 && feed_store_find(t, hash, &row) == 0 &&
-               hash_equal(row.repairs, digest);
-    store_abort(t);
-    return has;
+    return store_begin(p->node->store, false, &t, NULL) == 0 && feed_store_find(t, hash, &row) == 0 &&
+           hash_equal(row.repairs, digest);
 }
 
 /* ---- accepting */

@@ -37,11 +37,9 @@ int roster_history_each(struct store_txn *t, bool (*visit)(void *arg, struct byt
 int roster_history_read(void *node, past_roster_visit visit, void *arg)
 {
     const struct node *n = node;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(n->store, false, &t, NULL));
-    int rc = roster_history_each(t, visit, arg);
-    store_abort(t);
-    return rc;
+    return roster_history_each(t, visit, arg);
 }
 
 static int put(struct store_txn *t, const struct document *roster, struct bytes note, struct err *err)

@@ -48,14 +48,14 @@ struct copy {
 static int remove_copy(struct store_txn *t, struct copy *c, struct err *err)
 {
     const struct bytes author = bytes_str(c->author);
-    struct mirror_record r;
-    int rc = record_get(t, author, &r, err);
-    bool stays = rc != 0 || r.forks > 0;
-    if (!stays && r.low.size + RETENTION_STEP < r.covered.head.size)
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    if (r.forks > 0)
+        return 0;
+    if (r.low.size + RETENTION_STEP < r.covered.head.size) {
         c->prune_to = r.low.size + RETENTION_STEP;
-    record_done(&r);
-    if (stays || c->prune_to > 0)
-        return rc;
+        return 0;
+    }
 
     TRY(remove_rows(t, STORE_MIRROR_ENTRIES, author));
     TRY(remove_rows(t, STORE_MIRROR_NODES, author));

@@ -9,7 +9,6 @@ static int put(struct store_txn *t, struct bytes author, struct bytes fork, bool
 {
     uint8_t hash[HASH_LEN];
     struct bytes there;
-    struct mirror_record r;
     uint64_t count = 0;
     sha256(fork, hash);
     int rc = store_get(t, STORE_FORKS, BYTES_OF(hash), &there);
@@ -19,17 +18,15 @@ static int put(struct store_txn *t, struct bytes author, struct bytes fork, bool
         rc = store_count(t, STORE_FORKS, &count);
     if (rc != 0)
         return err_set(err, rc, "the forks cannot be read");
-    rc = record_get(t, author, &r, err);
-    bool full = r.forks >= FORKS_PER_AUTHOR || (count >= FORKS_MAX && r.forks > 0);
-    if (rc == 0 && !full) {
-        r.forks++;
-        rc = store_put(t, STORE_FORKS, BYTES_OF(hash), fork, true, err);
-        if (rc == 0)
-            rc = record_put(t, author, &r, err);
-        *ret_new = rc == 0;
-    }
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    if (r.forks >= FORKS_PER_AUTHOR || (count >= FORKS_MAX && r.forks > 0))
+        return 0;
+
+    r.forks++;
+    *ret_new = true;
+    TRY(store_put(t, STORE_FORKS, BYTES_OF(hash), fork, true, err));
+    return record_put(t, author, &r, err);
 }
 
 int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err)
@@ -44,10 +41,9 @@ int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err
         return err_set(err, ERR_FORMAT, "the proof of a fork names no valid author");
     TRY(store_begin(s, true, &t, err));
     int rc = put(t, bytes_str(name), fork, &is_new, err);
-    rc = store_finish(t, rc, is_new, err);
-    if (rc == 0)
-        *ret_new = is_new;
-    return rc;
+    TRY(store_finish(t, rc, is_new, err));
+    *ret_new = is_new;
+    return 0;
 }
 
 struct each {

@@ -1,5 +1,6 @@
 /* held: leaves and nodes of any log that this node holds. */
 #include "node/ledger/held.h"
+#include "node/ledger/mirror_record.h"
 #include "node/ledger/tree_rows.h"
 #include "node/store/store_fence.h"
 #include <assert.h>
@@ -165,6 +166,16 @@ int held_put_range(const struct held_log *l, const struct merkle_range *range, s
         before += UINT64_C(1) << level;
     }
     return 0;
+}
+
+int held_begin_own(struct store_txn *t, const struct merkle_range *low, struct err *err)
+{
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, OWN_LOG, &r, err));
+
+    r.low = *low;
+    TRY(record_put(t, OWN_LOG, &r, err));
+    return held_put_range(&(struct held_log){t, OWN_LOG}, low, err);
 }
 
 bool range_is(const struct merkle_range *a, const struct merkle_range *b)

@@ -38,6 +38,8 @@ MUST_CHECK int held_append(const struct held_log *l, struct merkle_range *range,
 
 /* Stores the tree nodes of a range, as a pruned log keeps them. The range's size must be a multiple of 256. */
 MUST_CHECK int held_put_range(const struct held_log *l, const struct merkle_range *range, struct err *err);
+/* Lets the own log, which has no entry yet, begin after this range, as if it had been pruned. */
+MUST_CHECK int held_begin_own(struct store_txn *t, const struct merkle_range *low, struct err *err);
 
 /* Returns true if the consistency proof shows that head's tree begins with `range`. Equal sizes need no proof. */
 bool range_leads_to(const struct merkle_range *range, const struct msg_hash *proof, size_t count,

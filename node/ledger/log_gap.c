@@ -8,19 +8,6 @@
 
 #define PLACEHOLDER 0xff /* every byte of a hash; nobody knows entries that lead to it */
 
-static int put_placeholders(struct store_txn *t, const struct merkle_range *gap, struct err *err)
-{
-    struct mirror_record record;
-    int rc = record_get(t, OWN_LOG, &record, err);
-    record.low = *gap;
-    if (rc == 0)
-        rc = record_put(t, OWN_LOG, &record, err);
-    record_done(&record);
-    TRY(rc);
-
-    return held_put_range(&(struct held_log){t, OWN_LOG}, gap, err);
-}
-
 static int put_gap(struct store *s, struct store_txn *t, uint64_t index, uint64_t time_ms, struct err *err)
 {
     struct tree tree = {.store = s};
@@ -31,7 +18,7 @@ static int put_gap(struct store *s, struct store_txn *t, uint64_t index, uint64_
     tree.range.count = (unsigned)__builtin_popcountll(index);
     memset(tree.range.hash, PLACEHOLDER, tree.range.count * sizeof(tree.range.hash[0]));
     merkle_range_root(&tree.range, root);
-    TRY(put_placeholders(t, &tree.range, err));
+    TRY(held_begin_own(t, &tree.range, err));
 
     const struct msg_entry entry = {.type = ENTRY_PRUNE,
                                     .index = index,

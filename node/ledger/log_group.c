@@ -1,4 +1,5 @@
 /* log_group: on the store thread: one group of appends into the store, then read back, with the proofs for receipts. */
+#include "common/base/cleanup.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include "node/ledger/log_inside.h"
@@ -9,20 +10,18 @@
 
 static int write_following(struct node_log *l, struct item *item, struct store_txn *txn, uint64_t time_ms)
 {
-    struct buf bytes;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf bytes;
     buf_init(&bytes, ENTRY_MAX);
-    for (size_t i = 0; i < item->a->following_count && rc == 0; i++) {
+
+    for (size_t i = 0; i < item->a->following_count; i++) {
         struct msg_entry e = item->a->following[i];
         e.index = l->tree.range.size;
         e.time_ms = time_ms;
         bytes.len = 0;
-        rc = entry_make(&e, &bytes, &item->err);
-        if (rc == 0)
-            rc = tree_write(&l->tree, txn, buf_view(&bytes), &item->err);
+        TRY(entry_make(&e, &bytes, &item->err));
+        TRY(tree_write(&l->tree, txn, buf_view(&bytes), &item->err));
     }
-    buf_done(&bytes);
-    return rc;
+    return 0;
 }
 
 static uint64_t time_for(const struct node_log *l, const struct msg_entry *e)

@@ -26,15 +26,12 @@ static int compare(struct store_txn *txn, uint64_t index, struct bytes entry, st
 
 static int restore_one(struct node_log *l, struct store_txn *txn, uint64_t index, struct bytes entry, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (index < l->tree.range.size)
         return compare(txn, index, entry, err);
     TRY(entry_parse(entry, &m, err));
-    int rc = tree_follow(&l->tree, txn, &m->entry, err);
-    if (rc == 0)
-        rc = lost_put(txn, &m->entry, err);
-    message_free(m);
-    TRY(rc);
+    TRY(tree_follow(&l->tree, txn, &m->entry, err));
+    TRY(lost_put(txn, &m->entry, err));
     return tree_write(&l->tree, txn, entry, err);
 }
 
@@ -69,22 +66,12 @@ static bool is_snapshot(const struct node_log *l)
 static int begin_snapshot(struct node_log *l, struct store_txn *txn, struct err *err)
 {
     const struct msg_segment *s = l->restore.segment;
-    struct held_log own = {txn, OWN_LOG};
-    struct mirror_record r;
     struct merkle_range low;
     if (!pruned_range(s->range.at, s->range.count, s->from, &low))
         return err_set(err, ERR_FORMAT, "the hashes below entry %" PRIu64 " are not those of a pruned log", s->from);
-    int rc = record_get(txn, OWN_LOG, &r, err);
-    if (rc == 0) {
-        r.low = low;
-        rc = record_put(txn, OWN_LOG, &r, err);
-    }
-    record_done(&r);
-    if (rc == 0)
-        rc = held_put_range(&own, &low, err);
-    if (rc == 0)
-        l->tree.range = l->tree.verified = low;
-    return rc;
+    TRY(held_begin_own(txn, &low, err));
+    l->tree.range = l->tree.verified = low;
+    return 0;
 }
 
 static int restore_all(struct node_log *l, struct store_txn *txn, struct err *err)
@@ -115,11 +102,9 @@ static int check_segment(struct node_log *l, struct err *err)
 
 static int read_back(struct node_log *l, struct err *err)
 {
-    struct store_txn *txn = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
     TRY(store_begin(l->store, false, &txn, err));
-    int rc = tree_verify(&l->tree, txn, err);
-    store_abort(txn);
-    return rc;
+    return tree_verify(&l->tree, txn, err);
 }
 
 static int write_back(struct node_log *l, struct err *err)

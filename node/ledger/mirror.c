@@ -13,6 +13,7 @@
  * The newest note may reach beyond what is held (a segment that was cut). A newer one does not
  * replace it until it has been compared, so an author cannot show one branch and then another. */
 #include "node/ledger/mirror.h"
+#include "common/base/macros.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include <inttypes.h>
@@ -461,14 +462,12 @@ int mirror_cosign(struct store *s, struct bytes author, const struct tree_head *
 
 int mirror_state(struct store_txn *t, struct bytes author, struct mirror_state *ret, struct err *err)
 {
-    struct mirror_record r;
     if (author.len == 0 || !author_is_good(author))
         return err_set(err, ERR_NOT_FOUND, "no such author");
-    int rc = record_get(t, author, &r, err);
-    if (rc == 0 && !r.exists)
-        rc = err_set(err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", (int)author.len, author.p);
-    if (rc == 0)
-        fill_state(&r, ret);
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    if (!r.exists)
+        return err_set(err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", PRINTF_BYTES(author));
+    fill_state(&r, ret);
+    return 0;
 }

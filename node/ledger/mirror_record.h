@@ -12,6 +12,7 @@
 #ifndef ENFILADE_NODE_LEDGER_MIRROR_RECORD_H
 #define ENFILADE_NODE_LEDGER_MIRROR_RECORD_H
 
+#include "common/base/cleanup.h"
 #include "common/crypto/merkle.h"
 #include "common/ledger/cosign.h"
 #include "common/ledger/entry.h"

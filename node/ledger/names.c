@@ -261,11 +261,7 @@ int names_evict(struct store *s, char ret_author[AUTHOR_MAX + 1], struct err *er
     (void)!store_scan(t, STORE_NAMES, VIEW(first), take_largest, &largest);
 
     const int rc = largest.bytes > 0 ? open_gap(&(struct held_log){t, bytes_str(largest.author)}, err) : ERR_NOT_FOUND;
-    if (rc != 0) {
-        store_abort(t);
-        return rc;
-    }
-    TRY(store_commit(t, err));
+    TRY(store_finish(t, rc, true, err));
 
     size_t count = 0;
     TRY(delete_batch(s, bytes_str(largest.author), UINT64_MAX, &count, err));

@@ -13,33 +13,24 @@ static void put_if_held(struct bytes note, uint64_t size, struct buf *ret)
         buf_put(ret, note);
 }
 
-static int read_notes(struct store_txn *t, struct checkpoint_set *ret, struct err *err)
+int own_checkpoints_read(struct store *s, struct checkpoint_set *ret, struct err *err)
 {
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
+    TRY(store_begin(s, false, &t, err));
+
     struct bytes key, note;
     struct checkpoint head;
-    struct mirror_record record;
     if (store_last(t, STORE_CHECKPOINTS, &key, &note) != 0)
         return 0;
     buf_put(&ret->note[CHECKPOINT_SET_SIGNED], note);
     TRY(checkpoint_peek(note, &head, err));
 
-    int rc = record_get(t, OWN_LOG, &record, err);
-    if (rc == 0)
-        put_if_held(record.confirmed.note, head.size, &ret->note[CHECKPOINT_SET_CONFIRMED]);
-    record_done(&record);
-
-    if (rc == 0 && store_get(t, STORE_META, WITNESSED, &note) == 0)
+    CLEANUP(record_done) struct mirror_record record;
+    TRY(record_get(t, OWN_LOG, &record, err));
+    put_if_held(record.confirmed.note, head.size, &ret->note[CHECKPOINT_SET_CONFIRMED]);
+    if (store_get(t, STORE_META, WITNESSED, &note) == 0)
         put_if_held(note, head.size, &ret->note[CHECKPOINT_SET_WITNESSED]);
-    return rc;
-}
-
-int own_checkpoints_read(struct store *s, struct checkpoint_set *ret, struct err *err)
-{
-    struct store_txn *t = NULL;
-    TRY(store_begin(s, false, &t, err));
-    int rc = read_notes(t, ret, err);
-    store_abort(t);
-    return rc;
+    return 0;
 }
 
 int own_checkpoints_put_witnessed(struct store *s, struct bytes note, struct err *err)
@@ -65,28 +56,22 @@ int own_checkpoints_prove(struct store *s, uint64_t size, struct submission *ret
     return 0;
 }
 
-static int make_receipt(struct held_log *log, uint64_t index, const struct tree_head *head, struct bytes note,
-                        struct buf *ret_entry, struct buf *ret_receipt)
+int own_checkpoints_receipt(struct store *s, uint64_t index, const struct tree_head *head, struct bytes note,
+                            struct buf *ret_entry, struct buf *ret_receipt)
 {
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
+    TRY(store_begin(s, false, &t, NULL));
+
+    struct held_log log = {t, OWN_LOG};
     uint8_t leaf[HASH_LEN], path[MERKLE_PROOF_MAX][HASH_LEN];
     unsigned count = 0;
     struct bytes entry;
-    TRY(held_entry(log, index, &entry));
-    TRY(merkle_inclusion(index, head->size, held_node, log, path, &count));
+    TRY(held_entry(&log, index, &entry));
+    TRY(merkle_inclusion(index, head->size, held_node, &log, path, &count));
     merkle_leaf(entry, leaf);
     TRY(merkle_verify_inclusion(leaf, index, head->size, (const uint8_t(*)[HASH_LEN])path, count, head->root));
 
     buf_put(ret_entry, entry);
     receipt_make(index, (const uint8_t(*)[HASH_LEN])path, count, note, ret_receipt);
     return buf_ok(ret_entry) && buf_ok(ret_receipt) ? 0 : ERR_NOMEM;
-}
-
-int own_checkpoints_receipt(struct store *s, uint64_t index, const struct tree_head *head, struct bytes note,
-                            struct buf *ret_entry, struct buf *ret_receipt)
-{
-    struct held_log log = {.author = OWN_LOG};
-    TRY(store_begin(s, false, &log.txn, NULL));
-    int rc = make_receipt(&log, index, head, note, ret_entry, ret_receipt);
-    store_abort(log.txn);
-    return rc;
 }

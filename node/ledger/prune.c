@@ -56,36 +56,25 @@ static int check_minimum(uint64_t size, uint64_t minimum, struct err *err)
     return 0;
 }
 
-static int newest_size(struct store_txn *t, const struct mirror_record *r, struct bytes author, uint64_t *ret,
-                       struct err *err)
-{
-    struct noted newest = r->covered;
-    int rc = author.len == 0 ? tree_newest(t, &newest, err) : 0;
-    *ret = newest.head.size;
-    return rc;
-}
-
 /* From now on nothing below the minimum is given out. *minimum: the one in force after this. */
 static int write_record(struct store_txn *t, struct bytes author, uint64_t *minimum, struct err *err)
 {
-    struct mirror_record r;
-    struct held_log log = {t, author};
-    uint64_t size = 0;
-    int rc = record_get(t, author, &r, err);
-    if (rc == 0)
-        rc = newest_size(t, &r, author, &size, err);
-    if (rc == 0)
-        rc = check_minimum(size, *minimum, err);
-    if (rc == 0 && *minimum > r.low.size) {
-        rc = held_range(&log, *minimum, &r.low);
-        if (rc != 0)
-            (void)err_set(err, rc, "the hashes below entry %" PRIu64 " cannot be read", *minimum);
-        else
-            rc = record_put(t, author, &r, err);
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+
+    struct noted newest = r.covered;
+    if (author.len == 0)
+        TRY(tree_newest(t, &newest, err));
+    TRY(check_minimum(newest.head.size, *minimum, err));
+    if (*minimum <= r.low.size) {
+        *minimum = r.low.size;
+        return 0;
     }
-    *minimum = r.low.size;
-    record_done(&r);
-    return rc;
+
+    const int rc = held_range(&(struct held_log){t, author}, *minimum, &r.low);
+    if (rc != 0)
+        return err_set(err, rc, "the hashes below entry %" PRIu64 " cannot be read", *minimum);
+    return record_put(t, author, &r, err);
 }
 
 int mirror_prune(struct store *s, struct bytes author, uint64_t minimum, struct err *err)

@@ -121,12 +121,9 @@ static int begin(const struct mirror_record *r, struct bytes author, uint64_t *f
 int segment_begin(struct store_txn *t, struct bytes author, uint64_t *from, struct segment_out *o, size_t *ret_count,
                   struct err *err)
 {
-    struct mirror_record r;
-    int rc = record_get(t, author, &r, err);
-    if (rc == 0)
-        rc = begin(&r, author, from, o, ret_count, err);
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    return begin(&r, author, from, o, ret_count, err);
 }
 
 static int make_segment(struct source *s, uint64_t from, struct segment_out *o, struct err *err)
@@ -338,17 +335,15 @@ void proof_done(struct proof_out *o)
 int mirror_notes(struct store *store, struct bytes author, struct buf *ret_note, struct buf *ret_confirmed,
                  struct buf *ret_cosigned, struct err *err)
 {
-    struct source s;
-    int rc = source_open(store, author, false, &s, err);
-    if (rc == 0) {
-        buf_put(ret_note, author.len == 0 ? s.note : s.record.newest.note);
-        buf_put(ret_confirmed, s.record.confirmed.note);
-        buf_put(ret_cosigned, s.record.cosigned.note);
-    }
-    source_close(&s);
-    if (rc == 0 && (!buf_ok(ret_note) || !buf_ok(ret_confirmed) || !buf_ok(ret_cosigned)))
-        rc = err_set(err, ERR_NOMEM, "no memory for checkpoints");
-    return rc;
+    CLEANUP(source_close) struct source s;
+    TRY(source_open(store, author, false, &s, err));
+
+    buf_put(ret_note, author.len == 0 ? s.note : s.record.newest.note);
+    buf_put(ret_confirmed, s.record.confirmed.note);
+    buf_put(ret_cosigned, s.record.cosigned.note);
+    if (!buf_ok(ret_note) || !buf_ok(ret_confirmed) || !buf_ok(ret_cosigned))
+        return err_set(err, ERR_NOMEM, "no memory for checkpoints");
+    return 0;
 }
 
 /* Confirmed is what was compared with what is here. */
@@ -375,14 +370,11 @@ static int put_confirmed(struct source *s, struct bytes note, struct bytes own, 
 
 int mirror_put_own_confirmed(struct store *store, struct bytes note, size_t signed_len, struct err *err)
 {
-    struct source s;
-    int rc = source_open(store, OWN_LOG, true, &s, err);
-    if (rc == 0)
-        rc = put_confirmed(&s, note, BYTES(note.p, signed_len), err);
-    if (rc == 0) {
-        rc = store_commit(s.log.txn, err);
-        s.log.txn = NULL;
-    }
-    source_close(&s);
+    CLEANUP(source_close) struct source s;
+    TRY(source_open(store, OWN_LOG, true, &s, err));
+    TRY(put_confirmed(&s, note, BYTES(note.p, signed_len), err));
+
+    const int rc = store_commit(s.log.txn, err);
+    s.log.txn = NULL;
     return rc;
 }

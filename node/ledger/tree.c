@@ -60,14 +60,10 @@ int tree_follow(struct tree *t, struct store_txn *txn, const struct msg_entry *e
     if (t->order.resets == resets)
         return 0;
 
-    struct mirror_record r;
-    int rc = record_get(txn, OWN_LOG, &r, err);
-    if (rc == 0) {
-        r.order = t->order;
-        rc = record_put(txn, OWN_LOG, &r, err);
-    }
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(txn, OWN_LOG, &r, err));
+    r.order = t->order;
+    return record_put(txn, OWN_LOG, &r, err);
 }
 
 int tree_put_checkpoint(struct store_txn *txn, uint64_t size, struct bytes note, struct err *err)
@@ -127,37 +123,30 @@ static int read_last_time(struct store_txn *txn, uint64_t size, uint64_t *ret_ms
 
 static int read_order(struct store_txn *txn, uint64_t size, struct entry_order *ret, struct err *err)
 {
-    struct mirror_record r;
-    const int rc = record_get(txn, OWN_LOG, &r, err);
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(txn, OWN_LOG, &r, err));
     *ret = r.order;
-    record_done(&r);
-    TRY(rc);
     return read_last_time(txn, size, &ret->last_ms, err);
 }
 
 int tree_reload(struct tree *t, struct err *err)
 {
-    struct store_txn *txn = NULL;
-    struct merkle_range range;
-    struct entry_order order;
+    CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
     uint64_t size = 0;
     TRY(store_begin(t->store, false, &txn, err));
-    struct held_log own = {txn, OWN_LOG};
-    int rc = tree_size(txn, &size, err);
-    if (rc == 0 && size < t->verified.size)
-        rc = err_set(err, ERR_INTEGRITY, "the store holds %" PRIu64 " entries where %" PRIu64 " were committed", size,
-                     t->verified.size);
-    if (rc == 0)
-        rc = held_read_range(&own, size, &range, err);
-    if (rc == 0)
-        rc = read_order(txn, size, &order, err);
-    if (rc == 0) {
-        t->range = range;
-        t->order = order;
-        rc = tree_verify(t, txn, err);
-    }
-    store_abort(txn);
-    return rc;
+    TRY(tree_size(txn, &size, err));
+    if (size < t->verified.size)
+        return err_set(err, ERR_INTEGRITY, "the store holds %" PRIu64 " entries where %" PRIu64 " were committed", size,
+                       t->verified.size);
+
+    struct merkle_range range;
+    struct entry_order order;
+    TRY(held_read_range(&(struct held_log){txn, OWN_LOG}, size, &range, err));
+    TRY(read_order(txn, size, &order, err));
+
+    t->range = range;
+    t->order = order;
+    return tree_verify(t, txn, err);
 }
 
 /* ---- recomputing: the tail at start, the rest later */
@@ -264,16 +253,13 @@ static int read_head(struct load *l, struct checkpoint *ret_head, struct buf *re
 /* Where the pruned part ends: its hashes stand in the record and among the nodes, and every later root covers them. */
 static int load_low(struct load *l)
 {
-    struct mirror_record r;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(l->txn, OWN_LOG, &r, l->err));
+    *l->range = r.low;
+    l->confirmed = r.confirmed.head;
+
     struct merkle_range stored;
-    int rc = record_get(l->txn, OWN_LOG, &r, l->err);
-    if (rc == 0) {
-        *l->range = r.low;
-        l->confirmed = r.confirmed.head;
-        rc = held_read_range(&(struct held_log){l->txn, OWN_LOG}, r.low.size, &stored, l->err);
-    }
-    record_done(&r);
-    TRY(rc);
+    TRY(held_read_range(&(struct held_log){l->txn, OWN_LOG}, r.low.size, &stored, l->err));
     if (!range_is(&stored, l->range))
         return err_set(l->err, ERR_INTEGRITY, "the hashes of the entries pruned below entry %" PRIu64 " were altered",
                        stored.size);

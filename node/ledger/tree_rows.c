@@ -78,10 +78,8 @@ int tree_newest(struct store_txn *txn, struct noted *ret, struct err *err)
 
 int tree_minimum(struct store_txn *txn, uint64_t *ret, struct err *err)
 {
-    struct mirror_record r;
-    int rc = record_get(txn, OWN_LOG, &r, err);
-    if (rc == 0)
-        *ret = r.low.size;
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(txn, OWN_LOG, &r, err));
+    *ret = r.low.size;
+    return 0;
 }

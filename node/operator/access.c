@@ -206,15 +206,13 @@ static int verify_login(const struct node *n, const struct msg_login *login, str
 
 static bool knows_root(const struct node *n, const uint8_t hash[HASH_LEN])
 {
-    struct store_txn *t = NULL;
-    struct bytes note;
     if (shelf_find_hash(n->shelf, DOCUMENT_ROOT, hash) != NULL)
         return true;
 
-    bool is_stored = n->store != NULL && store_begin(n->store, false, &t, NULL) == 0 &&
-                     stored_notes_find(t, DOCUMENT_ROOT, hash, &note) == 0;
-    store_abort(t);
-    return is_stored;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
+    struct bytes note;
+    return n->store != NULL && store_begin(n->store, false, &t, NULL) == 0 &&
+           stored_notes_find(t, DOCUMENT_ROOT, hash, &note) == 0;
 }
 
 int access_prove(const struct node *n, const struct message *m, struct access *a)

@@ -122,19 +122,16 @@ static int open_store(const struct node_config *config, struct store **ret, stru
 static int read_head(struct reading *r, struct err *err)
 {
     const struct checkpoint_source source = {read_newest, r, has_file(r->config->state, "control")};
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(checkpoint_set_choose(&source, r->until, &r->newest, &r->note, &r->head, err));
 
     TRY(store_begin(r->store, false, &t, err));
-    int rc = tree_minimum(t, &r->minimum, err);
-    if (rc == 0)
-        rc = check_upper(t, r->minimum, err);
-    store_abort(t);
-
-    if (rc == 0 && r->minimum > 0 && r->head.size <= r->minimum)
+    TRY(tree_minimum(t, &r->minimum, err));
+    TRY(check_upper(t, r->minimum, err));
+    if (r->minimum > 0 && r->head.size <= r->minimum)
         return err_set(err, ERR_UNAVAILABLE, "that checkpoint has %llu entries, and all of them are pruned",
                        (unsigned long long)r->head.size);
-    return rc;
+    return 0;
 }
 
 /* ---- entries that are pruned while they are exported */

@@ -5,26 +5,21 @@
 
 static bool has_owner(const struct owner_filter *f, struct bytes details)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (message_unpack(MESSAGE_ENTRY_DETAILS, details, &m, NULL) != 0)
         return false;
 
     const struct msg_entry_details *d = &m->entry_details;
     char name[SECRET_NAME_MAX + 1];
     WORDS_COPY_BYTES(name, d->name);
-    const bool has = d->owner.len == ED25519_PUBLIC_LEN && membership_holds(f->root, f->owner, d->owner.p, name);
-    message_free(m);
-    return has;
+    return d->owner.len == ED25519_PUBLIC_LEN && membership_holds(f->root, f->owner, d->owner.p, name);
 }
 
 static bool commits_to_secret(const struct owner_filter *f, struct bytes salt, struct bytes entry)
 {
-    struct message *m = NULL;
-    const bool commits =
-        message_unpack(MESSAGE_ENTRY, entry, &m, NULL) == 0 &&
-        entry_row_commits_to(m->entry.secret, "commit-secret", salt, BYTES_OF(f->owner), BYTES_OF(f->id));
-    message_free(m);
-    return commits;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    return message_unpack(MESSAGE_ENTRY, entry, &m, NULL) == 0 &&
+           entry_row_commits_to(m->entry.secret, "commit-secret", salt, BYTES_OF(f->owner), BYTES_OF(f->id));
 }
 
 bool owner_filter_admits_entry(const struct owner_filter *f, const struct held_log *log, uint64_t index)
@@ -46,9 +41,7 @@ bool owner_filter_admits_entry(const struct owner_filter *f, const struct held_l
 
 bool owner_filter_admits_denial(const struct owner_filter *f, struct store_txn *t, struct bytes explain)
 {
-    struct message *m = NULL;
-    bool admits = message_unpack(MESSAGE_EXPLAIN, explain, &m, NULL) == 0 &&
-                  owner_filter_admits_entry(f, &(struct held_log){t, OWN_LOG}, m->explain.entry_index);
-    message_free(m);
-    return admits;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
+    return message_unpack(MESSAGE_EXPLAIN, explain, &m, NULL) == 0 &&
+           owner_filter_admits_entry(f, &(struct held_log){t, OWN_LOG}, m->explain.entry_index);
 }

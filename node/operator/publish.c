@@ -294,10 +294,8 @@ static void offer_next(struct publication *p);
 
 static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
 {
-    struct store_txn *t = NULL;
-    const bool is_found = store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
-    store_abort(t);
-    return is_found;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
+    return store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
 }
 
 /* The intake has verified the document, and is about to accept it. */

@@ -133,20 +133,17 @@ static int on_get_documents(const struct call *c)
     const struct msg_get_documents *g = &c->m->get_documents;
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message m = {.type = MESSAGE_DOCUMENTS, .documents.notes.at = notes};
-    struct buf attestation;
+    CLEANUP(buf_done) struct buf attestation;
     if (attestation_reply_find(c->node, g, &attestation))
         notes[m.documents.notes.count++] = (struct msg_note){buf_view(&attestation)};
     else
         papers_find(c->node->shelf, false, g->wants.at, g->wants.count, notes, &m.documents.notes.count);
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if ((c->who->rights & LOGIN_READ) != 0 && store_begin(c->node->store, false, &t, NULL) == 0)
         add_set_aside(t, g, &m.documents);
 
-    int rc = answer(c, &m);
-    store_abort(t);
-    buf_done(&attestation);
-    return rc;
+    return answer(c, &m);
 }
 
 static int on_publish(const struct call *c)

@@ -17,6 +17,7 @@
 #define ENFILADE_NODE_STORE_H
 
 #include "common/base/bytes.h"
+#include "common/base/cleanup.h"
 
 #define STORE_VERSION 2u /* the newest that this release reads */
 #define STORE_VERSION_KEY "version"
@@ -71,6 +72,8 @@ MUST_CHECK int store_commit(struct store_txn *t, struct err *err); /* frees t, a
 /* After a failed commit, tries one that changes nothing, to learn whether the disk works again. Otherwise returns 0. */
 MUST_CHECK int store_check_writes(struct store *s, struct err *err);
 void store_abort(struct store_txn *t); /* NULL is fine */
+/* For a transaction that only reads, and that is the last one in its block. */
+DEFINE_CLEANUP_POINTER(struct store_txn, store_abort)
 
 /* Ends a transaction whose work had the result `rc`: commits it if that is 0 and it has written something, and
  * otherwise aborts it. Returns the commit's result, or else `rc`. */

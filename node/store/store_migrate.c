@@ -63,11 +63,9 @@ static int migrate(struct store *s, store_batch batch, uint64_t to, struct err *
 
 bool store_is_new(struct store *s)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes value;
-    bool is_new = store_begin(s, false, &t, NULL) == 0 && store_get(t, STORE_META, NEW_KEY, &value) == 0;
-    store_abort(t);
-    return is_new;
+    return store_begin(s, false, &t, NULL) == 0 && store_get(t, STORE_META, NEW_KEY, &value) == 0;
 }
 
 int store_migrate(struct store *s, const store_batch migrations[STORE_VERSION - 1], struct err *err)

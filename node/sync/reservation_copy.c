@@ -36,11 +36,9 @@ static void send_page(struct answer *a, caller_reply reply, void *arg)
 
 static int read_page(const struct node *n, struct bytes after, struct reservation_page *ret)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(n->store, false, &t, NULL));
-    int rc = reservation_list(t, after, ret);
-    store_abort(t);
-    return rc;
+    return reservation_list(t, after, ret);
 }
 
 void reservation_copy_answer(const struct node *n, struct bytes after, caller_reply reply, void *arg)

@@ -292,10 +292,7 @@ static void save_run(struct worker_job *job)
     if (rc == 0 && save->marks_intact)
         rc = sync_state_put_intact(t, save->node->config);
 
-    if (rc == 0)
-        save->is_written = store_commit(t, NULL) == 0;
-    else
-        store_abort(t);
+    save->is_written = store_finish(t, rc, true, NULL) == 0;
 }
 
 static void save_done(struct worker_job *job, bool cancelled)
@@ -480,16 +477,13 @@ static int reply_in_chunks(const struct secret_page *page, struct bytes known, c
 
 static int read_secrets(const struct node *n, const struct msg_secrets_get *request, struct secret_page *page)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(n->store, false, &t, NULL));
     removals_read_windows(n->shelf, &page->windows);
-    int rc;
+
     if (request->set_aside != 0)
-        rc = set_aside_report_list(t, request, page);
-    else
-        rc = secret_listing_read(t, request, shelf_last_status(n->shelf), envelope_store_has, page);
-    store_abort(t);
-    return rc;
+        return set_aside_report_list(t, request, page);
+    return secret_listing_read(t, request, shelf_last_status(n->shelf), envelope_store_has, page);
 }
 
 int sync_answer_secrets(struct node *n, const struct caller *who, const struct message *m, caller_reply reply,
