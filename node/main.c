@@ -72,30 +72,30 @@ static int load_config(const struct arguments *a, struct node_config **ret, stru
 
 static int do_run(const struct arguments *a, struct err *err)
 {
-    struct node_config *config = NULL;
+    CLEANUP_POINTER(node_config_free) struct node_config *config = NULL;
     signals_hold_reload();
     (void)signal(SIGPIPE, SIG_IGN);
     (void)umask(077);
     heap_setup();
-    int rc = secret_setup(err);
-    if (rc == 0)
-        rc = load_config(a, &config, err);
-    if (rc == 0 && (rc = server_run(config, err)) != 0)
+    TRY(secret_setup(err));
+    TRY(load_config(a, &config, err));
+
+    const int rc = server_run(config, err);
+    if (rc != 0)
         node_config_place(a->config, err);
-    node_config_free(config);
     return rc;
 }
 
 static int do_check(const struct arguments *a, struct err *err)
 {
-    struct node_config *config = NULL;
-    int rc = load_config(a, &config, err);
-    if (rc == 0 && (rc = server_check(config, err)) != 0)
+    CLEANUP_POINTER(node_config_free) struct node_config *config = NULL;
+    TRY(load_config(a, &config, err));
+    const int rc = server_check(config, err);
+    if (rc != 0)
         node_config_place(a->config, err);
-    if (rc == 0)
+    else
         (void)printf("%s: ok: %s/%s, role %s\n", a->config, config->network, config->name,
                      config->hsm ? "hsm" : "config");
-    node_config_free(config);
     return rc;
 }
 
@@ -115,34 +115,25 @@ static int do_init(const struct arguments *a, struct err *err)
 
 static int do_export(const struct arguments *a, struct err *err)
 {
-    struct node_config *config = NULL;
+    CLEANUP_POINTER(node_config_free) struct node_config *config = NULL;
     enum checkpoint_set_kind until = CHECKPOINT_SET_BEST;
     TRY(checkpoint_set_kind(a->until, &until, err));
-    int rc = load_config(a, &config, err);
-    if (rc == 0)
-        rc = a->until != NULL ? export_until(config, a->out, until, err) : export_run(config, a->out, err);
-    node_config_free(config);
-    return rc;
+    TRY(load_config(a, &config, err));
+    return export_run(config, a->out, until, err);
 }
 
 static int do_export_data(const struct arguments *a, struct err *err)
 {
-    struct node_config *config = NULL;
-    int rc = load_config(a, &config, err);
-    if (rc == 0)
-        rc = export_data(config, err);
-    node_config_free(config);
-    return rc;
+    CLEANUP_POINTER(node_config_free) struct node_config *config = NULL;
+    TRY(load_config(a, &config, err));
+    return export_data(config, err);
 }
 
 static int do_export_salts(const struct arguments *a, struct err *err)
 {
-    struct node_config *config = NULL;
-    int rc = load_config(a, &config, err);
-    if (rc == 0)
-        rc = export_salts(config, err);
-    node_config_free(config);
-    return rc;
+    CLEANUP_POINTER(node_config_free) struct node_config *config = NULL;
+    TRY(load_config(a, &config, err));
+    return export_salts(config, err);
 }
 
 static int read_erasure(const struct arguments *a, struct erase_limit *ret, struct err *err)
@@ -170,15 +161,12 @@ static int read_erasure(const struct arguments *a, struct erase_limit *ret, stru
 
 static int do_erase(const struct arguments *a, struct err *err)
 {
-    struct node_config *config = NULL;
+    CLEANUP_POINTER(node_config_free) struct node_config *config = NULL;
     struct erase_limit limit = {0, 0};
     TRY(read_erasure(a, &limit, err));
 
-    int rc = load_config(a, &config, err);
-    if (rc == 0)
-        rc = erase_run(config, limit, err);
-    node_config_free(config);
-    return rc;
+    TRY(load_config(a, &config, err));
+    return erase_run(config, limit, err);
 }
 
 static const struct {

@@ -1,6 +1,7 @@
 /* server: starts, runs and stops one node. */
 #include "node/server.h"
 #include "common/admission/guest.h"
+#include "common/base/file.h"
 #include "common/base/heap.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
@@ -276,13 +277,10 @@ _Static_assert(sizeof(migrations) / sizeof(migrations[0]) == STORE_VERSION - 1, 
 
 static int open_store(struct node *n, struct err *err)
 {
-    struct buf path;
-    buf_init(&path, 4096);
-    buf_printf(&path, "%s/store", n->config->state);
-    char *text = buf_cstr(&path);
-    int rc = text != NULL ? store_open(text, (size_t)n->config->store_gib << 30, false, &n->store, err) : ERR_NOMEM;
-    buf_done(&path);
-    return rc != 0 ? rc : store_migrate(n->store, migrations, err);
+    char path[PATH_MAX];
+    TRY(file_join(n->config->state, "store", path, sizeof(path), err));
+    TRY(store_open(path, (size_t)n->config->store_gib << 30, false, &n->store, err));
+    return store_migrate(n->store, migrations, err);
 }
 
 /* A mistake in the folder ends a check, and a start that is left without a roster: like one in the configuration. */
@@ -312,9 +310,7 @@ static int load_collateral(struct server *s, struct err *err)
     if (damaged > 0)
         log_error("%zu stored items of collateral are damaged and were skipped: import them again", damaged);
     s->collateral_batches.node = &s->node;
-    return collateral_poll_new(&s->collateral_batches, &s->loop, &s->collateral_poll) == 0
-               ? 0
-               : err_set(err, ERR_NOMEM, "out of memory");
+    return collateral_poll_new(&s->collateral_batches, &s->loop, &s->collateral_poll) == 0 ? 0 : err_nomem(err);
 }
 
 /* What only shows when the token is there or the first client comes must not wait until then. */
@@ -377,8 +373,7 @@ static int prepare(struct server *s, struct err *err)
     int rc = updater_new(&s->papers, &s->loop, on_papers_changed, s, &s->updater);
     if (rc == 0)
         rc = sync_new(&s->papers, &s->loop, on_papers_changed, s, &n->sync);
-    return rc == 0 && s->host.limits != NULL && s->host.guest_limits != NULL ? 0
-                                                                             : err_set(err, ERR_NOMEM, "out of memory");
+    return rc == 0 && s->host.limits != NULL && s->host.guest_limits != NULL ? 0 : err_nomem(err);
 }
 
 static void start_handles(struct server *s)

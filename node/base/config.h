@@ -3,6 +3,7 @@
 #define ENFILADE_NODE_CONFIG_H
 
 #include "common/base/bytes.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include "common/crypto/hash.h"
 #include "common/factors/network.h"
@@ -34,6 +35,7 @@ struct node_config {
 /* Errors name file, line, field and remedy (ERR_CONFIG, ERR_FORMAT, ERR_NOT_FOUND). */
 MUST_CHECK int node_config_load(const char *path, struct node_config **ret, struct err *err);
 void node_config_free(struct node_config *c);
+DEFINE_CLEANUP_POINTER(struct node_config, node_config_free)
 /* An error of the start that begins with "field NAME:" gets file and line put before. */
 void node_config_place(const char *path, struct err *err);
 

@@ -124,34 +124,28 @@ static void name_other_holders(struct store *store, const char *own_name)
     store_abort(t);
 }
 
+DEFINE_CLEANUP_POINTER(struct store, store_close)
+
 int erase_run(const struct node_config *config, struct erase_limit limit, struct err *err)
 {
-    struct store *store = NULL;
-    struct buf path;
+    char path[PATH_MAX];
+    TRY(file_join(config->state, "store", path, sizeof(path), err));
+    if (access(path, F_OK) != 0)
+        return err_set(err, ERR_NOT_FOUND, "%s: this node has no store yet", path);
+
+    CLEANUP_POINTER(store_close) struct store *store = NULL;
+    const size_t map_bytes = (size_t)config->store_gib << 30;
     uint64_t count = 0;
-    buf_init(&path, 4096);
-    buf_printf(&path, "%s/store", config->state);
-    const char *text = buf_cstr(&path);
-    int rc = text != NULL ? 0 : ERR_NOMEM;
-    if (rc == 0 && access(text, F_OK) != 0)
-        rc = err_set(err, ERR_NOT_FOUND, "%s: this node has no store yet", text);
-    size_t map_bytes = (size_t)config->store_gib << 30;
-    if (rc == 0)
-        rc = store_open(text, map_bytes, false, &store, err);
-    if (rc == 0)
-        rc = erase_names(store, limit, &count, err);
-    if (rc == 0)
-        name_other_holders(store, config->name);
-    if (rc == 0)
-        rc = store_rewrite(store, text, map_bytes, err);
-    if (rc == 0)
-        rc = erase_last_grants(config, err);
-    if (rc == 0 && limit.below > 0)
+    TRY(store_open(path, map_bytes, false, &store, err));
+    TRY(erase_names(store, limit, &count, err));
+    name_other_holders(store, config->name);
+    TRY(store_rewrite(store, path, map_bytes, err));
+    TRY(erase_last_grants(config, err));
+
+    if (limit.below > 0)
         (void)printf("erased the salts of %llu entries below %llu\n", (unsigned long long)count,
                      (unsigned long long)limit.below);
-    else if (rc == 0)
+    else
         (void)printf("erased the names of %llu entries\n", (unsigned long long)count);
-    store_close(store);
-    buf_done(&path);
-    return rc;
+    return 0;
 }

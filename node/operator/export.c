@@ -2,6 +2,7 @@
 #include "node/operator/export.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/policy_file.h"
 #include "common/ledger/tiles.h"
@@ -36,16 +37,15 @@ struct reading {
 /* Ends the transaction, and reports the progress of a long export from time to time. */
 static void end_read(struct reading *r, struct store_txn *t, const char *what, uint64_t index)
 {
-    const struct clock clock = clock_system();
     bool is_step = ++r->read_count % ROWS_AT_ONCE == 0;
     store_abort(t);
-    if (!is_step || clock.monotonic_ms(clock.arg) < r->say_ms)
+    if (!is_step || clock_system_monotonic_ms() < r->say_ms)
         return;
 
     if (r->say_ms > 0)
         (void)fprintf(stderr, "exporting %s: %s %llu of %llu\n", r->config->name, what, (unsigned long long)index,
                       (unsigned long long)r->head.size);
-    r->say_ms = clock.monotonic_ms(clock.arg) + PROGRESS_MS;
+    r->say_ms = clock_system_monotonic_ms() + PROGRESS_MS;
 }
 
 /* Returns the hash as it is stored, because it is the verifier's job to check it. */
@@ -109,13 +109,9 @@ static int check_upper(struct store_txn *t, uint64_t minimum, struct err *err)
 
 static int open_store(const struct node_config *config, struct store **ret, struct err *err)
 {
-    CLEANUP(buf_done) struct buf path;
-    buf_init(&path, 4096);
-    buf_printf(&path, "%s/store", config->state);
-    const char *text = buf_cstr(&path);
-    if (text == NULL)
-        return ERR_NOMEM;
-    return store_open(text, (size_t)config->store_gib << 30, true, ret, err);
+    char path[PATH_MAX];
+    TRY(file_join(config->state, "store", path, sizeof(path), err));
+    return store_open(path, (size_t)config->store_gib << 30, true, ret, err);
 }
 
 /* Chooses what to export. The log only grows, so later transactions still read the same entries. */
@@ -181,12 +177,7 @@ static int write_tiles(struct reading *r, const char *folder, struct err *err)
     return checkpoint_set_write(&r->newest, folder, r->head.size, err);
 }
 
-int export_run(const struct node_config *config, const char *folder, struct err *err)
-{
-    return export_until(config, folder, CHECKPOINT_SET_BEST, err);
-}
-
-int export_until(const struct node_config *config, const char *folder, enum checkpoint_set_kind until, struct err *err)
+int export_run(const struct node_config *config, const char *folder, enum checkpoint_set_kind until, struct err *err)
 {
     struct reading *r = calloc(1, sizeof(*r));
     if (r == NULL)

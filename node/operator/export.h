@@ -11,11 +11,10 @@
 
 /* Errors: ERR_NOT_FOUND if no checkpoint was signed yet, or if the log was recovered from a snapshot and lacks the
  * hashes of its upper tiles; ERR_BUSY if entries were pruned meanwhile (try again with another directory); ERR_STORAGE,
- * ERR_INTEGRITY and ERR_IO, which name what cannot be read or written. */
-MUST_CHECK int export_run(const struct node_config *config, const char *folder, struct err *err);
-/* The same up to the newest checkpoint of a kind. ERR_UNAVAILABLE: there is none. */
-MUST_CHECK int export_until(const struct node_config *config, const char *folder, enum checkpoint_set_kind until,
-                            struct err *err);
+ * ERR_INTEGRITY and ERR_IO, which name what cannot be read or written; ERR_UNAVAILABLE if there is no checkpoint of the
+ * kind `until`, at which the export ends. */
+MUST_CHECK int export_run(const struct node_config *config, const char *folder, enum checkpoint_set_kind until,
+                          struct err *err);
 /* Prints the salts that open the commitments in the node's own entries (node/store/salts.h). Each line has an index and
  * the salt in hex. */
 MUST_CHECK int export_salts(const struct node_config *config, struct err *err);

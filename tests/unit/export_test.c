@@ -65,7 +65,7 @@ static int export(void)
     assert_int_equal(symlink(w.folder, link), 0);
     (void)nftw(folder, remove_one, 8, FTW_DEPTH | FTW_PHYS);
     err = (struct err){.code = 0};
-    return export_run(&config, folder, &err);
+    return export_run(&config, folder, CHECKPOINT_SET_BEST, &err);
 }
 
 static void expect_export(uint64_t size, uint64_t minimum)
