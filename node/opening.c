@@ -288,11 +288,6 @@ int opening_check_me(const struct node *n, struct err *err)
     return 0;
 }
 
-static bool same(struct bytes token, const uint8_t *roster, size_t len)
-{
-    return bytes_equal(token, BYTES(roster, len));
-}
-
 static bool holds_next(const struct msg_token_public *p, struct key_set keys)
 {
     return bytes_equal(p->next_keys, BYTES(&keys, sizeof(keys)));
@@ -303,10 +298,10 @@ static const char *missing_key(const struct msg_token_public *p, struct key_set 
 {
     if (holds_next(p, keys))
         return NULL;
-    return !same(p->kem, keys.kem, EC_POINT_LEN)     ? "kem"
-           : !same(p->seal, keys.seal, EC_POINT_LEN) ? "seal"
-           : !same(p->peer, keys.peer, EC_POINT_LEN) ? "peer"
-                                                     : NULL;
+    return !bytes_equal(p->kem, BYTES_OF(keys.kem))     ? "kem"
+           : !bytes_equal(p->seal, BYTES_OF(keys.seal)) ? "seal"
+           : !bytes_equal(p->peer, BYTES_OF(keys.peer)) ? "peer"
+                                                        : NULL;
 }
 
 /* The token must be the one that the roster promises to everyone. */
@@ -318,12 +313,12 @@ static int check_keys(struct server *s, const struct msg_token_public *p, struct
     const char *missing = missing_key(p, roster_keys_current(me));
     if (p->kem.len != EC_POINT_LEN || p->seal.len != EC_POINT_LEN || p->peer.len != EC_POINT_LEN)
         return err_set(err, ERR_FORMAT, "tokend sent a public key of the wrong length");
-    const char *wrong = missing != NULL                                           ? missing
-                        : missing_key(p, roster_keys_newest(me)) != NULL          ? "next set of keys"
-                        : !same(p->log, me->log.public, ED25519_PUBLIC_LEN)       ? "log"
-                        : !same(p->mirror, me->mirror.public, ED25519_PUBLIC_LEN) ? "mirror"
-                        : p->profile != me->profile                               ? "profile"
-                                                                                  : NULL;
+    const char *wrong = missing != NULL                                        ? missing
+                        : missing_key(p, roster_keys_newest(me)) != NULL       ? "next set of keys"
+                        : !bytes_equal(p->log, BYTES_OF(me->log.public))       ? "log"
+                        : !bytes_equal(p->mirror, BYTES_OF(me->mirror.public)) ? "mirror"
+                        : p->profile != me->profile                            ? "profile"
+                                                                               : NULL;
     if (wrong != NULL)
         return err_set(err, ERR_KEYS,
                        "the token's %s does not match the roster's entry for %s: this is the wrong token, or the "

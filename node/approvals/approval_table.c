@@ -1,6 +1,7 @@
 /* approval_table: reads and writes STORE_BOARD. */
 #include "node/approvals/approval_table.h"
 #include "common/base/cleanup.h"
+#include "common/base/macros.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,16 +10,11 @@
 
 _Static_assert(sizeof(struct row_key) == 1 + HASH_LEN, "the struct is the key");
 
-static struct bytes key_bytes(const struct row_key *key)
-{
-    return BYTES(key, sizeof(*key));
-}
-
 int approval_table_get(struct store_txn *t, const struct row_key *key, struct bytes *ret_value)
 {
     struct cursor c;
     uint64_t end_ms = 0;
-    TRY(store_get(t, STORE_BOARD, key_bytes(key), &c.left));
+    TRY(store_get(t, STORE_BOARD, BYTES_OF_VALUE(*key), &c.left));
     if (cursor_u64be(&c, &end_ms) != 0)
         return ERR_INTEGRITY;
     *ret_value = c.left;
@@ -34,7 +30,7 @@ int approval_table_put(struct store_txn *t, const struct row_key *key, uint64_t 
     buf_put(&row, value);
     if (!buf_ok(&row))
         return err_nomem(err);
-    return store_put(t, STORE_BOARD, key_bytes(key), buf_view(&row), false, err);
+    return store_put(t, STORE_BOARD, BYTES_OF_VALUE(*key), buf_view(&row), false, err);
 }
 
 static bool split(struct bytes key, struct bytes row, struct row_key *ret_key, uint64_t *ret_end_ms,
@@ -95,7 +91,7 @@ static int put_one(struct row_job *j, struct store_txn *t)
 
 static int delete_one(struct row_job *j, struct store_txn *t)
 {
-    return store_delete(t, STORE_BOARD, key_bytes(&j->key));
+    return store_delete(t, STORE_BOARD, BYTES_OF_VALUE(j->key));
 }
 
 struct expired_rows {
@@ -119,7 +115,7 @@ static int delete_expired(struct row_job *j, struct store_txn *t)
     struct expired_rows e = {.before_ms = j->end_ms};
     TRY(store_scan(t, STORE_BOARD, BYTES_NONE, find_expired, &e));
     for (size_t i = 0; i < e.count; i++)
-        TRY(store_delete(t, STORE_BOARD, key_bytes(&e.key[i])));
+        TRY(store_delete(t, STORE_BOARD, BYTES_OF_VALUE(e.key[i])));
     return e.count > 0 ? 0 : ERR_NOT_FOUND;
 }
 

@@ -233,11 +233,6 @@ static int submit(const struct job *prepared)
     return 0;
 }
 
-static const struct document *root_of(const struct node *n)
-{
-    return shelf_root(n->shelf);
-}
-
 static void answer_lease(const struct job *j)
 {
     struct node *n = j->node;
@@ -245,10 +240,10 @@ static void answer_lease(const struct job *j)
     uint64_t now_ms = clock_monotonic_ms(&n->clock);
     int rc = ERR_UNAVAILABLE;
     if (!n->is_catching_up)
-        rc = lease_request(l, root_of(n), j->who, &j->request->lease, now_ms);
+        rc = lease_request(l, shelf_root(n->shelf), j->who, &j->request->lease, now_ms);
 
     struct message m = {.type = MESSAGE_LEASED, .leased.code = err_wire(rc)};
-    if (rc != ERR_IDENTITY && lease_is_held(l, root_of(n), now_ms)) {
+    if (rc != ERR_IDENTITY && lease_is_held(l, shelf_root(n->shelf), now_ms)) {
         m.leased.name = bytes_str(l->name);
         m.leased.left_ms = l->until_ms - now_ms;
     }
@@ -323,7 +318,8 @@ void coordination_items_digest(const struct node *n, uint8_t ret[HASH_LEN])
 const char *coordination_signer(const struct node *n)
 {
     const struct coordination *c = n->coordination;
-    return c != NULL && lease_is_held(&c->lease, root_of(n), clock_monotonic_ms(&n->clock)) ? c->lease.name : "";
+    return c != NULL && lease_is_held(&c->lease, shelf_root(n->shelf), clock_monotonic_ms(&n->clock)) ? c->lease.name
+                                                                                                      : "";
 }
 
 static int read_items(const struct node *n, struct coordination *c, struct err *err)

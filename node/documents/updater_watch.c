@@ -36,17 +36,12 @@ void updater_watch_snapshot(const char *path, struct directory_snapshot *ret)
     (void)closedir(dir);
 }
 
-static bool same(const struct directory_snapshot *a, const struct directory_snapshot *b)
-{
-    return hash_equal(a->hash, b->hash);
-}
-
 bool updater_watch_is_due(struct updater_watch *w, const struct directory_snapshot *now, uint64_t now_ms)
 {
-    bool is_stable = same(&w->seen, now);
+    bool is_stable = hash_equal(w->seen.hash, now->hash);
     w->seen = *now;
 
-    if (w->is_loaded && same(&w->loaded, now)) {
+    if (w->is_loaded && hash_equal(w->loaded.hash, now->hash)) {
         w->changed_ms = 0;
         if (!w->was_refused || now_ms - w->loaded_ms < UPDATER_WATCH_RETRY_MS)
             return false;

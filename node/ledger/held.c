@@ -18,7 +18,7 @@ static size_t put_author(struct bytes author, uint8_t ret[HELD_KEY_MAX])
 size_t held_entry_key(struct bytes author, uint64_t index, uint8_t ret[HELD_KEY_MAX])
 {
     size_t len = put_author(author, ret);
-    tree_key(index, ret + len);
+    u64be_put(index, ret + len);
     return len + 8;
 }
 
@@ -26,7 +26,7 @@ size_t held_node_key(struct bytes author, unsigned level, uint64_t index, uint8_
 {
     size_t len = put_author(author, ret);
     ret[len] = (uint8_t)level;
-    tree_key(index, ret + len + 1);
+    u64be_put(index, ret + len + 1);
     return len + 9;
 }
 

@@ -36,7 +36,7 @@ static void read_run(struct worker_job *worker)
     if (store_begin(r->log->store, false, &txn, &r->err) != 0)
         return;
     int rc = segment_begin(txn, BYTES_NONE, &r->from, &r->low, &r->range_count, &r->err);
-    tree_key(r->from, key);
+    u64be_put(r->from, key);
     if (rc == 0)
         rc = store_scan(txn, STORE_ENTRIES, BYTES_OF(key), read_one, r);
     if (rc == 0 && !buf_ok(&r->data))

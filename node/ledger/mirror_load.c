@@ -1,8 +1,10 @@
 /* mirror_load: what is held of one log, recomputed from its entries up, compared with everything that says what it is.
  */
 #include "node/ledger/mirror_load.h"
+#include "common/base/macros.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 struct load {
@@ -20,21 +22,16 @@ struct load {
 static int differs(struct load *l, unsigned level, uint64_t index, const uint8_t stored[HASH_LEN],
                    const uint8_t recomputed[HASH_LEN])
 {
-    char was[2 * HASH_LEN + 1], is[2 * HASH_LEN + 1], where[64];
+    char was[2 * HASH_LEN + 1], is[2 * HASH_LEN + 1], where[80];
     uint64_t first = index << level, last = ((index + 1) << level) - 1;
-    struct buf b;
     hex_encode(BYTES(stored, HASH_LEN), was);
     hex_encode(BYTES(recomputed, HASH_LEN), is);
-    buf_init(&b, sizeof(where) - 1);
     if (level == 0)
-        buf_printf(&b, "entry %" PRIu64 " was", first);
+        (void)snprintf(where, sizeof(where), "entry %" PRIu64 " was", first);
     else
-        buf_printf(&b, "one of entries %" PRIu64 " to %" PRIu64 " was", first, last);
-    const char *text = buf_cstr(&b);
-    int rc = err_set(l->err, ERR_INTEGRITY, "%.*s: %s altered: hash stored %s, recomputed %s", (int)l->log.author.len,
-                     l->log.author.p, text != NULL ? text : "an entry was", was, is);
-    buf_done(&b);
-    return rc;
+        (void)snprintf(where, sizeof(where), "one of entries %" PRIu64 " to %" PRIu64 " was", first, last);
+    return err_set(l->err, ERR_INTEGRITY, "%.*s: %s altered: hash stored %s, recomputed %s",
+                   PRINTF_BYTES(l->log.author), where, was, is);
 }
 
 static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])
@@ -46,9 +43,9 @@ static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_
     l->rc = held_node(&l->log, level, index, stored);
     if (l->rc == ERR_INTEGRITY)
         l->rc = err_set(l->err, l->rc, "%.*s: node %" PRIu64 " of level %u (entries %" PRIu64 " on) is missing",
-                        (int)l->log.author.len, l->log.author.p, index, level, index << level);
+                        PRINTF_BYTES(l->log.author), index, level, index << level);
     else if (l->rc != 0)
-        (void)err_set(l->err, l->rc, "%.*s: its nodes cannot be read", (int)l->log.author.len, l->log.author.p);
+        (void)err_set(l->err, l->rc, "%.*s: its nodes cannot be read", PRINTF_BYTES(l->log.author));
     else if (memcmp(stored, hash, HASH_LEN) != 0)
         l->rc = differs(l, level, index, stored, hash);
 }
@@ -64,7 +61,7 @@ static void compare_notes(struct load *l)
         merkle_range_root(&l->range, root);
         if (!head_is(&notes[i]->head, l->range.size, root))
             l->rc = err_set(l->err, ERR_INTEGRITY, "%.*s: the first %" PRIu64 " entries are not those that were signed",
-                            (int)l->log.author.len, l->log.author.p, l->range.size);
+                            PRINTF_BYTES(l->log.author), l->range.size);
     }
 }
 
@@ -76,7 +73,7 @@ static bool load_entry(void *arg, struct bytes key, struct bytes value)
     if (!held_key_index(l->log.author, key, l->prefix_len, &index))
         return false; /* the next author's */
     if (index != l->range.size || index >= l->record.held.size) {
-        l->rc = err_set(l->err, ERR_INTEGRITY, "%.*s: entry %" PRIu64 " is %s", (int)l->log.author.len, l->log.author.p,
+        l->rc = err_set(l->err, ERR_INTEGRITY, "%.*s: entry %" PRIu64 " is %s", PRINTF_BYTES(l->log.author),
                         index < l->record.held.size ? l->range.size : index,
                         index < l->record.held.size ? "missing" : "stored, but not listed in the log's metadata");
         return false;
@@ -94,7 +91,7 @@ static int compare_signatures(struct load *l)
     for (size_t i = 0; i < 4; i++)
         if (notes[i]->note.len > 0 && checkpoint_open(notes[i]->note, l->key, &c, l->err) != 0)
             return err_wrap(l->err, ERR_INTEGRITY, "%.*s: the stored checkpoint of size %" PRIu64 " does not verify",
-                            (int)l->log.author.len, l->log.author.p, notes[i]->head.size);
+                            PRINTF_BYTES(l->log.author), notes[i]->head.size);
     return 0;
 }
 
@@ -107,11 +104,11 @@ static int load_low(struct load *l)
     if (rc == ERR_INTEGRITY || (rc == 0 && !range_is(&stored, &l->range)))
         return err_set(l->err, ERR_INTEGRITY,
                        "%.*s: the hashes of the entries pruned below entry %" PRIu64 " were altered",
-                       (int)l->log.author.len, l->log.author.p, l->range.size);
+                       PRINTF_BYTES(l->log.author), l->range.size);
     if (rc == 0 && l->range.size > 0)
         compare_notes(l);
     if (rc != 0)
-        return err_set(l->err, rc, "%.*s: its nodes cannot be read", (int)l->log.author.len, l->log.author.p);
+        return err_set(l->err, rc, "%.*s: its nodes cannot be read", PRINTF_BYTES(l->log.author));
     return l->rc;
 }
 
@@ -122,8 +119,8 @@ static int compare_range(struct load *l)
     uint64_t before = 0;
     unsigned at = 0;
     if (l->range.size != held->size)
-        return err_set(l->err, ERR_INTEGRITY, "%.*s: entry %" PRIu64 " is missing", (int)l->log.author.len,
-                       l->log.author.p, l->range.size);
+        return err_set(l->err, ERR_INTEGRITY, "%.*s: entry %" PRIu64 " is missing", PRINTF_BYTES(l->log.author),
+                       l->range.size);
     for (unsigned level = 64; level-- > 0;) {
         if ((held->size >> level & 1) == 0)
             continue;
@@ -149,7 +146,7 @@ static int compare_last(struct load *l)
     message_free(m);
     return rc == 0 ? 0
                    : err_set(l->err, rc, "%.*s: entry %" PRIu64 " does not match the last entry in the log's metadata",
-                             (int)l->log.author.len, l->log.author.p, size - 1);
+                             PRINTF_BYTES(l->log.author), size - 1);
 }
 
 /* As many proofs against it as the record says: who takes the mark away cannot take them all too. */
@@ -187,11 +184,10 @@ static int load_entries(struct load *l)
     l->prefix_len = len - 8;
     int rc = store_scan(l->log.txn, STORE_MIRROR_ENTRIES, BYTES(key, len), load_entry, l);
     if (rc != 0)
-        return err_set(l->err, rc, "%.*s: its entries cannot be read", (int)l->log.author.len, l->log.author.p);
+        return err_set(l->err, rc, "%.*s: its entries cannot be read", PRINTF_BYTES(l->log.author));
     TRY(l->rc);
     if (!l->record.exists)
-        return err_set(l->err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", (int)l->log.author.len,
-                       l->log.author.p);
+        return err_set(l->err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", PRINTF_BYTES(l->log.author));
     bool has_more = l->range.size == l->end && l->end < l->record.held.size;
     return has_more ? 0 : compare_range(l);
 }
@@ -200,7 +196,7 @@ static int skip_to_tail(struct load *l)
 {
     uint64_t tail = lazy_verify_tail_start(l->log.author, l->range.size, l->record.held.size);
     int rc = held_read_range(&l->log, tail, &l->range, l->err);
-    return rc == 0 ? 0 : err_wrap(l->err, rc, "%.*s", (int)l->log.author.len, l->log.author.p);
+    return rc == 0 ? 0 : err_wrap(l->err, rc, "%.*s", PRINTF_BYTES(l->log.author));
 }
 
 static int load_copy(struct load *l, bool is_damaged)

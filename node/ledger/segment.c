@@ -199,7 +199,7 @@ static int take_head(struct source *s, const struct tree_head *head, struct err 
 {
     uint8_t key[8];
     struct noted noted = {.note = BYTES_NONE};
-    tree_key(head->size, key);
+    u64be_put(head->size, key);
     int rc = store_get(s->log.txn, STORE_CHECKPOINTS, BYTES_OF(key), &noted.note);
     if (rc == 0 && noted_make(noted.note, &noted, err) != 0)
         rc = ERR_INTEGRITY;
@@ -278,7 +278,7 @@ static int find_note(struct source *s, uint64_t size, struct noted *ret, struct 
         }
     if (s->log.author.len > 0)
         return 0;
-    tree_key(size, key);
+    u64be_put(size, key);
     int rc = store_get(s->log.txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
     if (rc == ERR_NOT_FOUND)
         return 0;

@@ -7,17 +7,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
-{
-    return tree_node(arg, level, index, ret);
-}
-
 int tree_prove(struct store_txn *txn, uint64_t index, uint64_t size, uint8_t ret_proof[MERKLE_PROOF_MAX][HASH_LEN],
                unsigned *ret_count)
 {
-    const struct held_log own = {txn, OWN_LOG};
+    struct held_log own = {txn, OWN_LOG};
     struct tree_head head = {.size = size};
-    TRY(merkle_inclusion(index, size, read_node, txn, ret_proof, ret_count));
+    TRY(merkle_inclusion(index, size, held_node, &own, ret_proof, ret_count));
     if (index >= lazy_verify_tail_start(OWN_LOG, 0, size))
         return 0;
     TRY(held_root(&own, size, head.root));
@@ -45,7 +40,7 @@ int tree_write(struct tree *t, struct store_txn *txn, struct bytes entry, struct
 {
     uint8_t key[8], leaf[HASH_LEN];
     struct put p = {txn, err, 0};
-    tree_key(t->range.size, key);
+    u64be_put(t->range.size, key);
     TRY(store_put(txn, STORE_ENTRIES, BYTES_OF(key), entry, true, err));
     merkle_leaf(entry, leaf);
     merkle_range_append(&t->range, leaf, put_node, &p);
@@ -70,7 +65,7 @@ int tree_put_checkpoint(struct store_txn *txn, uint64_t size, struct bytes note,
 {
     uint8_t key[8];
     uint64_t count = 0;
-    tree_key(size, key);
+    u64be_put(size, key);
     TRY(store_put(txn, STORE_CHECKPOINTS, BYTES_OF(key), note, false, err));
     int rc = store_count(txn, STORE_CHECKPOINTS, &count);
     for (; rc == 0 && count > STORE_CHECKPOINTS_MAX; count--) {
@@ -194,7 +189,7 @@ static void compare_checkpoint(struct load *l)
     struct bytes note;
     struct checkpoint c;
     uint64_t size = l->range->size;
-    tree_key(size, key);
+    u64be_put(size, key);
     int rc = store_get(l->txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
     if (rc == ERR_NOT_FOUND && l->confirmed.size != size)
         return;
@@ -271,7 +266,7 @@ static int load_low(struct load *l)
 static int load_entries(struct load *l)
 {
     uint8_t key[8];
-    tree_key(l->range->size, key);
+    u64be_put(l->range->size, key);
     int rc = store_scan(l->txn, STORE_ENTRIES, BYTES_OF(key), load_entry, l);
     return rc == 0 ? l->rc : err_set(l->err, rc, "the entries cannot be read");
 }

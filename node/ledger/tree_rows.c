@@ -3,11 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-void tree_key(uint64_t index, uint8_t ret[8])
-{
-    u64be_put(index, ret);
-}
-
 uint64_t tree_index(struct bytes key)
 {
     struct cursor c = {key};
@@ -20,7 +15,7 @@ uint64_t tree_index(struct bytes key)
 void tree_node_key(unsigned level, uint64_t index, uint8_t ret[TREE_NODE_KEY_LEN])
 {
     ret[0] = (uint8_t)level;
-    tree_key(index, ret + 1);
+    u64be_put(index, ret + 1);
 }
 
 int tree_node(struct store_txn *txn, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
@@ -39,7 +34,7 @@ int tree_node(struct store_txn *txn, unsigned level, uint64_t index, uint8_t ret
 int tree_entry(struct store_txn *txn, uint64_t index, struct bytes *ret_view)
 {
     uint8_t key[8];
-    tree_key(index, key);
+    u64be_put(index, key);
     int rc = store_get(txn, STORE_ENTRIES, BYTES_OF(key), ret_view);
     return rc == ERR_NOT_FOUND ? ERR_INTEGRITY : rc;
 }

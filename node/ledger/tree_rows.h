@@ -10,7 +10,6 @@
 
 #define TREE_NODE_KEY_LEN 9u
 
-void tree_key(uint64_t index, uint8_t ret[8]); /* for STORE_ENTRIES and STORE_CHECKPOINTS */
 void tree_node_key(unsigned level, uint64_t index, uint8_t ret[TREE_NODE_KEY_LEN]);
 uint64_t tree_index(struct bytes key); /* the inverse of tree_key; UINT64_MAX if the key is malformed */
 

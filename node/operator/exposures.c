@@ -1,6 +1,8 @@
 /* exposures: scans the stored envelopes, and then asks the token for its keys. */
 #include "node/operator/exposures.h"
 #include "common/admission/key_ids.h"
+#include "common/base/prefix.h"
+#include "common/crypto/note_keys.h"
 #include "node/documents/record_store.h"
 #include "node/operator/envelope_scan.h"
 #include <stdio.h>
@@ -44,11 +46,6 @@ static const struct policy *find_policy(const struct search *s, struct bytes nam
     return NULL;
 }
 
-static const uint8_t *find_text(struct bytes note, const char *text)
-{
-    return memmem(note.p, note.len, text, strlen(text));
-}
-
 /* Parsing every envelope of a large store would take too long. For most, the lines that `seal` writes show that they
  * are not exposed. */
 static bool is_plainly_safe(const struct search *s, struct bytes note)
@@ -57,12 +54,12 @@ static bool is_plainly_safe(const struct search *s, struct bytes note)
     char weakest[sizeof(name_text) + 32];
     struct bytes name;
 
-    if (find_text(note, "\nkey:\n") != NULL)
+    if (bytes_find(note, "\nkey:\n") != NULL)
         return false;
-    if (find_text(note, "\n" ENVELOPE_BOUND_LINE "\n") != NULL)
+    if (bytes_find(note, "\n" ENVELOPE_BOUND_LINE "\n") != NULL)
         return true;
 
-    const uint8_t *line = find_text(note, policy_key);
+    const uint8_t *line = bytes_find(note, policy_key);
     if (line == NULL)
         return false;
     line += strlen(policy_key);
@@ -74,18 +71,13 @@ static bool is_plainly_safe(const struct search *s, struct bytes note)
     if (p == NULL)
         return true;
     (void)snprintf(weakest, sizeof(weakest), "\ntemplates:\n  - name: %s\n", p->templates[0].name);
-    return find_text(note, weakest) != NULL;
+    return bytes_find(note, weakest) != NULL;
 }
 
 static struct bytes owner_name(const struct policy *p, const uint8_t owner[ED25519_PUBLIC_LEN])
 {
-    if (p == NULL)
-        return BYTES_NONE;
-
-    for (size_t i = 0; i < p->owner_count; i++)
-        if (memcmp(p->owners[i].public, owner, ED25519_PUBLIC_LEN) == 0)
-            return bytes_str(p->owners[i].name);
-    return BYTES_NONE;
+    const struct note_key *key = p != NULL ? note_keys_find(p->owners, p->owner_count, owner) : NULL;
+    return key != NULL ? bytes_str(key->name) : BYTES_NONE;
 }
 
 static void add(struct search *s, struct list *l, const struct envelope_record *c, const struct document *d)

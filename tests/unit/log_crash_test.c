@@ -69,8 +69,8 @@ static void child(int fd, bool killed_at_token, size_t in_flight)
             uv_run(&w.loop, UV_RUN_ONCE);
         for (; told <= i && v[told].done; told++) {
             uint8_t head[16] = {0};
-            tree_key(v[told].index, head);
-            tree_key(v[told].entry.len, head + 8);
+            u64be_put(v[told].index, head);
+            u64be_put(v[told].entry.len, head + 8);
             head[8] = (uint8_t)(v[told].err.code == 0 ? 1 : 2);
             const struct iovec answer[] = {{head, 16}, {v[told].entry.p, v[told].entry.len}};
             if (writev(fd, answer, 2) != (ssize_t)(16 + v[told].entry.len))
@@ -348,7 +348,7 @@ static void test_entry_flipped(void **state)
     (void)state;
     uint8_t key[8];
     filled();
-    tree_key(13, key);
+    u64be_put(13, key);
     edit(STORE_ENTRIES, BYTES_OF(key), false, -1, NULL, 0);
     refused("entry 13 was altered: leaf hash stored ");
 }
@@ -358,7 +358,7 @@ static void test_entry_removed(void **state)
     (void)state;
     uint8_t key[8];
     filled();
-    tree_key(4, key);
+    u64be_put(4, key);
     edit(STORE_ENTRIES, BYTES_OF(key), true, 0, NULL, 0);
     refused("entry 4 is missing");
 }
@@ -368,7 +368,7 @@ static void test_last_entry_removed(void **state)
     (void)state;
     uint8_t key[8];
     filled();
-    tree_key(ENTRIES - 1, key);
+    u64be_put(ENTRIES - 1, key);
     edit(STORE_ENTRIES, BYTES_OF(key), true, 0, NULL, 0);
     refused("holds 20 entries, but a checkpoint of 21 was signed");
 }
@@ -401,7 +401,7 @@ static void forge_node(void *arg, unsigned level, uint64_t index, const uint8_t 
     struct forge *f = arg;
     uint8_t key[9] = {(uint8_t)level};
     struct err err;
-    tree_key(index, key + 1);
+    u64be_put(index, key + 1);
     assert_int_equal(store_put(f->txn, STORE_NODES, BYTES_OF(key), BYTES(hash, HASH_LEN), false, &err), 0);
 }
 
@@ -423,7 +423,7 @@ static void test_whole_tree_forged(void **state)
     struct forge f;
     struct err err;
     filled();
-    tree_key(0, key);
+    u64be_put(0, key);
     edit(STORE_ENTRIES, BYTES_OF(key), false, -1, NULL, 0);
     struct store *s = world_store(&w, false);
     assert_int_equal(store_begin(s, true, &f.txn, &err), 0);
@@ -431,7 +431,7 @@ static void test_whole_tree_forged(void **state)
     struct store_txn *reader = f.txn;
     for (uint64_t i = 0; i < ENTRIES; i++) {
         struct bytes value;
-        tree_key(i, key);
+        u64be_put(i, key);
         assert_int_equal(store_get(reader, STORE_ENTRIES, BYTES_OF(key), &value), 0);
         forge_entry(&f, BYTES_OF(key), value);
     }
@@ -445,7 +445,7 @@ static void test_checkpoint_forged(void **state)
     (void)state;
     uint8_t key[8];
     filled();
-    tree_key(ENTRIES, key);
+    u64be_put(ENTRIES, key);
     edit(STORE_CHECKPOINTS, BYTES_OF(key), false, 30, NULL, 0);
     refused("the stored checkpoint of size 21 does not verify");
 }
@@ -460,7 +460,7 @@ static int alter_the_first(struct log_append *a, struct store_txn *t, uint64_t e
     uint8_t key[8], copy[ENTRY_MAX];
     (void)a;
     (void)time_ms;
-    tree_key(entry_index - 1, key);
+    u64be_put(entry_index - 1, key);
     if (alter_by_removal)
         return store_delete(t, STORE_ENTRIES, BYTES_OF(key));
     assert_int_equal(store_get(t, STORE_ENTRIES, BYTES_OF(key), &value), 0);
@@ -537,7 +537,7 @@ static void test_entry_lost_before_reload(void **state)
 {
     (void)state;
     uint8_t key[8];
-    tree_key(4, key);
+    u64be_put(4, key);
     lost_before_reload(STORE_ENTRIES, BYTES_OF(key), "holds 4 entries where 5 were committed");
 }
 
@@ -563,9 +563,9 @@ static void test_checkpoints_are_bounded(void **state)
     assert_int_equal(store_begin(s, false, &t, &err), 0);
     assert_int_equal(store_count(t, STORE_CHECKPOINTS, &count), 0);
     assert_int_equal(count, STORE_CHECKPOINTS_MAX);
-    tree_key(STORE_CHECKPOINTS_MAX + 30, key);
+    u64be_put(STORE_CHECKPOINTS_MAX + 30, key);
     assert_int_equal(store_get(t, STORE_CHECKPOINTS, BYTES_OF(key), &value), 0);
-    tree_key(1, key);
+    u64be_put(1, key);
     assert_int_equal(store_get(t, STORE_CHECKPOINTS, BYTES_OF(key), &value), ERR_NOT_FOUND);
     store_abort(t);
     store_close(s);

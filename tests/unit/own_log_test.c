@@ -181,7 +181,7 @@ static void an_altered_old_entry_gets_no_receipt(void **state)
     assert_int_equal(store_begin(s, true, &t, &err), 0);
     while (tree.range.size < size)
         assert_int_equal(tree_write(&tree, t, bytes_str("an entry"), &err), 0);
-    tree_key(7, key);
+    u64be_put(7, key);
     assert_int_equal(store_put(t, STORE_ENTRIES, BYTES_OF(key), bytes_str("another"), false, &err), 0);
     assert_int_equal(tree_prove(t, 6, size, proof, &count), 0);
     assert_int_equal(tree_prove(t, 7, size, proof, &count), ERR_INTEGRITY);

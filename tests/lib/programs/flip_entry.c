@@ -31,7 +31,7 @@ static struct bytes key_of(const char *author, uint64_t index, uint8_t ret[NAME_
         ret[0] = (uint8_t)len++;
         memcpy(ret + 1, author, len - 1);
     }
-    tree_key(index, ret + len);
+    u64be_put(index, ret + len);
     return BYTES(ret, len + 8);
 }
 
