@@ -11,6 +11,8 @@
 #include <string.h>
 
 #define ROW_KEY_MAX (1 + ED25519_PUBLIC_LEN + ENVELOPE_ID_LEN)
+#define ROW_KEY(kind, key) STORE_KEY(bytes_str(kind), BYTES(key, ED25519_PUBLIC_LEN))
+#define SECRET_KEY(owner, id) STORE_KEY(bytes_str("e"), BYTES(owner, ED25519_PUBLIC_LEN), BYTES(id, ENVELOPE_ID_LEN))
 #define ROW_LEN (8 + HASH_LEN)
 
 /* ---- on the loop */
@@ -107,16 +109,6 @@ struct row { /* version 0: there is none */
     uint8_t attempt[HASH_LEN];
 };
 
-static struct bytes row_key(char kind, const uint8_t key[ED25519_PUBLIC_LEN], const uint8_t *id,
-                            uint8_t ret[ROW_KEY_MAX])
-{
-    ret[0] = (uint8_t)kind;
-    memcpy(ret + 1, key, ED25519_PUBLIC_LEN);
-    if (id != NULL)
-        memcpy(ret + 1 + ED25519_PUBLIC_LEN, id, ENVELOPE_ID_LEN);
-    return BYTES(ret, id != NULL ? ROW_KEY_MAX : 1 + ED25519_PUBLIC_LEN);
-}
-
 static int read_row(struct store_txn *t, struct bytes key, struct row *ret)
 {
     struct cursor c;
@@ -141,15 +133,14 @@ static void raise_to(uint64_t *highest, uint64_t version)
 static int status_numbers(struct store_txn *t, const struct reservation *r, uint64_t *highest)
 {
     static const uint8_t next_root[ED25519_PUBLIC_LEN];
-    uint8_t key[ROW_KEY_MAX];
     struct row row;
     for (size_t i = 0; i < r->status_key_count; i++) {
-        TRY(read_row(t, row_key('s', r->status_keys[i], NULL, key), &row));
+        TRY(read_row(t, ROW_KEY("s", r->status_keys[i]), &row));
         if (memcmp(r->status_keys[i], r->key, sizeof(r->key)) != 0)
             raise_to(highest, row.version);
     }
 
-    TRY(read_row(t, row_key('s', next_root, NULL, key), &row));
+    TRY(read_row(t, ROW_KEY("s", next_root), &row));
     if (r->kind == RESERVATION_STATUS && row.version <= r->held + RESERVATION_NEXT_ROOT_WINDOW)
         raise_to(highest, row.version);
     return 0;
@@ -179,15 +170,14 @@ static void numbers_set_aside(struct store_txn *t, const uint8_t *owner, const u
 
 static int count_new_secret(struct store_txn *t, const struct reservation *r, struct err *err)
 {
-    uint8_t key[ROW_KEY_MAX];
     struct row count;
-    TRY(read_row(t, row_key('n', r->member, NULL, key), &count));
+    TRY(read_row(t, ROW_KEY("n", r->member), &count));
     if (count.version >= RESERVATION_SECRETS_MAX)
         return ERR_FULL;
 
     TRY(store_check_reserve(t, err));
     count.version++;
-    return store_put_numbers(t, STORE_RESERVATIONS, row_key('n', r->member, NULL, key), &count.version, 1, err);
+    return store_put_numbers(t, STORE_RESERVATIONS, ROW_KEY("n", r->member), &count.version, 1, err);
 }
 
 static bool on_count(void *most, struct bytes key, struct bytes value)
@@ -212,8 +202,8 @@ static int grant(struct store_txn *t, const struct reservation *r, const struct 
                  uint64_t *ret_highest, struct err *err)
 {
     const bool is_secret = secret != NULL;
-    uint8_t key_bytes[ROW_KEY_MAX], value[ROW_LEN];
-    struct bytes key = is_secret ? row_key('e', r->key, secret->id, key_bytes) : row_key('s', r->key, NULL, key_bytes);
+    uint8_t value[ROW_LEN];
+    struct bytes key = is_secret ? SECRET_KEY(r->key, secret->id) : ROW_KEY("s", r->key);
     uint64_t others = is_secret ? secret->held : r->held;
     struct row own;
 
@@ -310,9 +300,7 @@ int reservation_list(struct store_txn *t, struct bytes from, struct reservation_
 /* The row gets no attempt, so the number is not granted to anybody again. */
 int reservation_learn(struct store_txn *t, const struct reservation_row *row, struct err *err)
 {
-    uint8_t key_bytes[ROW_KEY_MAX];
-    struct bytes key =
-        row->is_secret ? row_key('e', row->key, row->id, key_bytes) : row_key('s', row->key, NULL, key_bytes);
+    struct bytes key = row->is_secret ? SECRET_KEY(row->key, row->id) : ROW_KEY("s", row->key);
     struct row own;
     TRY(read_row(t, key, &own));
 

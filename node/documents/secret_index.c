@@ -58,43 +58,18 @@ bool secret_index_is_record(const struct secret_index_key *key)
 
 /* ---- names */
 
-struct name_key {
-    uint8_t at[NAME_PREFIX_LEN + SECRET_INDEX_NAME_MAX + 1];
-    size_t len;
-};
-
-static void add_to_key(struct name_key *k, struct bytes part)
-{
-    if (part.len > 0)
-        memcpy(k->at + k->len, part.p, part.len);
-    k->len += part.len;
-}
-
-/* The key ends with a zero byte, which follows a name, or makes a position exclusive. */
-static struct name_key key_after(struct bytes text)
-{
-    struct name_key k = {.len = 0};
-    add_to_key(&k, bytes_str(NAME_PREFIX));
-    add_to_key(&k, text);
-    k.len++;
-    return k;
-}
-
-static struct name_key name_key_of(const struct feed_row *secret, struct bytes name)
-{
-    struct name_key k = key_after(name);
-    add_to_key(&k, BYTES_OF(secret->owner));
-    add_to_key(&k, BYTES_OF(secret->id));
-    return k;
-}
+/* A zero byte follows a name, or makes a position exclusive. */
+#define KEY_AFTER(text) STORE_KEY(bytes_str(NAME_PREFIX), text, BYTES("", 1))
+#define NAME_KEY(secret, name)                                                                                         \
+    STORE_KEY(bytes_str(NAME_PREFIX), name, BYTES("", 1), BYTES_OF((secret)->owner), BYTES_OF((secret)->id))
+_Static_assert(NAME_PREFIX_LEN + SECRET_INDEX_NAME_MAX + 1 <= STORE_JOINED_KEY_MAX, "every name and position fits");
 
 int secret_index_put_name(struct store_txn *t, const struct feed_row *secret, struct bytes name, struct err *err)
 {
     if (name.len == 0 || name.len > SECRET_NAME_MAX)
         return 0;
 
-    const struct name_key k = name_key_of(secret, name);
-    return store_put(t, STORE_FEED, BYTES(k.at, k.len), bytes_str(""), false, err);
+    return store_put(t, STORE_FEED, NAME_KEY(secret, name), bytes_str(""), false, err);
 }
 
 /* Finds the first key at or after `from`. ERR_NOT_FOUND unless its first common_len bytes are those of `from`. */
@@ -117,18 +92,17 @@ int secret_index_delete_name(struct store_txn *t, const struct feed_row *secret,
     if (rc != ERR_NOT_FOUND)
         return rc;
 
-    const struct name_key k = name_key_of(secret, name);
-    return store_drop(t, STORE_FEED, BYTES(k.at, k.len));
+    return store_drop(t, STORE_FEED, NAME_KEY(secret, name));
 }
 
 int secret_index_next_name(struct store_txn *t, struct bytes prefix, struct secret_index_name *position)
 {
-    const struct name_key from = key_after(BYTES(position->at, position->len));
+    const struct bytes from = KEY_AFTER(BYTES(position->at, position->len));
     struct bytes found;
     if (position->len < prefix.len || !bytes_equal(BYTES(position->at, prefix.len), prefix))
         return ERR_NOT_FOUND;
 
-    TRY(find_key(t, BYTES(from.at, from.len), NAME_PREFIX_LEN + prefix.len, &found));
+    TRY(find_key(t, from, NAME_PREFIX_LEN + prefix.len, &found));
     const size_t len = found.len - NAME_PREFIX_LEN;
     if (len <= OWNER_AND_ID_LEN || len > sizeof(position->at))
         return ERR_STORAGE;

@@ -5,13 +5,13 @@
 #include "common/crypto/hash.h"
 #include "node/store/store.h"
 
-#define STORE_KEY_PARTS 4u
-#define STORE_JOINED_KEY_MAX 192u
+#define STORE_KEY_PARTS 5u
+#define STORE_JOINED_KEY_MAX 511u /* LMDB's own limit */
 #define STORE_NUMBERS_MAX 4u
 
 /* Returns a view into `memory`. It aborts if the parts do not fit, so none may have a length that a peer chooses. */
 struct bytes store_join_key(const struct bytes parts[STORE_KEY_PARTS], uint8_t memory[STORE_JOINED_KEY_MAX]);
-/* The same for up to four parts, with memory that lasts until the end of the enclosing block. */
+/* The same for up to five parts, with memory that lasts until the end of the enclosing block. */
 #define STORE_KEY(...) store_join_key((struct bytes[STORE_KEY_PARTS]){__VA_ARGS__}, (uint8_t[STORE_JOINED_KEY_MAX]){0})
 #define HASH_KEY(prefix, hash) STORE_KEY(bytes_str(prefix), BYTES(hash, HASH_LEN))
 
