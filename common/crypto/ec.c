@@ -5,6 +5,7 @@
 #include "common/base/abort_unless.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
+#include "common/crypto/key_type.h"
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -137,50 +138,11 @@ int ec_ecdh(const struct ec_key *key, struct bytes point, struct secret **ret_z)
     return 0;
 }
 
-/* Returns its length, or 0 without memory. */
-static size_t ec_signature_der(const uint8_t sig[EC_SIGNATURE_LEN], uint8_t ret[EC_SIGNATURE_DER_MAX])
-{
-    const int half = EC_SIGNATURE_LEN / 2;
-    ECDSA_SIG *pair = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(sig, half, NULL), *s = BN_bin2bn(sig + half, half, NULL);
-    int len = 0;
-    if (pair != NULL && ECDSA_SIG_set0(pair, r, s) == 1) {
-        r = s = NULL;
-        len = i2d_ECDSA_SIG(pair, &ret);
-    }
-    BN_free(r);
-    BN_free(s);
-    ECDSA_SIG_free(pair);
-    return len > 0 ? (size_t)len : 0;
-}
-
-int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest[32], const uint8_t sig[EC_SIGNATURE_LEN])
-{
-    uint8_t der[EC_SIGNATURE_DER_MAX];
-    size_t len = ec_signature_der(sig, der);
-    TRY(ec_point_check(BYTES(point, EC_POINT_LEN)));
-    EVP_PKEY *key = curve_key(BYTES(point, EC_POINT_LEN));
-    if (key == NULL)
-        return ERR_INTERNAL;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
-    int rc = len > 0 && ctx != NULL && EVP_PKEY_verify_init(ctx) == 1 ? 0 : ERR_NOMEM;
-    if (rc == 0 && EVP_PKEY_verify(ctx, der, len, digest, 32) != 1)
-        rc = ERR_SIGNATURE;
-    ERR_clear_error();
-    EVP_PKEY_CTX_free(ctx);
-    EVP_PKEY_free(key);
-    return rc;
-}
-
-/* SEQUENCE { SEQUENCE { OID id-ecPublicKey, OID prime256v1 }, BIT STRING (0 unused bits) }: RFC 5480. */
 void ec_point_spki(const uint8_t point[EC_POINT_LEN], uint8_t ret_spki[EC_SPKI_LEN])
 {
-    static const uint8_t head[EC_SPKI_LEN - EC_POINT_LEN] = {
-        0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01,
-        0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x03, 0x42, 0x00,
-    };
-    memcpy(ret_spki, head, sizeof(head));
-    memcpy(ret_spki + sizeof(head), point, EC_POINT_LEN);
+    uint8_t spki[KEY_TYPE_SPKI_MAX];
+    (void)key_type_to_spki(KEY_TYPE_P256, point, spki);
+    memcpy(ret_spki, spki, EC_SPKI_LEN);
 }
 
 void ec_point_spki_hash(const uint8_t point[EC_POINT_LEN], uint8_t ret_hash[32])

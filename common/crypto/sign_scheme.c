@@ -132,3 +132,9 @@ int sign_scheme_verify(enum sign_scheme scheme, enum key_type type, const uint8_
     EVP_PKEY_free(key);
     return rc;
 }
+
+int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest[32], const uint8_t sig[EC_SIGNATURE_LEN])
+{
+    TRY(ec_point_check(BYTES(point, EC_POINT_LEN)));
+    return sign_scheme_verify(SIGN_SCHEME_P256, KEY_TYPE_P256, point, BYTES(digest, 32), BYTES(sig, EC_SIGNATURE_LEN));
+}
