@@ -7,18 +7,12 @@
 #include <strings.h>
 #include <sys/socket.h>
 
+#include "common/base/decimal.h"
+
 static int parse_port(const char *text, uint16_t *ret)
 {
-    unsigned long port = 0;
-    size_t len = strlen(text);
-    if (len == 0 || len > 5 || (text[0] == '0' && len > 1))
-        return ERR_FORMAT;
-    for (const char *p = text; *p != '\0'; p++) {
-        if (*p < '0' || *p > '9')
-            return ERR_FORMAT;
-        port = port * 10 + (unsigned long)(*p - '0');
-    }
-    if (port > 65535)
+    uint64_t port = 0;
+    if (decimal_parse(bytes_str(text), &port) != 0 || port > UINT16_MAX)
         return ERR_FORMAT;
     *ret = (uint16_t)port;
     return 0;

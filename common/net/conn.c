@@ -201,11 +201,11 @@ static void finish(struct conn *c, const struct err *why, bool flushed)
         close_now(c);
 }
 
-static void fail(struct conn *c, int code, const char *text)
+void conn_abort(struct conn *c, int code, const char *why)
 {
-    struct err why = {0};
-    (void)err_set(&why, code, "%s", text);
-    finish(c, &why, false);
+    struct err reason = {0};
+    (void)err_set(&reason, code, "%s", why);
+    finish(c, &reason, false);
 }
 
 static void on_guard(uv_timer_t *timer)
@@ -213,15 +213,15 @@ static void on_guard(uv_timer_t *timer)
     struct conn *c = timer->data;
     switch (c->state) {
     case STATE_CONNECTING:
-        fail(c, ERR_DEADLINE, "connecting took too long");
+        conn_abort(c, ERR_DEADLINE, "connecting took too long");
         break;
     case STATE_SHAKING:
         if (!mutant("HANDSHAKE_TIME"))
-            fail(c, ERR_DEADLINE,
-                 c->on_proxied != NULL ? "no PROXY header arrived in time" : "the TLS handshake took too long");
+            conn_abort(c, ERR_DEADLINE,
+                       c->on_proxied != NULL ? "no PROXY header arrived in time" : "the TLS handshake took too long");
         break;
     case STATE_OPEN:
-        fail(c, ERR_DEADLINE, "the rest of a message did not arrive in time");
+        conn_abort(c, ERR_DEADLINE, "the rest of a message did not arrive in time");
         break;
     case STATE_CLOSING:
     case STATE_CLOSED:
@@ -233,7 +233,7 @@ static void on_guard(uv_timer_t *timer)
 static void on_owner_deadline(uv_timer_t *timer)
 {
     struct conn *c = timer->data;
-    fail(c, ERR_DEADLINE, c->deadline_what);
+    conn_abort(c, ERR_DEADLINE, c->deadline_what);
 }
 
 /* ---- out */
@@ -253,7 +253,7 @@ static void on_written(uv_write_t *req, int status)
     (void)account(c, c->arrived, c->queued - w->len);
     free(w);
     if (status != 0 && c->state != STATE_CLOSED)
-        fail(c, ERR_CLOSED, uv_strerror(status));
+        conn_abort(c, ERR_CLOSED, uv_strerror(status));
     else if (c->state == STATE_OPEN && was_held_up && !is_held_up(c))
         (void)uv_idle_start(&c->kick, on_kick);
 }
@@ -317,7 +317,7 @@ static int send_frame(struct conn *c, struct bytes frame, struct err *err)
     if (rc == 0)
         rc = flush(c, err);
     if (rc != 0) /* half a message may be gone: this stream is dead */
-        fail(c, rc, err != NULL ? err->text : "a message could not be written");
+        conn_abort(c, rc, err != NULL ? err->text : "a message could not be written");
     return rc;
 }
 
@@ -366,7 +366,7 @@ static void take_nonce(struct conn *c, struct message *m)
 {
     if (m->nonce.nonce.len != TLS_NONCE_LEN) {
         message_free(m);
-        fail(c, ERR_FORMAT, "the node sent a nonce that is not 32 bytes long");
+        conn_abort(c, ERR_FORMAT, "the node sent a nonce that is not 32 bytes long");
         return;
     }
     tls_replace_nonce(c->tls, m->nonce.nonce.p);
@@ -399,7 +399,7 @@ static void deliver(struct conn *c, struct bytes data)
     if (data.len > 0 && c->state == STATE_OPEN) {
         buf_put(&c->held, data);
         if (!buf_ok(&c->held))
-            fail(c, ERR_NOMEM, "out of memory");
+            conn_abort(c, ERR_NOMEM, "out of memory");
     }
 }
 
@@ -441,7 +441,7 @@ static void settle(struct conn *c)
         stop_reading(c);
     } else if (!c->reading) {
         if (uv_read_start(&c->u.stream, on_alloc, on_read) != 0) {
-            fail(c, ERR_IO, "cannot read from the socket");
+            conn_abort(c, ERR_IO, "cannot read from the socket");
             return;
         }
         c->reading = true;
@@ -523,8 +523,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     if (n == UV_EOF && c->state == STATE_OPEN) {
         peer_ended(c);
     } else if (n < 0) {
-        fail(c, ERR_CLOSED,
-             n == UV_EOF ? "the peer closed the connection during the TLS handshake" : uv_strerror((int)n));
+        conn_abort(c, ERR_CLOSED,
+                   n == UV_EOF ? "the peer closed the connection during the TLS handshake" : uv_strerror((int)n));
     } else if (c->on_proxied != NULL) {
         take_proxy_header(c, BYTES(buf->base, (size_t)n));
     } else if (c->tls != NULL) {
@@ -648,11 +648,6 @@ void conn_close(struct conn *c)
     struct err none = {0};
     if (c->state < STATE_CLOSING)
         finish(c, &none, c->state == STATE_OPEN);
-}
-
-void conn_abort(struct conn *c, int code, const char *why)
-{
-    fail(c, code, why);
 }
 
 struct tls *conn_tls(struct conn *c)

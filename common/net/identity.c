@@ -5,6 +5,7 @@
 #include "common/base/yaml.h"
 #include "common/crypto/ec.h"
 #include "common/crypto/key_file.h"
+#include "common/crypto/openssl_cleanup.h"
 #include <arpa/inet.h>
 #include <openssl/bio.h>
 #include <openssl/ec.h>
@@ -20,24 +21,7 @@
 #define BIT_DIGITAL_SIGNATURE 0 /* bit numbers of RFC 5280 §4.2.1.3 */
 #define BIT_KEY_CERT_SIGN 5
 
-static void x509_done(X509 **x)
-{
-    X509_free(*x);
-}
-
-static void pkey_done(EVP_PKEY **k)
-{
-    EVP_PKEY_free(*k);
-}
-
-static void bio_done(BIO **b)
-{
-    BIO_free(*b);
-}
-
-#define X509_OWNED __attribute__((cleanup(x509_done))) X509
-#define PKEY_OWNED __attribute__((cleanup(pkey_done))) EVP_PKEY
-#define BIO_OWNED __attribute__((cleanup(bio_done))) BIO
+DEFINE_CLEANUP_POINTER(EVP_PKEY, EVP_PKEY_free)
 
 /* Leaves OpenSSL's error queue empty: what it says there is for us only. */
 static int refuse(struct err *err, int code, const char *what)
@@ -93,7 +77,7 @@ int identity_key_load(const char *path, void **ret_pkey, struct err *err)
 
 int identity_key_save(const void *pkey, const char *path, struct err *err)
 {
-    BIO_OWNED *bio = BIO_new(BIO_s_secmem());
+    CLEANUP_POINTER(BIO_free) BIO *bio = BIO_new(BIO_s_secmem());
     if (bio == NULL || PEM_write_bio_PKCS8PrivateKey(bio, pkey, NULL, NULL, 0, NULL, NULL) != 1)
         return refuse(err, ERR_INTERNAL, "the key cannot be written as PEM");
     char *text = NULL;
@@ -320,7 +304,7 @@ int identity_self_signed(void *pkey, const char *common_name, uint64_t not_befor
 {
     buf_init(ret_der, IDENTITY_CERT_MAX);
     TRY(check_words(common_name, NULL, not_before_ms, not_after_ms, err));
-    X509_OWNED *x = X509_new();
+    CLEANUP_POINTER(X509_free) X509 *x = X509_new();
     if (x == NULL || !set_frame(x, not_before_ms, not_after_ms) || !set_subject(x, common_name) ||
         X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, pkey) != 1 ||
         !add_basic(x, true) || !add_key_usage(x, BIT_KEY_CERT_SIGN) || !add_subject_key_id(x) ||
@@ -343,7 +327,7 @@ int identity_guest(void *pkey, struct buf *ret_der, struct err *err)
 int identity_enrolled(void *pkey, const char *common_name, const char *unit, struct buf *ret_der, struct err *err)
 {
     buf_init(ret_der, IDENTITY_CERT_MAX);
-    X509_OWNED *x = X509_new();
+    CLEANUP_POINTER(X509_free) X509 *x = X509_new();
     if (x == NULL || !set_frame(x, 0, IDENTITY_NO_END_MS) || !set_subject(x, common_name) || !add_unit(x, unit) ||
         X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, pkey) != 1 ||
         !add_basic(x, false) || !add_extended_usage(x, true) || X509_sign(x, pkey, EVP_sha256()) <= 0 ||
@@ -355,7 +339,7 @@ int identity_enrolled(void *pkey, const char *common_name, const char *unit, str
 static bool set_spki(X509 *x, struct bytes spki_der)
 {
     const uint8_t *p = spki_der.p;
-    PKEY_OWNED *k = spki_der.len > 0 ? d2i_PUBKEY(NULL, &p, (long)spki_der.len) : NULL;
+    CLEANUP_POINTER(EVP_PKEY_free) EVP_PKEY *k = spki_der.len > 0 ? d2i_PUBKEY(NULL, &p, (long)spki_der.len) : NULL;
     return k != NULL && p == spki_der.p + spki_der.len && identity_key_is_p256(k) && X509_set_pubkey(x, k) == 1;
 }
 
@@ -363,8 +347,8 @@ int identity_leaf_template(struct bytes issuer_der, struct bytes spki_der, const
                            bool device, uint64_t not_before_ms, uint64_t not_after_ms, void **ret_x509, struct err *err)
 {
     TRY(check_words(common_name, address, not_before_ms, not_after_ms, err));
-    X509_OWNED *issuer = identity_cert(issuer_der);
-    X509_OWNED *x = X509_new();
+    CLEANUP_POINTER(X509_free) X509 *issuer = identity_cert(issuer_der);
+    CLEANUP_POINTER(X509_free) X509 *x = X509_new();
     if (issuer == NULL)
         return refuse(err, ERR_FORMAT, "the issuer's certificate is not a DER certificate");
     if (x == NULL || !set_spki(x, spki_der))
@@ -381,7 +365,7 @@ int identity_leaf_template(struct bytes issuer_der, struct bytes spki_der, const
 
 static int sign_leaf(X509 *x, void *issuer_key, struct bytes issuer_der, struct buf *ret_der, struct err *err)
 {
-    X509_OWNED *issuer = identity_cert(issuer_der);
+    CLEANUP_POINTER(X509_free) X509 *issuer = identity_cert(issuer_der);
     if (issuer == NULL || X509_check_private_key(issuer, issuer_key) != 1)
         return refuse(err, ERR_KEYS, "the issuer's key does not belong to its certificate");
     if (X509_sign(x, issuer_key, EVP_sha256()) <= 0 || cert_to_der(x, ret_der) != 0)
@@ -397,7 +381,7 @@ int identity_leaf(void *issuer_key, struct bytes issuer_der, struct bytes spki_d
     buf_init(ret_der, IDENTITY_CERT_MAX);
     TRY(identity_leaf_template(issuer_der, spki_der, common_name, address, device, not_before_ms, not_after_ms,
                                &template, err));
-    X509_OWNED *x = template;
+    CLEANUP_POINTER(X509_free) X509 *x = template;
     return sign_leaf(x, issuer_key, issuer_der, ret_der, err);
 }
 
@@ -409,7 +393,7 @@ int identity_device(void *issuer_key, struct bytes issuer_der, struct bytes spki
     buf_init(ret_der, IDENTITY_CERT_MAX);
     TRY(identity_leaf_template(issuer_der, spki_der, common_name, NULL, true, not_before_ms, not_after_ms, &template,
                                err));
-    X509_OWNED *x = template;
+    CLEANUP_POINTER(X509_free) X509 *x = template;
     if (!add_unit(x, unit))
         return refuse(err, ERR_INTERNAL, "cannot create the subject of the certificate");
     return sign_leaf(x, issuer_key, issuer_der, ret_der, err);
@@ -417,8 +401,8 @@ int identity_device(void *issuer_key, struct bytes issuer_der, struct bytes spki
 
 int identity_issued(struct bytes issuer_der, struct bytes leaf_der)
 {
-    X509_OWNED *issuer = identity_cert(issuer_der);
-    X509_OWNED *leaf = identity_cert(leaf_der);
+    CLEANUP_POINTER(X509_free) X509 *issuer = identity_cert(issuer_der);
+    CLEANUP_POINTER(X509_free) X509 *leaf = identity_cert(leaf_der);
     if (issuer == NULL || leaf == NULL)
         return ERR_FORMAT;
     bool ok = X509_check_ca(issuer) == 1 && X509_check_issued(issuer, leaf) == X509_V_OK &&
@@ -440,7 +424,7 @@ int identity_sign(void *pkey, struct bytes text, uint8_t ret[IDENTITY_SIGNATURE_
 
 int identity_verify(struct bytes cert_der, struct bytes text, struct bytes signature)
 {
-    X509_OWNED *cert = identity_cert(cert_der);
+    CLEANUP_POINTER(X509_free) X509 *cert = identity_cert(cert_der);
     EVP_PKEY *key = cert != NULL ? X509_get0_pubkey(cert) : NULL;
     EVP_MD_CTX *m = EVP_MD_CTX_new();
     bool ok = m != NULL && key != NULL && identity_key_is_p256(key) &&
@@ -466,7 +450,7 @@ int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN])
 
 int identity_cert_key_hash(struct bytes cert_der, uint8_t ret_spki_hash[HASH_LEN])
 {
-    X509_OWNED *x = identity_cert(cert_der);
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(cert_der);
     return x != NULL ? identity_x509_key_hash(x, ret_spki_hash) : ERR_FORMAT;
 }
 
@@ -475,7 +459,7 @@ int identity_cert_from_pem(struct bytes file, struct buf *ret_der, struct err *e
     void *found = NULL;
     buf_init(ret_der, IDENTITY_CERT_MAX);
     TRY(key_file_certificate(file, &found, err));
-    X509_OWNED *x = found;
+    CLEANUP_POINTER(X509_free) X509 *x = found;
     if (cert_to_der(x, ret_der) != 0)
         return err_set(err, ERR_CONFIG, "a certificate of more than %d bytes", IDENTITY_CERT_MAX);
     return 0;
@@ -483,21 +467,20 @@ int identity_cert_from_pem(struct bytes file, struct buf *ret_der, struct err *e
 
 int identity_cert_load(const char *path, struct buf *ret_der, struct err *err)
 {
-    struct buf file;
-    struct err inner = {0};
+    CLEANUP(buf_done) struct buf file = {0};
     buf_init(ret_der, IDENTITY_CERT_MAX);
-    int rc = file_read(path, IDENTITY_FILE_MAX, &file, err);
-    if (rc == 0 && (rc = identity_cert_from_pem(buf_view(&file), ret_der, &inner)) != 0)
-        (void)err_set(err, rc, "%s: %s", path, inner.text);
-    buf_done(&file);
-    return rc;
+    TRY(file_read(path, IDENTITY_FILE_MAX, &file, err));
+
+    struct err inner = {0};
+    const int rc = identity_cert_from_pem(buf_view(&file), ret_der, &inner);
+    return rc == 0 ? 0 : err_set(err, rc, "%s: %s", path, inner.text);
 }
 
 int identity_cert_to_pem(struct bytes der, struct buf *ret_pem)
 {
     buf_init(ret_pem, 4 * IDENTITY_CERT_MAX);
-    X509_OWNED *x = identity_cert(der);
-    BIO_OWNED *bio = BIO_new(BIO_s_mem());
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
+    CLEANUP_POINTER(BIO_free) BIO *bio = BIO_new(BIO_s_mem());
     if (x == NULL || bio == NULL || PEM_write_bio_X509(bio, x) != 1) {
         ERR_clear_error();
         return ERR_FORMAT;
