@@ -1,4 +1,5 @@
 /* text: strict converters from strings to values. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/decimal.h"
 #include "common/base/yaml.h"
@@ -69,15 +70,13 @@ int text_base64(const char *text, const char *field, size_t max, struct buf *ret
 
 int text_base64_exact(const char *text, const char *field, uint8_t *ret, size_t len, struct err *err)
 {
-    struct buf raw;
+    CLEANUP(buf_done) struct buf raw = {0};
     TRY(text_base64(text, field, strlen(text != NULL ? text : "") + 4, &raw, err));
-    int rc = 0;
-    if (raw.len == len && len > 0)
-        memcpy(ret, raw.p, len);
-    else
-        rc = err_set(err, ERR_FORMAT, "%s: has %zu bytes, must have %zu", field, raw.len, len);
-    buf_done(&raw);
-    return rc;
+
+    if (raw.len != len || len == 0)
+        return err_set(err, ERR_FORMAT, "%s: has %zu bytes, must have %zu", field, raw.len, len);
+    memcpy(ret, raw.p, len);
+    return 0;
 }
 
 /* The time that people mean by 2026-1-2 or "2026-01-02 09:30+01:00", in our spelling; "" when it is none. */

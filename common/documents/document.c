@@ -139,22 +139,19 @@ static int parse(struct bytes note, struct bytes text, bool skips_certificates, 
         rc = schema_check_text(text, type, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", source);
-    struct document *d = document_new(type);
+    CLEANUP_POINTER(document_unref) struct document *d = document_new(type);
     uint8_t *copy = d != NULL ? arena_alloc(&d->memory, note.len, 1) : NULL;
     if (copy == NULL)
-        rc = err_set(err, ERR_NOMEM, "%s: out of memory", source);
-    else {
-        memcpy(copy, note.p, note.len);
-        d->note = BYTES(copy, note.len);
-        d->text = BYTES(copy + (text.p - note.p), text.len);
-        sha256(d->text, d->hash);
-        rc = fill(d, skips_certificates, source, err);
-    }
-    if (rc == 0)
-        *ret = d;
-    else
-        document_unref(d);
-    return rc;
+        return err_set(err, ERR_NOMEM, "%s: out of memory", source);
+
+    memcpy(copy, note.p, note.len);
+    d->note = BYTES(copy, note.len);
+    d->text = BYTES(copy + (text.p - note.p), text.len);
+    sha256(d->text, d->hash);
+    TRY(fill(d, skips_certificates, source, err));
+
+    *ret = document_ref(d);
+    return 0;
 }
 
 int document_parse(struct bytes text, const char *source, struct document **ret, struct err *err)
@@ -181,15 +178,14 @@ static int set_signer(struct document *envelope, const char *name, struct err *e
 int document_with_note(const struct document *envelope, struct bytes note, struct document **ret, struct err *err)
 {
     const char *signer = envelope->envelope.repairs.signer;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     assert(note.len >= envelope->text.len);
     TRY(parse(note, BYTES(note.p, envelope->text.len), false, "envelope", &d, err));
-    int rc = signer != NULL ? set_signer(d, signer, err) : 0;
-    if (rc == 0)
-        *ret = d;
-    else
-        document_unref(d);
-    return rc;
+    if (signer != NULL)
+        TRY(set_signer(d, signer, err));
+
+    *ret = document_ref(d);
+    return 0;
 }
 
 /* ---- signatures */
@@ -485,12 +481,11 @@ static int open_signed(struct bytes note, enum document_type type, struct docume
     rc = check_network(d, trust, err);
     if (rc == 0 && rules[type].after != NULL)
         rc = rules[type].after(d, &o, err);
-    if (rc == 0)
-        *ret = d;
-    else {
+    if (rc != 0) {
         document_unref(d);
         return err_wrap(err, rc, "%s", source);
     }
+    *ret = d;
     return 0;
 }
 
@@ -544,11 +539,6 @@ int document_open_skipping_certificates(struct bytes note, struct document_trust
 
 /* ---- what a text claims to be */
 
-static int claim_number(const char *text, uint64_t *ret, struct err *err)
-{
-    return text_u64(text, "version", 1, UINT64_MAX, ret, err);
-}
-
 /* Returns the first short line that begins with this key, or nothing. */
 static struct bytes find_line(struct bytes text, const char *key)
 {
@@ -600,7 +590,7 @@ static int peek(struct bytes note, bool by_lines, struct document_claim *ret, st
     if (c.type == DOCUMENT_ENVELOPE)
         TRY(text_name(c.policy, "policy", err));
     if (version_key != NULL)
-        TRY(claim_number(version, &c.version, err));
+        TRY(text_u64(version, "version", 1, UINT64_MAX, &c.version, err));
     memcpy(c.name, id, sizeof(c.name));
     c.has_repairs =
         c.type == DOCUMENT_ENVELOPE && repair_record_is_in_note(BYTES(note.p + text.len, note.len - text.len));

@@ -28,15 +28,13 @@ void owner_record_begin(const char *network, const uint8_t owner[ED25519_PUBLIC_
 int owner_record_sign(const struct document *record, const struct ed25519_signer *signer, struct buf *ret_note,
                       struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     buf_init(ret_note, OWNER_RECORD_MAX);
     if (memcmp(signer->public, team_signature_of(record).key, ED25519_PUBLIC_LEN) != 0)
         return err_set(err, ERR_SIGNATURE, "only the owner of a secret can sign its record");
 
     TRY(document_write(record, &text, err));
-    int rc = note_sign_by(buf_view(&text), OWNER_RECORD_KEY_NAME, signer, ret_note, err);
-    buf_done(&text);
-    return rc;
+    return note_sign_by(buf_view(&text), OWNER_RECORD_KEY_NAME, signer, ret_note, err);
 }
 
 bool owner_record_is_for(const struct document *record, const uint8_t owner[ED25519_PUBLIC_LEN],

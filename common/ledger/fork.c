@@ -85,16 +85,13 @@ int fork_verify(struct bytes fork, const struct note_key *log_key, struct fork_s
 
 int fork_author(struct bytes fork, char ret_name[], size_t ret_len, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(unpack(fork, &m, err));
-    struct bytes author = m->fork.author;
-    int rc = name_ok(author) && author.len < ret_len ? 0 : err_set(err, ERR_FORMAT, "fork: its author is not a name");
-    if (rc == 0) {
-        memcpy(ret_name, author.p, author.len);
-        ret_name[author.len] = '\0';
-    }
-    message_free(m);
-    return rc;
+
+    if (!name_ok(m->fork.author) || m->fork.author.len >= ret_len)
+        return err_set(err, ERR_FORMAT, "fork: its author is not a name");
+    words_copy_bytes(ret_name, ret_len, m->fork.author);
+    return 0;
 }
 
 /* ---- making */

@@ -238,25 +238,25 @@ static int check_distinct(const struct links_seen *s, uint64_t stage, const stru
 static int check_next(const struct links_expect *x, const struct msg_link *link, uint64_t stage,
                       const uint8_t prevhash[HASH_LEN], struct links_seen *s, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(as_link(link_parse(link->body, &m, err), err));
+    TRY(check_stage(&m->link_body, stage, err));
+
     const struct link_stage *of = &x->stages[stage - 1];
     const struct link_member *from = find_member(of, m->link_body.slot);
-    int rc = check_stage(&m->link_body, stage, err);
-    if (rc == 0 && from == NULL)
-        rc = RULE(err, "slot %" PRIu64 " is not in the chain", m->link_body.slot);
-    if (rc == 0)
-        rc = check_distinct(s, stage, from, err);
-    if (rc == 0)
-        rc = check_one(x, link, &m->link_body, stage, of->audit, from, prevhash, NULL, &s->at[s->count], err);
+    if (from == NULL)
+        return RULE(err, "slot %" PRIu64 " is not in the chain", m->link_body.slot);
+    TRY(check_distinct(s, stage, from, err));
+
+    const int rc = check_one(x, link, &m->link_body, stage, of->audit, from, prevhash, NULL, &s->at[s->count], err);
     if (rc == ERR_QUORUM && m->link_body.roster_version < x->roster_version)
-        rc = err_set(err, ERR_STALE, "the roster has changed since it was issued, and now requires other cosignatures");
-    if (rc == 0) {
-        note_versions(&m->link_body, s);
-        s->count++;
-    }
-    message_free(m);
-    return rc;
+        return err_set(err, ERR_STALE,
+                       "the roster has changed since it was issued, and now requires other cosignatures");
+    TRY(rc);
+
+    note_versions(&m->link_body, s);
+    s->count++;
+    return 0;
 }
 
 int links_check(const struct links_expect *x, const struct msg_link *links, size_t count, struct links_seen *ret,

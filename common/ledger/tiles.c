@@ -1,5 +1,6 @@
 /* tiles: writes and checks a folder of C2SP tlog-tiles. */
 #include "common/ledger/tiles.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/ledger/entry.h"
@@ -178,27 +179,25 @@ static int write_tile(const char *folder, const struct tiles_source *source, uns
 static int write_bundle(const char *folder, const struct tiles_source *source, uint64_t index, unsigned width,
                         struct err *err)
 {
-    struct buf data;
     char name[TILES_PATH_MAX];
-    int rc = 0;
     tiles_path(ENTRIES, index, width, name);
+
+    CLEANUP(buf_done) struct buf data;
     buf_init(&data, BUNDLE_MAX);
-    for (unsigned i = 0; i < width && rc == 0; i++) {
+    for (unsigned i = 0; i < width; i++) {
         struct bytes entry;
-        rc = source->entry(source->arg, index * TILE_HASHES + i, &entry);
+        int rc = source->entry(source->arg, index * TILE_HASHES + i, &entry);
         if (rc == 0 && entry.len > ENTRY_MAX)
             rc = ERR_TOO_LONG;
-        if (rc != 0) {
-            (void)err_set(err, rc, "entry %" PRIu64 " cannot be read", index * TILE_HASHES + i);
-            break;
-        }
+        if (rc != 0)
+            return err_set(err, rc, "entry %" PRIu64 " cannot be read", index * TILE_HASHES + i);
         buf_u16be(&data, (uint16_t)entry.len);
         buf_put(&data, entry);
     }
-    if (rc == 0)
-        rc = buf_ok(&data) ? put_tile(folder, name, buf_view(&data), err) : err_set(err, ERR_NOMEM, "%s", name);
-    buf_done(&data);
-    return rc;
+
+    if (!buf_ok(&data))
+        return err_set(err, ERR_NOMEM, "%s", name);
+    return put_tile(folder, name, buf_view(&data), err);
 }
 
 static bool has_bundle(const char *folder, uint64_t index)

@@ -511,15 +511,14 @@ static int add_indexes(struct store_txn *t, const struct document *d, size_t not
 /* A damaged envelope is left alone here, and is reported when the node loads it. */
 static int index_note(struct store_txn *t, struct bytes note, struct err *err)
 {
-    struct document *d = NULL;
-    int rc = parse(note, &d);
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    const int rc = parse(note, &d);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : 0;
 
-    if (!envelope_store_has(t, d->hash))
-        rc = add_indexes(t, d, note.len, err);
-    document_unref(d);
-    return rc;
+    if (envelope_store_has(t, d->hash))
+        return 0;
+    return add_indexes(t, d, note.len, err);
 }
 
 static int index_all(struct store_txn *t, struct err *err)
@@ -563,16 +562,14 @@ static bool take_one(void *ret, const struct envelope_record *c, enum envelope_r
 static int list_layout(struct store_txn *t, const struct envelope_record *c, struct err *err)
 {
     struct bytes note;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     int rc = envelope_store_note(t, c->hash, &note);
     if (rc == 0)
         rc = parse(note, &d);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : 0;
 
-    rc = layout_index_put(t, d, err);
-    document_unref(d);
-    return rc;
+    return layout_index_put(t, d, err);
 }
 
 static int list_all(struct store_txn *t, struct err *err)

@@ -137,7 +137,7 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
                            struct err *err)
 {
     const struct owner_record *o = &record->record;
-    struct document *stored = NULL;
+    CLEANUP_POINTER(document_unref) struct document *stored = NULL;
     TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
 
     const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);
@@ -147,11 +147,9 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
     int rc = 0;
     if (previous == NULL)
         rc = record_store_newest(t, o->owner, o->id, &stored);
-    if (rc == 0 || rc == ERR_NOT_FOUND)
-        rc = check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
-
-    document_unref(stored);
-    return rc;
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    return check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
 }
 
 /* ---- destructions whose approvers have been replaced */

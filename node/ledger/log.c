@@ -19,6 +19,7 @@
 #include "common/ledger/entry.h"
 #include "node/ledger/log_inside.h"
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -343,6 +344,11 @@ static void start_done(struct worker_job *worker, bool cancelled)
 int node_log_start(const struct node_log_settings *s, void (*ready)(void *arg, const struct err *err), void *arg,
                    struct node_log **ret, struct err *err)
 {
+    char origin[NOTE_NAME_MAX + 2]; /* one that is cut is still longer than any key's name */
+    (void)snprintf(origin, sizeof(origin), "%s/%s/log", s->network, s->node);
+    if (!str_equal(origin, s->key.name))
+        return err_set(err, ERR_KEYS, "the log key is named %s instead of %s/%s/log", s->key.name, s->network, s->node);
+
     struct node_log *l = calloc(1, sizeof(*l));
     if (l == NULL)
         return err_set(err, ERR_NOMEM, "no memory for the log");
@@ -362,15 +368,6 @@ int node_log_start(const struct node_log_settings *s, void (*ready)(void *arg, c
                            .ready_arg = arg};
     buf_init(&l->job.note, CHECKPOINT_MAX);
     buf_init(&l->under.note, CHECKPOINT_MAX);
-    struct buf origin;
-    buf_init(&origin, NOTE_NAME_MAX);
-    buf_printf(&origin, "%s/%s/log", s->network, s->node);
-    bool named = buf_ok(&origin) && bytes_is(buf_view(&origin), l->key.name);
-    buf_done(&origin);
-    if (!named) {
-        free(l);
-        return err_set(err, ERR_KEYS, "the log key is named %s instead of %s/%s/log", s->key.name, s->network, s->node);
-    }
     l->job.worker = (struct worker_job){.run = start_run, .done = start_done};
     l->job.in_flight = true;
     if (worker_submit(l->store_thread, &l->job.worker) != 0) {
@@ -388,10 +385,8 @@ static void close_run(struct worker_job *worker)
     struct err err;
     if (!l->head_unsaved || l->broken.code != 0 || store_begin(l->store, true, &txn, &err) != 0)
         return; /* it is signed again, with the same bytes, at the next start */
-    if (tree_put_checkpoint(txn, l->head.size, buf_view(&l->head_note), &err) != 0)
-        store_abort(txn);
-    else
-        (void)!store_commit(txn, &err);
+    const int rc = tree_put_checkpoint(txn, l->head.size, buf_view(&l->head_note), &err);
+    (void)!store_finish(txn, rc, true, &err);
 }
 
 static void close_done(struct worker_job *worker, bool cancelled)

@@ -157,7 +157,6 @@ static int decide(struct look *l, uint64_t keep_ms, uint64_t now_ms, struct rete
 static int own_forks(struct store_txn *t, uint64_t *ret, struct err *err)
 {
     struct noted newest;
-    struct mirror_record r;
     TRY(tree_newest(t, &newest, err));
     struct cursor c = {newest.note};
     struct bytes name;
@@ -169,10 +168,10 @@ static int own_forks(struct store_txn *t, uint64_t *ret, struct err *err)
     name = slash != NULL ? BYTES(slash + 1, (size_t)(end - slash - 1)) : BYTES_NONE;
     if (name.len == 0 || !author_is_good(name))
         return err_set(err, ERR_INTEGRITY, OWN_LOG_NAME ": its newest checkpoint names no node");
-    int rc = record_get(t, name, &r, err);
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, name, &r, err));
     *ret = r.forks;
-    record_done(&r);
-    return rc;
+    return 0;
 }
 
 int retention_next(struct store *s, struct bytes author, uint64_t keep_ms, uint64_t now_ms, struct retention_said *io,
