@@ -202,7 +202,8 @@ static void on_tick(uv_timer_t *timer)
     state_report_refusal(s);
     if (s->opened) {
         clock_reset_tick(&s->clock_reset, &s->node);
-        witnessing_tick(&s->witnessing);
+        if (s->witness_client != NULL)
+            witness_client_tick(s->witness_client);
     }
     if (s->ticks % TICKS_PER_MINUTE == 0)
         denials_tick(s->visits.denials);
@@ -445,8 +446,10 @@ static void start_service(struct server *s)
     }
     if (rc == 0 && n->config->metrics_listen != NULL)
         rc = start_metrics(s, &err);
-    if (rc == 0)
-        rc = witnessing_start(&s->witnessing, n, &s->loop, &err);
+    if (rc == 0 && n->config->witness_listen != NULL)
+        rc = witness_server_start(n, &s->loop, &s->witness_server, &err);
+    if (rc == 0 && n->config->witness_count > 0)
+        rc = witness_client_start(n, &s->loop, &s->witness_client, &err);
     if (rc != 0)
         stopping_fail(s, &err);
     else if (!n->config->hsm)

@@ -19,7 +19,8 @@
 #include "node/replication/mesh.h"
 #include "node/spare_workers.h"
 #include "node/sync/sync.h"
-#include "node/witness/witnessing.h"
+#include "node/witness/witness_client.h"
+#include "node/witness/witness_server.h"
 #include <uv.h>
 
 struct server {
@@ -37,8 +38,9 @@ struct server {
     struct token_monitor token_monitor;
     struct backup_monitor backup_monitor;
     struct store_monitor store_monitor;
-    struct witnessing witnessing;
-    uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
+    struct witness_server *witness_server; /* NULL unless this node is a witness */
+    struct witness_client *witness_client; /* NULL unless it has witnesses */
+    uv_tcp_t listener[NODE_LISTEN_MAX];    /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];
     size_t listener_count; /* that were begun */
     uv_timer_t tick, drain, log_tick, mesh_tick;

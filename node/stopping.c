@@ -122,7 +122,10 @@ static void on_drain(uv_timer_t *timer)
 
     (void)uv_timer_stop(timer);
     metrics_stop(&s->metrics);
-    witnessing_stop(&s->witnessing);
+    witness_server_stop(s->witness_server);
+    witness_client_stop(s->witness_client);
+    s->witness_server = NULL;
+    s->witness_client = NULL;
     stop_control(s);
 }
 

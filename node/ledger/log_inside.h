@@ -125,8 +125,6 @@ void list_push(struct list *list, struct item *item);
 struct item *list_pop(struct list *list);
 void list_move_front(struct list *to, struct list *from); /* everything of `from` before what is in `to` */
 void item_fail(struct item *item, int code, const struct err *err);
-void items_finish(struct node_log *l, struct item *item, const struct err *err);
-void items_finish_signed(struct node_log *l, struct item *item, struct bytes note);
 void items_finish_all_signed(struct node_log *l, struct list *list); /* under the head */
 void items_drop_all(struct node_log *l);                             /* the log is broken */
 /* Done with those that have waited too long for a signature; their entries stay and are signed later. */

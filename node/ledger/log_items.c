@@ -58,7 +58,7 @@ static void item_free(struct item *item)
 }
 
 /* done may do anything but free the log: append again, ask for a receipt, stop. */
-void items_finish(struct node_log *l, struct item *item, const struct err *err)
+static void items_finish(struct node_log *l, struct item *item, const struct err *err)
 {
     struct log_append *a = item->a;
     a->entry_index = item->index;
@@ -67,7 +67,7 @@ void items_finish(struct node_log *l, struct item *item, const struct err *err)
     item_free(item);
 }
 
-void items_finish_signed(struct node_log *l, struct item *item, struct bytes note)
+static void items_finish_signed(struct node_log *l, struct item *item, struct bytes note)
 {
     struct buf receipt;
     const struct err nomem = {ERR_NOMEM, "no memory for a receipt"};

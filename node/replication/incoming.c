@@ -56,15 +56,10 @@ void incoming_answer(struct mesh *m, uint64_t request, const struct message *ans
     end_incoming(m, request);
 }
 
-static void send_error(struct mesh *m, uint64_t request, int code)
-{
-    struct message ok = {.type = MESSAGE_GOSSIP_OK, .gossip_ok = {.result = code != 0 ? (uint64_t)err_wire(code) : 0}};
-    (void)send_answer(m, request, &ok);
-}
-
 void incoming_answer_error(struct mesh *m, uint64_t request, int code)
 {
-    send_error(m, request, code);
+    const struct message ok = {.type = MESSAGE_GOSSIP_OK, .gossip_ok.result = err_wire(code)};
+    (void)send_answer(m, request, &ok);
     end_incoming(m, request);
 }
 

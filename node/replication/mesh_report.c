@@ -45,10 +45,6 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
     buf_done(&b);
 }
 
-struct audit_view { /* storage for the views in an answer */
-    struct msg_audit_peer at[GOSSIP_NODES_MAX];
-};
-
 static const char *peer_state(const struct member *o, const struct gossip_author *a, const struct gossip_peer *p)
 {
     if (o->damaged)
@@ -71,7 +67,7 @@ static uint64_t seen_at(const struct mesh *m, uint64_t seen_ms)
 
 void mesh_audit(const struct mesh *m, struct msg_audit *ret)
 {
-    static struct audit_view view;
+    static struct msg_audit_peer peers[GOSSIP_NODES_MAX]; /* the answer points into this */
     struct mirrors mirrors;
     uint8_t root[HASH_LEN];
     size_t count = 0;
@@ -94,18 +90,18 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
             continue;
 
         const char *obstacle = o->session_state == SESSION_OPEN ? peer_state_obstacle(m, o) : NULL;
-        view.at[count++] = (struct msg_audit_peer){.node = bytes_str(o->name),
-                                                   .state = bytes_str(peer_state(o, &a, &p)),
-                                                   .size = max_u64(a.claimed, a.held.size),
-                                                   .held = a.held.size,
-                                                   .cosigned = a.cosigned.size,
-                                                   .seen_ms = seen_at(m, p.seen_ms),
-                                                   .text = bytes_str(o->words),
-                                                   .acked = p.acked,
-                                                   .no_cosign = bytes_str(obstacle != NULL ? obstacle : "")};
+        peers[count++] = (struct msg_audit_peer){.node = bytes_str(o->name),
+                                                 .state = bytes_str(peer_state(o, &a, &p)),
+                                                 .size = max_u64(a.claimed, a.held.size),
+                                                 .held = a.held.size,
+                                                 .cosigned = a.cosigned.size,
+                                                 .seen_ms = seen_at(m, p.seen_ms),
+                                                 .text = bytes_str(o->words),
+                                                 .acked = p.acked,
+                                                 .no_cosign = bytes_str(obstacle != NULL ? obstacle : "")};
     }
 
-    ret->peers.at = view.at;
+    ret->peers.at = peers;
     ret->peers.count = count;
     confirm_figures(m, ret);
 }

@@ -38,7 +38,7 @@ int salts_put_details(struct store_txn *t, uint64_t index, const uint8_t *salt, 
     return salts_put_row(t, index, buf_view(&row), err);
 }
 
-void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details)
+static void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details)
 {
     *ret_salt = row;
     *ret_details = BYTES_NONE;

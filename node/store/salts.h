@@ -31,8 +31,6 @@ MUST_CHECK int salts_put_details(struct store_txn *t, uint64_t index, const uint
 MUST_CHECK int salts_make_row(const uint8_t *salt, const struct msg_entry_details *details, struct buf *ret_row,
                               struct err *err);
 MUST_CHECK int salts_put_row(struct store_txn *t, uint64_t index, struct bytes row, struct err *err);
-/* Splits a row of STORE_SALTS. Either part may be empty. */
-void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details);
 
 /* Stores the approvers' notes of an entry. They name the device and the reason, so they are erased with the salt. */
 MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
