@@ -1,5 +1,6 @@
 /* opening: from the token to open doors: keys, ledger, leaf, gossip, listeners, in this order; each step waits for the
  * last. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "common/documents/roster_keys.h"
@@ -100,7 +101,7 @@ static void report_missing_addresses(struct server *s, const struct buf *late, s
 void opening_listen(struct server *s)
 {
     struct err err = {.code = 0};
-    struct buf late;
+    CLEANUP(buf_done) struct buf late;
     size_t count = 0;
     buf_init(&late, ERR_TEXT_MAX);
     for (size_t i = 0; i < s->listener_count && err.code == 0; i++) {
@@ -116,7 +117,6 @@ void opening_listen(struct server *s)
         stopping_fail(s, &err);
     else
         report_missing_addresses(s, &late, count);
-    buf_done(&late);
 }
 
 static void start_listening(struct server *s)

@@ -47,14 +47,12 @@ static bool is_unmounted(const char *path, bool or_empty)
 
 static bool is_from_the_future(struct bytes note, uint64_t now_ms)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct bytes text;
     if (note_text(note, &text, NULL) != 0 || document_parse(text, "", &d, NULL) != 0)
         return false; /* the start reports malformed documents */
 
-    bool is_future = d->issued_ms > now_ms + CLOCK_SKEW_MS;
-    document_unref(d);
-    return is_future;
+    return d->issued_ms > now_ms + CLOCK_SKEW_MS;
 }
 
 static bool is_clock_behind(const struct node_config *c, bool is_first_start, uint64_t now_ms)

@@ -298,11 +298,9 @@ static int render(const struct chain_world *w, const struct chain_request *reque
 
 static int check_text(const struct chain_world *w, struct bytes text, uint64_t now_ms, struct err *err)
 {
-    struct document *chain = NULL;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     TRY(document_parse(text, "generated chain", &chain, err));
-    int rc = chain_check(w, chain, now_ms, err);
-    document_unref(chain);
-    return rc;
+    return chain_check(w, chain, now_ms, err);
 }
 
 static struct chain_request completed(const struct chain_request *request)

@@ -1,5 +1,6 @@
 /* approval: writes and parses the texts that approvers sign. */
 #include "common/documents/approval.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
@@ -276,12 +277,11 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
 
     /* Only the one spelling that approval_note writes is accepted, so that a note cannot hide a comment or a key that
      * the checks never see. */
-    struct buf rewritten;
+    CLEANUP(buf_done) struct buf rewritten;
     buf_init(&rewritten, APPROVAL_MAX);
     approval_note(&a, &rewritten);
     bool is_same =
         buf_ok(&rewritten) && bytes_equal(buf_view(&rewritten), note) && approvals_text_ok(bytes_str(a.signer.name));
-    buf_done(&rewritten);
     if (!is_same)
         return err_set(err, ERR_FORMAT, "the approval is not in the exact form that `enfilade approve` writes");
 

@@ -1,5 +1,6 @@
 /* backup_keys: the keys kem and peer change only together with seal, so that one stands for all three. */
 #include "common/documents/backup_keys.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/roster_keys.h"
 #include <string.h>
@@ -25,7 +26,7 @@ void backup_keys_write(const struct roster_node *node, struct buf *out)
 
 bool backup_keys_cover(struct bytes text, const struct roster_node *node)
 {
-    struct buf needed;
+    CLEANUP(buf_done) struct buf needed;
     buf_init(&needed, BACKUP_KEYS_MAX);
     backup_keys_write(node, &needed);
 
@@ -33,6 +34,5 @@ bool backup_keys_cover(struct bytes text, const struct roster_node *node)
     struct cursor rest = {buf_view(&needed)};
     for (struct bytes line; has_all && cursor_line(&rest, &line) == 0;)
         has_all = memmem(text.p, text.len, line.p, line.len) != NULL;
-    buf_done(&needed);
     return has_all;
 }

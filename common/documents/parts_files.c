@@ -155,12 +155,11 @@ static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, 
             TRY(save_one(p, i, folder, err));
 
     /* Delete the parts that no document in the directory names, but only if all documents could be read. */
-    struct buf named;
+    CLEANUP(buf_done) struct buf named;
     buf_init(&named, NAMED_MAX);
     add_named(p, &named);
     if (add_named_in(folder, &named))
         remove_others(inner, &named, now_ms);
-    buf_done(&named);
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* past_nodes: searches the rosters' texts for the name of a node's log key, and parses only those that have it. */
 #include "common/documents/past_nodes.h"
+#include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "common/documents/former_nodes.h"
 #include <stdio.h>
@@ -94,10 +95,9 @@ const struct past_node *past_nodes_find(struct past_nodes *past, const char *nam
 static bool compare_key(void *arg, struct bytes note)
 {
     struct search *s = arg;
-    struct document *roster = NULL;
+    CLEANUP_POINTER(document_unref) struct document *roster = NULL;
     const struct roster_node *n = may_list(s, note) ? parse_node(note, s->name, &roster) : NULL;
     s->has_other_key = n != NULL && memcmp(n->log.public, s->key, ED25519_PUBLIC_LEN) != 0 && is_authentic(s, note);
-    document_unref(roster);
     return !s->has_other_key;
 }
 

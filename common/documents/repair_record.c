@@ -321,7 +321,7 @@ static int take_name(struct cursor *c, name_text ret)
 
 static int read_entry(struct repair_proof *p)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(entry_parse(p->entry, &m, NULL));
 
     const struct msg_entry *e = &m->entry;
@@ -332,7 +332,6 @@ static int read_entry(struct repair_proof *p)
         p->batch_size = e->count;
         memcpy(p->batch_root, e->root.p, HASH_LEN);
     }
-    message_free(m);
     return is_repair ? 0 : ERR_FORMAT;
 }
 

@@ -1,5 +1,6 @@
 /* evidence_set: turns the bytes from the wire into claims that are bound to this visit. */
 #include "common/factors/evidence_set.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/factors/evidence.h"
@@ -59,7 +60,7 @@ static bool is_below_limit(const struct evidence_set *p, const struct evidence_f
 
 static void verify_data(struct evidence_set *p, const struct evidence_format *f, struct bytes data)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     struct piece piece = {.count = 0};
     struct err err = {.code = 0};
     if (data.len > EVIDENCE_MAX) {
@@ -77,8 +78,6 @@ static void verify_data(struct evidence_set *p, const struct evidence_format *f,
     } else {
         refuse(add(p, f), ERR_EVIDENCE, err.text);
     }
-
-    message_free(m);
 }
 
 static bool has_tee(const struct evidence_set *p)

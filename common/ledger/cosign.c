@@ -1,5 +1,7 @@
 /* cosign: mirrors' signatures over other nodes' checkpoints, and how many of them confirm one. */
 #include "common/ledger/cosign.h"
+
+#include "common/base/cleanup.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -37,13 +39,11 @@ static int verify_text(struct bytes text, const struct note_key *key, const uint
 int cosign_verify(const struct checkpoint *c, const struct note_key *mirror, const uint8_t cosignature[COSIGN_LEN],
                   struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHECKPOINT_MAX);
     checkpoint_text(c, &text);
-    int rc = buf_ok(&text) ? verify_text(buf_view(&text), mirror, cosignature, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
-    buf_done(&text);
-    return rc;
+    return buf_ok(&text) ? verify_text(buf_view(&text), mirror, cosignature, err)
+                         : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 void cosign_line(const struct note_key *key, const uint8_t cosignature[COSIGN_LEN], struct buf *out)
@@ -56,14 +56,12 @@ void cosign_line(const struct note_key *key, const uint8_t cosignature[COSIGN_LE
 
 int cosign_make(struct bytes text, uint64_t time_s, const struct ed25519_key *key, uint8_t ret[COSIGN_LEN])
 {
-    struct buf message;
+    CLEANUP(buf_done) struct buf message;
     buf_init(&message, NOTE_MAX);
     put_heading(time_s, &message);
     buf_put(&message, text);
     u64be_put(time_s, ret);
-    int rc = buf_ok(&message) ? ed25519_sign(key, buf_view(&message), ret + TIME_LEN) : ERR_NOMEM;
-    buf_done(&message);
-    return rc;
+    return buf_ok(&message) ? ed25519_sign(key, buf_view(&message), ret + TIME_LEN) : ERR_NOMEM;
 }
 
 void cosign_key_text(const struct note_key *mirror, struct buf *out)

@@ -9,6 +9,7 @@
  * The mutant LINK_QUORUM accepts links without cosignatures. LINKS accepts every link that
  * parses, to show that the protocol's other two locks hold without this one. */
 #include "common/ledger/links.h"
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
@@ -122,11 +123,10 @@ static int check_receipt(const struct links_expect *x, const struct msg_link *li
 static int check_proof(const struct links_expect *x, const struct msg_link *link, const struct link_member *from,
                        enum audit_level audit, const struct bytes *answer, struct link_seen *seen, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(as_link(entry_parse(link->entry, &m, err), err));
     seen->entry_index = m->entry.index;
     int rc = check_entry(x, &m->entry, seen->hash, answer, err);
-    message_free(m);
     TRY(rc);
     return check_receipt(x, link, from, audit, seen, err);
 }
@@ -156,13 +156,12 @@ int link_check(const struct links_expect *x, const struct msg_link *link, uint64
                const struct link_member *from, const uint8_t prevhash[HASH_LEN], struct bytes answer,
                struct link_seen *ret, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     int rc = as_link(link_parse(link->body, &m, err), err);
     if (rc == 0)
         rc = check_stage(&m->link_body, stage, err);
     if (rc == 0)
         rc = check_one(x, link, &m->link_body, stage, audit, from, prevhash, &answer, ret, err);
-    message_free(m);
     return rc == 0 ? 0
                    : err_wrap(err, rc, "link of stage %" PRIu64 ", node %.*s", stage, (int)from->node.len,
                               (const char *)from->node.p);
@@ -189,7 +188,7 @@ static void prevhash_of(const struct links_seen *s, size_t count, uint8_t ret[HA
 /* Tests only: everything that parses is believed, in the order in which it came. */
 static int take(const struct links_expect *x, const struct msg_link *link, struct links_seen *s, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     struct link_seen *seen = &s->at[s->count];
     TRY(as_link(link_parse(link->body, &m, err), err));
     *seen = (struct link_seen){.stage = m->link_body.stage, .slot = m->link_body.slot};
@@ -198,7 +197,6 @@ static int take(const struct links_expect *x, const struct msg_link *link, struc
             seen->node = x->stages[seen->stage - 1].members[i].node;
     sha256(link->body, seen->hash);
     note_versions(&m->link_body, s);
-    message_free(m);
     s->count++;
     return 0;
 }

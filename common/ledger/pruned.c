@@ -1,5 +1,6 @@
 /* pruned: hashes off the wire to a compact range; what PRUNE entries say. */
 #include "common/ledger/pruned.h"
+#include "common/base/cleanup.h"
 #include "common/ledger/entry.h"
 #include <string.h>
 
@@ -25,12 +26,11 @@ bool pruned_is_said(struct bytes entry)
 
 int pruned_said(struct bytes entry, uint64_t *io_minimum, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (!pruned_is_said(entry))
         return 0;
     TRY(entry_parse(entry, &m, err));
     if (m->entry.minimum > *io_minimum)
         *io_minimum = m->entry.minimum;
-    message_free(m);
     return 0;
 }

@@ -339,12 +339,11 @@ static void note_files(const struct check *c, uint64_t index, uint8_t io_files[H
 /* The verdict waits for the root, because the hashes say more about an entry that was altered. */
 static void follow_order(struct check *c, struct bytes entry)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (c->disorder != 0 || entry_parse(entry, &m, NULL) != 0)
         return;
     if (entry_order_add(&c->order, &m->entry) != 0)
         c->disorder = c->at.range.size;
-    message_free(m);
 }
 
 static int check_bundle(struct check *c, uint64_t index)

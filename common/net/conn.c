@@ -15,6 +15,7 @@
  * The shared bound counts received bytes only, or headers alone could use it up; a connection's
  * own bytes let a Begin in beside peers that fill it. The connection that exceeds it is closed,
  * not the largest: an honest newcomer with a whole roster is the largest. */
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/net/conn_internal.h"
 #include <arpa/inet.h>
@@ -325,15 +326,12 @@ int conn_send(struct conn *c, const struct message *m, struct err *err)
 {
     if (c->state != STATE_OPEN)
         return err_set(err, ERR_CLOSED, "the connection is not open");
-    struct buf frame;
+    CLEANUP(buf_done) struct buf frame;
     buf_init(&frame, FRAME_HEADER + message_max(m->type));
     struct message tailored = *m;
     tailored.level = c->tls != NULL ? tls_level(c->tls) : 0;
-    int rc = frame_pack(&tailored, &frame, err);
-    if (rc == 0)
-        rc = send_frame(c, buf_view(&frame), err);
-    buf_done(&frame);
-    return rc;
+    TRY(frame_pack(&tailored, &frame, err));
+    return send_frame(c, buf_view(&frame), err);
 }
 
 /* ---- in */

@@ -7,6 +7,7 @@
  * Handshakes run on the caller's loop (about 1 ms of CPU at each end). Nothing here depends on
  * the loop, so a worker could do them. */
 #include "common/net/tls.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/net/alpn.h"
@@ -240,13 +241,11 @@ static int on_offer(SSL *ssl, const unsigned char **ret, unsigned char *ret_len,
 
 static bool negotiate_levels(SSL_CTX *c)
 {
-    struct buf offer;
+    CLEANUP(buf_done) struct buf offer;
     buf_init(&offer, ALPN_OFFER_MAX);
     alpn_offer(&offer);
     SSL_CTX_set_alpn_select_cb(c, on_offer, NULL);
-    bool ok = buf_ok(&offer) && SSL_CTX_set_alpn_protos(c, offer.p, (unsigned)offer.len) == 0;
-    buf_done(&offer);
-    return ok;
+    return buf_ok(&offer) && SSL_CTX_set_alpn_protos(c, offer.p, (unsigned)offer.len) == 0;
 }
 
 /* The client sends the extension empty. OpenSSL calls the server only if it did. */

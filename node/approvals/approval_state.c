@@ -436,7 +436,7 @@ static int load_request(struct approval_state *b, struct bytes value)
     if (message_unpack(MESSAGE_REQUEST, value, &record, NULL) != 0)
         return 0;
 
-    struct document *chain = NULL;
+    CLEANUP_POINTER(document_unref) struct document *chain = NULL;
     struct approval_context c;
     const int context_rc = approval_context_from_request(b->node->shelf, &record->request, &chain, &c);
     int rc = 0;
@@ -445,7 +445,6 @@ static int load_request(struct approval_state *b, struct bytes value)
     else
         message_free(record);
 
-    document_unref(chain);
     return rc;
 }
 

@@ -1,5 +1,6 @@
 /* config: reads and checks the node's configuration file. */
 #include "node/base/config.h"
+#include "common/base/cleanup.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
 #include <limits.h>
@@ -114,12 +115,11 @@ static char *resolve(const char *file, const char *path)
     char *slash = strrchr(real, '/');
     if (slash != NULL)
         *slash = '\0';
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     buf_init(&b, PATH_MAX);
     buf_printf(&b, "%s/%s", real, path);
     char *text = buf_cstr(&b);
     char *copy = text != NULL ? strdup(text) : NULL;
-    buf_done(&b);
     return copy;
 }
 

@@ -1,5 +1,6 @@
 /* leaf: the node's TLS certificate, its renewal, and the TLS contexts. */
 #include "node/base/leaf.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include <stdlib.h>
@@ -217,13 +218,12 @@ static int ask_for_leaf(struct leaf *l, struct bytes spki, const char *host, uin
         l->asking = rc == 0;
         return rc == 0 ? 0 : err_set(err, rc, "cannot request a TLS certificate from the token");
     }
-    struct buf der;
+    CLEANUP(buf_done) struct buf der;
     buf_init(&der, CERTIFICATE_MAX);
     int rc = identity_leaf(l->identity_key, buf_view(&l->identity), spki, n->config->name, host, false, from_ms, to_ms,
                            &der, err);
     if (rc == 0)
         take(l, buf_view(&der), from_ms + BACKDATE_MS);
-    buf_done(&der);
     return rc;
 }
 

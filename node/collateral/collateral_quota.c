@@ -1,5 +1,6 @@
 /* collateral_quota: keeps one row of counts for each owner, and one for all of them. */
 #include "node/collateral/collateral_quota.h"
+#include "common/base/cleanup.h"
 #include "common/evidence/build_statement.h"
 #include "common/evidence/issuer_keys.h"
 #include "node/store/store_rows.h"
@@ -18,13 +19,12 @@ static int read_usage(struct store_txn *t, struct bytes key, struct collateral_u
 
 int collateral_quota_load(struct store *store, struct collateral_quota *q, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
 
     TRY(store_begin(store, false, &t, err));
     int rc = read_usage(t, OWN_KEY(q), &q->own);
     if (rc == 0)
         rc = read_usage(t, ALL_KEY, &q->all);
-    store_abort(t);
     if (rc != 0)
         return err_set(err, rc, "cannot read the quotas for collateral: %s", err_advice_text(rc));
     return 0;

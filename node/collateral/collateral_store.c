@@ -83,7 +83,7 @@ static int read_item(struct bytes key, struct bytes record, struct collateral_it
     struct collateral_label label = {.serial = 0};
     struct cursor c = {record};
     struct bytes stored;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     uint8_t sum[HASH_LEN];
 
     TRY(cursor_take(&c, HASH_LEN, &stored));
@@ -97,9 +97,7 @@ static int read_item(struct bytes key, struct bytes record, struct collateral_it
     TRY(cursor_u64be(&c, &label.expires_ms));
 
     TRY(message_unpack(MESSAGE_PIECES, c.left, &m, NULL));
-    int rc = collateral_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
-    message_free(m);
-    return rc;
+    return collateral_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
 }
 
 struct loading {

@@ -1,5 +1,6 @@
 /* coordination: runs each request as one transaction on the store thread, and answers after the commit. */
 #include "node/coordination/coordination.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/documents/secret_state.h"
@@ -324,11 +325,10 @@ const char *coordination_signer(const struct node *n)
 
 static int read_items(const struct node *n, struct coordination *c, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(n->store, false, &t, err));
     int rc = item_store_summarize(t, &c->joins, 0, &c->items);
     c->join_percent = percent_of(&c->joins);
-    store_abort(t);
     if (rc != 0)
         return err_set(err, rc, "cannot read the pending items: %s", err_advice_text(rc));
     return 0;

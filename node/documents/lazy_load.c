@@ -1,5 +1,6 @@
 /* lazy_load: implements the shelf's callbacks for the store. */
 #include "node/documents/lazy_load.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/documents/revoked.h"
@@ -99,12 +100,11 @@ static int find_intact(struct node *n, struct store_txn *t, enum document_type t
 static struct bytes copy_note(void *arg, enum document_type type, const uint8_t hash[HASH_LEN], struct arena *memory)
 {
     struct node *n = arg;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes note = BYTES_NONE;
     bool is_found = store_begin(n->store, false, &t, NULL) == 0 && find_intact(n, t, type, hash, &note) == 0;
     uint8_t *copy = is_found ? arena_alloc(memory, note.len, 1) : NULL;
     note = copy != NULL ? BYTES(memcpy(copy, note.p, note.len), note.len) : BYTES_NONE;
-    store_abort(t);
     return note;
 }
 
@@ -179,11 +179,10 @@ static void load_envelope(struct node *n, struct store_txn *t, const uint8_t has
     if (find_intact(n, t, DOCUMENT_ENVELOPE, hash, &note) != 0 || note_text(note, &text, NULL) != 0)
         return;
 
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     const bool is_envelope = document_parse(text, "store", &d, NULL) == 0 && d->type == DOCUMENT_ENVELOPE;
     if (is_envelope && load_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX) == 0)
         (void)load(n, t, DOCUMENT_ENVELOPE, hash);
-    document_unref(d);
 }
 
 static void load_records(const struct node *n, struct store_txn *t, struct bytes name)
@@ -199,7 +198,7 @@ static void load_records(const struct node *n, struct store_txn *t, struct bytes
 static void load_missing(void *arg, enum document_type type, struct bytes name, const uint8_t *hash)
 {
     struct node *n = arg;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return;
 
@@ -213,7 +212,6 @@ static void load_missing(void *arg, enum document_type type, struct bytes name, 
         (void)load(n, t, type, hash);
     else if (type == DOCUMENT_POLICY)
         load_removed_policy(n, t, name);
-    store_abort(t);
 }
 
 /* ---- admitting a new envelope */
@@ -251,14 +249,13 @@ static int load_comparable(struct node *n, struct store_txn *t, const struct doc
 static int admit(void *arg, const struct document *d, bool is_replica, struct err *err)
 {
     struct node *n = arg;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct err why = {.code = 0};
     int rc = store_begin(n->store, false, &t, &why);
     if (rc == 0)
         rc = check_new(n, t, d, is_replica, &why);
     if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE))
         rc = load_comparable(n, t, d);
-    store_abort(t);
 
     if (rc != 0 && why.code == 0)
         return err_set(err, rc, "envelope %s cannot be compared with the stored ones: %s", d->name,
@@ -273,7 +270,7 @@ static int admit(void *arg, const struct document *d, bool is_replica, struct er
 static int admit_record(void *arg, struct document *record, bool is_replica, struct err *err)
 {
     const struct node *n = arg;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct err why = {.code = 0};
     int rc = store_begin(n->store, false, &t, &why);
     if (rc == 0)
@@ -281,7 +278,6 @@ static int admit_record(void *arg, struct document *record, bool is_replica, str
     if (rc == 0 && is_replica && record_admission_is_past_destruction(n, t, record))
         record->record.is_approved = true;
 
-    store_abort(t);
     if (rc == 0)
         return 0;
     return err_set(err, rc, "%s", why.code != 0 ? why.text : err_advice_text(rc));

@@ -480,12 +480,11 @@ static unsigned take_floor(struct papers *p, struct bytes note, uint64_t issued_
 static void take_own_floor(struct papers *p, struct bytes note, const char *source)
 {
     struct bytes text;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (note_text(note, &text, NULL) != 0 || document_parse(text, source, &d, NULL) != 0)
         return;
     if (is_floor(p->node, d, true))
         (void)take_floor(p, note, d->issued_ms, source);
-    document_unref(d);
 }
 
 static int offer_one(struct papers *p, struct bytes note, const char *source, enum origin origin, struct err *err)
@@ -722,10 +721,9 @@ static bool on_stored_root(void *arg, struct bytes key, struct bytes note)
 /* There may be any number of roots, so they are not collected first. Their keys are in the order of their versions. */
 static int load_stored_roots(struct papers *p, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(p->node->store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(STORED_ROOT_PREFIX), on_stored_root, p);
-    store_abort(t);
     if (rc != 0)
         return err_set(err, rc, "the stored roots cannot be read: %s", err_advice_text(rc));
     return 0;

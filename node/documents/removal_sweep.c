@@ -1,5 +1,6 @@
 /* removal_sweep: runs one portion of a pass at a time on the store thread. */
 #include "node/documents/removal_sweep.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/documents/shelf_records.h"
 #include "common/documents/shelf_team.h"
@@ -55,12 +56,11 @@ static void on_portion_done(struct worker_job *job, bool cancelled)
 /* Returns false if nothing is marked. */
 static bool read_feed_number(const struct node *n, uint64_t *ret)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct feed_position head = {.number = 0};
     uint64_t removed = 0;
     bool has_marks = store_begin(n->store, false, &t, NULL) == 0 && removals_bytes(t, NULL, &removed) == 0 &&
                      removed > 0 && feed_store_head(t, &head) == 0;
-    store_abort(t);
     *ret = head.number;
     return has_marks;
 }

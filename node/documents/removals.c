@@ -112,7 +112,7 @@ int removals_unmark(struct store_txn *t, const uint8_t hash[HASH_LEN], struct er
 static int close_version(struct store_txn *t, const uint8_t hash[HASH_LEN], uint64_t now_ms, struct err *err)
 {
     struct bytes note;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     int rc = envelope_store_note(t, hash, &note);
     if (rc == 0)
         rc = document_parse_note(note, "store", &d, NULL);
@@ -121,7 +121,6 @@ static int close_version(struct store_txn *t, const uint8_t hash[HASH_LEN], uint
 
     if (d->type == DOCUMENT_ENVELOPE)
         rc = add_mark(t, d, now_ms, err);
-    document_unref(d);
     return rc;
 }
 

@@ -1,5 +1,6 @@
 /* set_aside_report: compares the rows with the state of their secrets. */
 #include "node/documents/set_aside_report.h"
+#include "common/base/cleanup.h"
 #include "common/documents/team.h"
 #include "node/documents/record_store.h"
 #include "node/documents/set_aside.h"
@@ -64,7 +65,7 @@ static bool needs_holder(struct store_txn *t, const struct feed_row *row)
 static void write_name(struct store_txn *t, const struct feed_row *row, char ret[SECRET_NAME_MAX + 1])
 {
     struct bytes note;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     hex_encode(BYTES_OF(row->id), ret);
     if (set_aside_note(t, row->hash, &note) != 0 || document_parse_note(note, "store", &d, NULL) != 0)
         return;
@@ -72,7 +73,6 @@ static void write_name(struct store_txn *t, const struct feed_row *row, char ret
     const char *name = team_signature_of(d).name;
     if (name[0] != '\0')
         words_copy(ret, SECRET_NAME_MAX + 1, name);
-    document_unref(d);
 }
 
 /* After a new owner has taken over all of a team's prefixes, nobody is left who could adopt or replace a version. */

@@ -4,6 +4,7 @@
  *           (worker)  │            └── tick       while writes to the store are pending
  *                     └── nothing has changed */
 #include "node/documents/updater_envelopes.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/documents/repair_record.h"
 #include "node/documents/envelope_store.h"
@@ -92,7 +93,7 @@ static void refuse(struct updater_envelopes *b, const struct err *why)
 static void read_file(struct updater_envelopes *b, struct store_txn *t, const char *name)
 {
     char path[PATH_MAX + 260];
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     struct err why = {.code = 0};
 
     (void)snprintf(path, sizeof(path), "%s/%s", b->path, name);
@@ -101,13 +102,12 @@ static void read_file(struct updater_envelopes *b, struct store_txn *t, const ch
         rc = err_set(&why, ERR_NOMEM, "%s: out of memory", name);
     if (rc != 0)
         refuse(b, &why);
-    buf_done(&note);
 }
 
 static void read_run(struct worker_job *job)
 {
     struct updater_envelopes *b = (struct updater_envelopes *)job;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (b->dir == NULL)
         begin_scan(b);
     if (b->dir == NULL)
@@ -121,7 +121,6 @@ static void read_run(struct worker_job *job)
         if (e != NULL && folder_is_document_name(e->d_name) && !is_unchanged(b, e))
             read_file(b, t, e->d_name);
     }
-    store_abort(t);
 }
 
 /* ---- on the loop */

@@ -1,6 +1,7 @@
 /* forks: proofs that a log forked, kept for ever, and the mark on their author.
  *
  * The author's record counts its forks, so removing only the mark is detected at the next start. */
+#include "common/base/cleanup.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/mirror_record.h"
 #include <string.h>
@@ -60,10 +61,9 @@ static bool one(void *arg, struct bytes key, struct bytes value)
 
 int forks_each(struct store *s, bool (*visit)(void *arg, struct bytes fork), void *arg, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct each e = {visit, arg};
     TRY(store_begin(s, false, &t, err));
     int rc = store_scan(t, STORE_FORKS, BYTES_NONE, one, &e);
-    store_abort(t);
     return rc == 0 ? 0 : err_set(err, rc, "the forks cannot be read");
 }

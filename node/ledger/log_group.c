@@ -231,7 +231,7 @@ static int prepare(struct node_log *l, struct store_txn *txn, struct err *err)
 static int read_back(struct node_log *l, struct err *err)
 {
     struct log_job *j = &l->job;
-    struct store_txn *txn = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
     int rc = store_begin(l->store, false, &txn, err);
     for (struct item *item = j->group.first; item != NULL; item = item->next)
         if (item->receipt_only && rc == 0)
@@ -242,7 +242,6 @@ static int read_back(struct node_log *l, struct err *err)
     rc = j->prepare ? prepare(l, txn, err) : 0;
     if (rc == ERR_STORAGE)
         l->reload = true;
-    store_abort(txn);
     return rc;
 }
 

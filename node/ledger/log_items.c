@@ -1,5 +1,7 @@
 /* log_items: appends on their way from list to list, until they are done. */
 #include "node/ledger/log_inside.h"
+
+#include "common/base/cleanup.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -69,7 +71,7 @@ static void items_finish(struct node_log *l, struct item *item, const struct err
 
 static void items_finish_signed(struct node_log *l, struct item *item, struct bytes note)
 {
-    struct buf receipt;
+    CLEANUP(buf_done) struct buf receipt;
     const struct err nomem = {ERR_NOMEM, "no memory for a receipt"};
     assert(item->proof != NULL && item->entry.len > 0); /* nobody is told of what was not proven */
     if (l->on_entry != NULL && !item->receipt_only)
@@ -80,7 +82,6 @@ static void items_finish_signed(struct node_log *l, struct item *item, struct by
     item->a->entry_bytes = buf_view(&item->entry);
     item->a->receipt = buf_view(&receipt);
     items_finish(l, item, buf_ok(&receipt) ? NULL : &nomem);
-    buf_done(&receipt);
 }
 
 static void finish_all(struct node_log *l, struct list *list, const struct err *err)

@@ -1,4 +1,5 @@
 /* log_read: entries as they are stored, for who asks on the loop. */
+#include "common/base/cleanup.h"
 #include "node/ledger/log_inside.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"
@@ -31,7 +32,7 @@ static bool read_one(void *arg, struct bytes key, struct bytes value)
 static void read_run(struct worker_job *worker)
 {
     struct read *r = (struct read *)worker;
-    struct store_txn *txn = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
     uint8_t key[8];
     if (store_begin(r->log->store, false, &txn, &r->err) != 0)
         return;
@@ -43,7 +44,6 @@ static void read_run(struct worker_job *worker)
         rc = ERR_NOMEM;
     if (rc != 0 && r->err.code == 0)
         (void)err_set(&r->err, rc, "the entries cannot be read");
-    store_abort(txn);
 }
 
 static void read_free(struct read *r)

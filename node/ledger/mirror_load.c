@@ -1,6 +1,7 @@
 /* mirror_load: what is held of one log, recomputed from its entries up, compared with everything that says what it is.
  */
 #include "node/ledger/mirror_load.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
@@ -135,7 +136,7 @@ static int compare_range(struct load *l)
 static int compare_last(struct load *l)
 {
     struct bytes bytes;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     uint64_t size = l->range.size;
     if (size == l->record.low.size)
         return 0; /* nothing, or all pruned */
@@ -143,7 +144,6 @@ static int compare_last(struct load *l)
     if (rc == 0 && (entry_parse(bytes, &m, l->err) != 0 || m->entry.index != size - 1 ||
                     m->entry.time_ms != l->record.order.last_ms))
         rc = ERR_INTEGRITY;
-    message_free(m);
     return rc == 0 ? 0
                    : err_set(l->err, rc, "%.*s: entry %" PRIu64 " does not match the last entry in the log's metadata",
                              PRINTF_BYTES(l->log.author), size - 1);

@@ -1,5 +1,7 @@
 /* mirror_record: rows of STORE_MIRRORS to structs and back. */
 #include "node/ledger/mirror_record.h"
+
+#include "common/base/cleanup.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -120,7 +122,7 @@ static void put_range(struct buf *b, const struct merkle_range *r)
 int record_put(struct store_txn *t, struct bytes author, const struct mirror_record *r, struct err *err)
 {
     const struct noted *notes[] = {&r->newest, &r->covered, &r->cosigned, &r->confirmed};
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     buf_init(&b, RECORD_BYTES_MAX);
     buf_u8(&b, RECORD_VERSION);
     buf_u64be(&b, r->forks);
@@ -135,10 +137,8 @@ int record_put(struct store_txn *t, struct bytes author, const struct mirror_rec
         buf_u64be(&b, r->order.resets);
         buf_u64be(&b, r->order.reset_index);
     }
-    int rc = buf_ok(&b) ? store_put(t, STORE_MIRRORS, record_key(author), buf_view(&b), false, err)
-                        : err_set(err, ERR_NOMEM, "no memory for the metadata of a log");
-    buf_done(&b);
-    return rc;
+    return buf_ok(&b) ? store_put(t, STORE_MIRRORS, record_key(author), buf_view(&b), false, err)
+                      : err_set(err, ERR_NOMEM, "no memory for the metadata of a log");
 }
 
 void record_done(struct mirror_record *r)

@@ -1,5 +1,6 @@
 /* retention: the tiles of a log that are old enough, confirmed, and said to be pruned. */
 #include "node/ledger/retention.h"
+#include "common/base/cleanup.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include "node/ledger/tree_rows.h"
@@ -34,13 +35,12 @@ uint64_t retention_default_ms(const struct store_fill *fill)
 /* Half the least age, since the first entry that stays is younger than the last that left. */
 bool retention_allows_snapshot(uint64_t retention_days, const struct msg_segment *snapshot, uint64_t now_ms)
 {
-    struct message *first = NULL;
+    CLEANUP_POINTER(message_free) struct message *first = NULL;
     if (retention_days > 0)
         return true;
     if (snapshot->entries.count == 0 || entry_parse(snapshot->entries.at[0].entry, &first, NULL) != 0)
         return false;
     uint64_t old_at_ms = first->entry.time_ms + RETENTION_SHORT_DAYS * RETENTION_DAY_MS / 2;
-    message_free(first);
     return old_at_ms < now_ms;
 }
 
@@ -81,19 +81,18 @@ static int read_time(void *arg, uint64_t index, uint64_t *ret_ms)
 {
     struct look *l = arg;
     struct bytes bytes;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     int rc = held_entry(&l->log, index, &bytes);
     if (rc == 0 && (entry_parse(bytes, &m, l->err) != 0 || m->entry.index != index))
         rc = ERR_INTEGRITY;
     if (rc == 0)
         *ret_ms = m->entry.time_ms;
-    message_free(m);
     return rc == 0 ? 0 : cannot(l, rc, index);
 }
 
 static int take_said(struct look *l, uint64_t index, struct bytes bytes, struct retention_said *io)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     uint8_t root[HASH_LEN];
     int rc = entry_parse(bytes, &m, l->err) == 0 ? 0 : ERR_INTEGRITY;
     const struct msg_entry *e = rc == 0 ? &m->entry : NULL;
@@ -103,7 +102,6 @@ static int take_said(struct look *l, uint64_t index, struct bytes bytes, struct 
         if (rc == 0 && bytes_equal(e->root, BYTES_OF(root)))
             *io = (struct retention_said){.index = index, .minimum = e->minimum};
     }
-    message_free(m);
     return rc == 0 ? 0 : cannot(l, rc, index);
 }
 

@@ -1,5 +1,6 @@
 /* tree: Merkle nodes in and out of the store. */
 #include "node/ledger/tree.h"
+#include "common/base/cleanup.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include "node/ledger/tree_rows.h"
@@ -103,7 +104,7 @@ int tree_verify(struct tree *t, struct store_txn *txn, struct err *err)
 static int read_last_time(struct store_txn *txn, uint64_t size, uint64_t *ret_ms, struct err *err)
 {
     struct bytes bytes;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     *ret_ms = 0;
     if (size == 0)
         return 0;
@@ -112,7 +113,6 @@ static int read_last_time(struct store_txn *txn, uint64_t size, uint64_t *ret_ms
         rc = ERR_INTEGRITY;
     if (rc == 0)
         *ret_ms = m->entry.time_ms;
-    message_free(m);
     return rc == 0 ? 0 : err_set(err, rc, "entry %" PRIu64 " cannot be read", size - 1);
 }
 

@@ -1,6 +1,7 @@
 /* envelope_monitor: decides when to scan, and what a scan does with each envelope. */
 #include "node/operator/envelope_monitor.h"
 #include "common/admission/rules.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/documents/revoked.h"
@@ -123,11 +124,10 @@ static int start_scan(struct envelope_monitor *m, const struct mesh *mesh, struc
 
 static uint64_t stored_bytes(const struct node *n)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     uint64_t bytes = 0;
     if (store_begin(n->store, false, &t, NULL) == 0 && envelope_store_bytes(t, NULL, &bytes) != 0)
         bytes = 0;
-    store_abort(t);
     return bytes;
 }
 
@@ -177,7 +177,7 @@ static void hash_inputs(const struct envelope_monitor *m, const struct mesh *mes
                         const struct document *status, uint8_t ret[HASH_LEN])
 {
     const bool is_partial = shelf_is_partial(m->node->shelf, DOCUMENT_ENVELOPE);
-    struct buf all;
+    CLEANUP(buf_done) struct buf all;
     buf_init(&all, 4096);
     buf_u64be(&all, clock_now_ms(&m->node->clock) / (is_partial ? SUMMARY_PERIOD_MS : CLEANUP_PERIOD_MS));
     if (is_partial) {
@@ -195,7 +195,6 @@ static void hash_inputs(const struct envelope_monitor *m, const struct mesh *mes
     }
 
     sha256(buf_view(&all), ret);
-    buf_done(&all);
 }
 
 void envelope_monitor_tick(struct envelope_monitor *m, struct node *n, const struct mesh *mesh)

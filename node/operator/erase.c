@@ -110,7 +110,7 @@ static bool keep_newest(void *arg, struct bytes note)
 static void name_other_holders(struct store *store, const char *own_name)
 {
     CLEANUP_POINTER(document_unref) struct document *roster = NULL;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (store_begin(store, false, &t, NULL) == 0)
         (void)!roster_history_each(t, keep_newest, &roster);
 
@@ -121,7 +121,6 @@ static void name_other_holders(struct store *store, const char *own_name)
         if ((n->roles & NODE_HSM) != 0 && !str_equal(n->name, own_name))
             (void)fprintf(stderr, "  %s, whose operator is %s\n", n->name, n->operator_);
     }
-    store_abort(t);
 }
 
 DEFINE_CLEANUP_POINTER(struct store, store_close)

@@ -1,6 +1,7 @@
 /* exposures: scans the stored envelopes, and then asks the token for its keys. */
 #include "node/operator/exposures.h"
 #include "common/admission/key_ids.h"
+#include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "common/crypto/note_keys.h"
 #include "node/documents/record_store.h"
@@ -112,7 +113,7 @@ static void add(struct search *s, struct list *l, const struct envelope_record *
 static int check_envelope(struct search *s, struct store_txn *t, const struct envelope_record *c)
 {
     struct bytes note, text;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(envelope_store_note(t, c->hash, &note));
     if (is_plainly_safe(s, note))
         return 0;
@@ -128,7 +129,6 @@ static int check_envelope(struct search *s, struct store_txn *t, const struct en
         s->is_listed = true;
     }
 
-    document_unref(d);
     return 0;
 }
 

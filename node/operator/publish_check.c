@@ -1,5 +1,6 @@
 /* publish_check: compares a published envelope or record with what the store holds of its secret. */
 #include "node/operator/publish_check.h"
+#include "common/base/cleanup.h"
 #include "common/documents/secret_kind.h"
 #include "node/documents/fence.h"
 #include "node/documents/late_arrivals.h"
@@ -43,10 +44,9 @@ static int check_bridge_key(struct store_txn *t, const struct document *d, struc
     if (!replaces || envelope_store_note(t, newest.hash, &note) != 0)
         return 0;
 
-    struct document *held = NULL;
+    CLEANUP_POINTER(document_unref) struct document *held = NULL;
     const bool is_key = document_parse_note(note, "store", &held, NULL) == 0 &&
                         secret_kind_of(&held->envelope) == SECRET_KIND_DECRYPTING;
-    document_unref(held);
     if (is_key)
         return err_set(err, ERR_POLICY, "%s is a key of the bridge, and cannot be overwritten", e->secret_name);
     return 0;
@@ -70,22 +70,20 @@ static int check_before(struct store_txn *t, const struct document *d, struct er
 
 int publish_check_before(const struct node *n, const struct document *d, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     int rc = store_begin(n->store, false, &t, NULL);
     if (rc == 0)
         rc = check_before(t, d, err);
-    store_abort(t);
     return rc != 0 && err->code == 0 ? err_plain(err, rc) : rc;
 }
 
 int publish_check_after(const struct node *n, const struct document *d, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0)
         return 0;
 
     bool is_late = store_begin(n->store, false, &t, NULL) != 0 || late_arrivals_has(t, d->hash);
-    store_abort(t);
     if (is_late)
         return err_set(err, ERR_BUSY, "the node stored it only after another command had reserved a higher version");
     return 0;

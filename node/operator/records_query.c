@@ -66,11 +66,10 @@ static bool add_row(struct query *r, struct msg_salt row)
 static void add_position(struct query *r, struct bytes denial_id)
 {
     const struct message m = {.type = MESSAGE_EXPLAIN, .explain.denial_id = denial_id};
-    struct buf record;
+    CLEANUP(buf_done) struct buf record;
     buf_init(&record, message_max(m.type));
     if (message_pack(&m, &record, NULL) == 0)
         (void)add_row(r, (struct msg_salt){.salt = buf_view(&record)});
-    buf_done(&record);
 }
 
 static bool take_denial(void *arg, struct bytes key, struct bytes value)

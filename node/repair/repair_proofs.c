@@ -3,6 +3,7 @@
  *   table STORE_REPAIRS:  envelope's subject ‖ template ‖ 0 ‖ successor's name  ->  stage index ‖ slot, one byte each
  */
 #include "node/repair/repair_proofs.h"
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
@@ -31,10 +32,9 @@ unsigned repair_proofs_root(const struct repair_slot *slots, size_t count, bool 
 static int check_proof(const struct msg_repair_proof *p, const struct roster_node *author, struct bytes root,
                        size_t count, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(entry_parse(p->entry, &m, err));
     bool is_same = m->entry.type == ENTRY_REPAIR && m->entry.count == count && bytes_equal(m->entry.root, root);
-    message_free(m);
 
     if (!is_same)
         return err_set(err, ERR_PROOF, "its entry is not for this batch");

@@ -1,4 +1,5 @@
 /* copies: stores the segments of other nodes' logs, cosigns them, and reads segments to send. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/documents/restore_floor.h"
@@ -38,14 +39,13 @@ static uint64_t grown_after(const struct mesh *m, const struct member *o, uint64
  * without it. */
 static bool may_grow(const struct mesh *m, struct member *o, const struct msg_segment *s)
 {
-    struct message *last = NULL;
+    CLEANUP_POINTER(message_free) struct message *last = NULL;
     if (o->grown < MESH_GROWTH_MAX && !o->grown_said)
         return true; /* whatever its date */
     if (s->entries.count == 0 || entry_parse(s->entries.at[s->entries.count - 1].entry, &last, NULL) != 0)
         return true; /* nothing comes; or the store will refuse it */
 
     uint64_t time_ms = last->entry.time_ms, grown = grown_after(m, o, caught_up_ms(m, o, &time_ms));
-    message_free(last);
     if (grown < MESH_GROWTH_MAX) {
         o->grown_said = o->grown_said && grown > 0;
         return true;

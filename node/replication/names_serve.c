@@ -40,11 +40,10 @@ static int read_rows(struct mesh_job *j, struct store_txn *t)
 
 static void read_run(struct mesh_job *j)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     j->err.code = store_begin(j->mesh->node->store, false, &t, &j->err);
     if (j->err.code == 0)
         j->err.code = read_rows(j, t);
-    store_abort(t);
 }
 
 static void on_read(struct mesh_job *j)

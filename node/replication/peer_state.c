@@ -3,6 +3,7 @@
  * Two things count against a mirror. It may say so itself, when it is asked every few seconds. Or it may have owed a
  * cosignature for longer than a release waits, which also covers mirrors that are far behind. A release never uses this
  * knowledge, which may be out of date: it tries every connected mirror. */
+#include "common/base/cleanup.h"
 #include "node/base/refusals.h"
 #include "node/replication/inside.h"
 
@@ -35,24 +36,22 @@ void peer_state_ask_if_due(struct mesh *m, uint32_t peer)
     if (c == NULL)
         return;
 
-    struct buf tags;
+    CLEANUP(buf_done) struct buf tags;
     buf_init(&tags, (size_t)REFUSALS_MAX * REFUSALS_TAG_LEN);
     refusals_write_tags(m->node, &tags);
     o->is_state_asked = true;
     mesh_call_send(c, &(struct message){.type = MESSAGE_PEER_STATE_GET, .peer_state_get.tags = buf_view(&tags)});
-    buf_done(&tags);
 }
 
 void peer_state_answer(struct mesh *m, struct incoming *in)
 {
-    struct buf granted;
+    CLEANUP(buf_done) struct buf granted;
     buf_init(&granted, (size_t)REFUSALS_MAX * (REFUSALS_TAG_LEN + 8));
     refusals_write_grants(m->node, in->message->peer_state_get.tags, &granted);
 
     const uint64_t fault = m->fault.code != 0 ? err_wire(m->fault.code) : 0;
     incoming_answer(m, in->request,
                     &(struct message){.type = MESSAGE_PEER_STATE, .peer_state = {fault, buf_view(&granted)}});
-    buf_done(&granted);
 }
 
 void mesh_set_fault(struct mesh *m, const struct err *fault)

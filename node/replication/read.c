@@ -189,11 +189,10 @@ static int read_subtrees(struct reading *r, struct store_txn *t)
 static void subtrees_run(struct worker_job *worker)
 {
     struct reading *r = (struct reading *)worker;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     int rc = store_begin(r->mesh->node->store, false, &t, &r->err);
     if (rc == 0)
         rc = read_subtrees(r, t);
-    store_abort(t);
     if (rc != 0 && r->err.code == 0)
         (void)err_plain(&r->err, rc);
 }

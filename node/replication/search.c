@@ -8,6 +8,7 @@
  *
  * Nothing that the peer says is believed on the way: fork_make verifies what comes out. What its own checkpoint says is
  * not asked for: an author could answer with its other branch. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "node/ledger/tree_rows.h"
 #include "node/replication/inside.h"
@@ -180,7 +181,7 @@ static void end(struct search *s, const char *why)
 static void conclude(struct search *s, uint64_t index, const struct fork_side *a, const struct fork_side *b)
 {
     struct mesh *m = s->mesh;
-    struct buf fork;
+    CLEANUP(buf_done) struct buf fork;
     struct err err = {.code = 0};
     buf_init(&fork, FORK_MAX);
     int rc = fork_make(bytes_str(m->members[s->author]->name), &m->members[s->author]->log, index, a, b, &fork, &err);
@@ -190,7 +191,6 @@ static void conclude(struct search *s, uint64_t index, const struct fork_side *a
         search_found(m, s->author, buf_view(&fork), 0);
     } else
         end(s, err.text);
-    buf_done(&fork);
 }
 
 /* Root of the first `size` entries, from the path of the last of them. */

@@ -1,5 +1,6 @@
 /* feed_items: checks the entries of a Feed, and compares them with the shelf and the store. */
 #include "node/sync/feed_items.h"
+#include "common/base/cleanup.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_team.h"
 #include "node/documents/record_store.h"
@@ -143,7 +144,7 @@ static bool is_unwanted(const struct feed_item *item, const struct papers *p)
     if (!document_type_info(row->type)->is_of_secret || (row->type == DOCUMENT_RECORD && is_undecided))
         return false;
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
 
@@ -151,7 +152,6 @@ static bool is_unwanted(const struct feed_item *item, const struct papers *p)
     struct stored_state stored = {.deleted_below = 0};
     bool was_deleted = row->type == DOCUMENT_ENVELOPE && record_store_was_deleted(t, row->owner, row->id, v);
     bool has_state = row->type == DOCUMENT_RECORD && record_store_state(t, row->owner, row->id, &stored) == 0;
-    store_abort(t);
 
     if (!has_state)
         return was_deleted;

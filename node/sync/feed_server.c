@@ -1,5 +1,6 @@
 /* feed_server: builds the pages of this node's feed, and keeps the requests that wait for a change. */
 #include "node/sync/feed_server.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "node/documents/secret_listing.h"
 #include "node/sync/feed_items.h"
@@ -144,7 +145,7 @@ static bool is_changing_keys(const struct feed_server *f)
 static void refresh(struct feed_server *f)
 {
     const struct node *n = f->papers->node;
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     uint64_t changes = n->counters.documents + f->papers->written_count + 1;
     if (changes == f->changes || (f->changes != 0 && is_changing_keys(f)))
         return;
@@ -152,7 +153,6 @@ static void refresh(struct feed_server *f)
     list_current(f);
     if (store_begin(n->store, false, &t, NULL) == 0 && feed_store_head(t, &f->newest.position) == 0)
         f->changes = changes;
-    store_abort(t);
 }
 
 /* ---- answering */
@@ -182,14 +182,13 @@ static bool on_row(void *arg, const struct feed_row *found)
 
 static int read_page(struct feed_server *f, struct feed_position *at, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     f->document_count = f->current_count;
     f->envelope_count = f->record_count = 0;
     f->has_more = false;
 
     TRY(store_begin(f->papers->node->store, false, &t, err));
     int rc = feed_store_each(t, at, on_row, f);
-    store_abort(t);
     if (rc != 0)
         return err_set(err, rc, "the feed cannot be read: %s", err_advice_text(rc));
     return 0;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/base/cleanup.h"
 #include "node/store/store_rows.h"
 
 #define FILE_KEY "file"
@@ -30,7 +31,7 @@ static int identify_file(const struct node_config *config, uint8_t ret[IDENTITY_
 
 enum sync_origin sync_state_origin(const struct node *n)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes recorded = BYTES_NONE;
     uint8_t actual[IDENTITY_LEN];
 
@@ -38,7 +39,6 @@ enum sync_origin sync_state_origin(const struct node *n)
     if (rc == 0)
         rc = store_get(t, STORE_FEED, bytes_str(FILE_KEY), &recorded);
     bool is_same = rc == 0 && identify_file(n->config, actual) == 0 && bytes_equal(recorded, BYTES_OF(actual));
-    store_abort(t);
 
     if (rc == ERR_NOT_FOUND)
         return SYNC_STORE_NEW;
@@ -55,7 +55,7 @@ int sync_state_put_intact(struct store_txn *t, const struct node_config *config)
 
 void sync_state_get_cursor(const struct node *n, const char *peer, struct sync_cursor *ret)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes value = BYTES_NONE;
     ret->len = 0;
 
@@ -65,7 +65,6 @@ void sync_state_get_cursor(const struct node *n, const char *peer, struct sync_c
         memcpy(ret->at, value.p, value.len);
         ret->len = value.len;
     }
-    store_abort(t);
 }
 
 int sync_state_put_cursor(struct store_txn *t, const char *peer, const struct sync_cursor *cursor)

@@ -72,7 +72,7 @@ static void on_round_ended(struct worker_job *job, bool cancelled)
 static void store_run(struct worker_job *job)
 {
     struct witness_client *s = (struct witness_client *)job;
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, (size_t)2 * CHECKPOINT_MAX);
     buf_put(&note, buf_view(&s->note));
     for (const struct witness *w = s->witness; w < s->witness + s->node->config->witness_count; w++)
@@ -82,7 +82,6 @@ static void store_run(struct worker_job *job)
     bool has_any = note.len > s->note.len;
     if (buf_ok(&note) && has_any && own_checkpoints_put_witnessed(s->node->store, buf_view(&note), &s->err) == 0)
         s->is_confirmed_unsaved = false;
-    buf_done(&note);
 }
 
 static void leave_round(struct witness_client *s)

@@ -1,5 +1,6 @@
 /* witness_server: passes HTTP requests to the cosigner's thread, and sends its answers back. */
 #include "node/witness/witness_server.h"
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/macros.h"
 #include "common/ledger/cosign.h"
@@ -111,12 +112,11 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
 
 static void log_key(const struct witness_server *d)
 {
-    struct buf key;
+    CLEANUP(buf_done) struct buf key;
     buf_init(&key, ANSWER_MAX);
     cosign_key_text(cosigner_key(d->cosigner), &key);
     log_info("acting as a witness for %zu logs on %s, with the key %.*s", d->node->config->witness_log_count,
              d->node->config->witness_listen, PRINTF_BYTES(key));
-    buf_done(&key);
 }
 
 static void server_free(void *arg)

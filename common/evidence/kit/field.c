@@ -1,5 +1,7 @@
 /* field: converts values to Jansson objects. */
 #include "common/evidence/kit/field.h"
+
+#include "common/base/cleanup.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,11 +29,10 @@ void field_hex(struct verification *q, json_t *to, const char *key, struct bytes
 
 void field_text(struct verification *q, json_t *to, const char *key, struct bytes text)
 {
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     buf_init(&b, 4 * text.len + 8);
     buf_printable(&b, text);
     field_set(q, to, key, json_string(buf_cstr(&b)));
-    buf_done(&b);
 }
 
 void field_printf(struct verification *q, json_t *to, const char *key, const char *format, ...)

@@ -1,6 +1,8 @@
 /* item: builds the tree with libcbor's stream decoder, because libcbor's own trees allocate any length that the input
  * declares. */
 #include "common/evidence/kit/item.h"
+
+#include "common/base/cleanup.h"
 #include <cbor.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -219,7 +221,7 @@ struct bytes item_text(const struct item *i)
 /* A string key is quoted, so that the key "10" cannot be mistaken for claim 10. */
 static void describe_pair(struct verification *q, json_t *to, const struct item *key)
 {
-    struct buf name;
+    CLEANUP(buf_done) struct buf name;
     buf_init(&name, 4 * key->bytes.len + 32);
     if (key->kind == ITEM_NUMBER) {
         buf_printf(&name, "%" PRId64, key->number);
@@ -230,7 +232,6 @@ static void describe_pair(struct verification *q, json_t *to, const struct item 
     }
 
     item_describe(q, to, buf_cstr(&name), key + 1);
-    buf_done(&name);
 }
 
 void item_describe_pairs(struct verification *q, json_t *to, const struct item *map)
