@@ -183,9 +183,8 @@ static const struct {
     {"erase-salts", .takes_limit = true, .run = do_erase},
 };
 
-static void on_repeat(const void *arg, const char *text)
+static void on_repeat(const void *, const char *text)
 {
-    (void)arg;
     log_warn("%s", text);
 }
 

@@ -39,15 +39,13 @@ bool clock_pause_before(uint64_t until_ms, unsigned pause_ms)
     return true;
 }
 
-static uint64_t now_ms(void *arg)
+static uint64_t now_ms(void *)
 {
-    (void)arg;
     return clock_system_now_ms();
 }
 
-static uint64_t monotonic_ms(void *arg)
+static uint64_t monotonic_ms(void *)
 {
-    (void)arg;
     return clock_system_monotonic_ms();
 }
 

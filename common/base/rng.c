@@ -3,9 +3,8 @@
 #include <limits.h>
 #include <openssl/rand.h>
 
-static int fill(void *arg, uint8_t *out, size_t len)
+static int fill(void *, uint8_t *out, size_t len)
 {
-    (void)arg;
     while (len > 0) {
         size_t part = len < INT_MAX ? len : INT_MAX;
         if (RAND_priv_bytes(out, (int)part) != 1)

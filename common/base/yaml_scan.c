@@ -355,10 +355,9 @@ struct find {
     size_t line, column;
 };
 
-static bool on_find(void *arg, const struct scan *s, const char *scalar)
+static bool on_find(void *arg, const struct scan *s, const char *)
 {
     struct find *f = arg;
-    (void)scalar;
     char path[PATH_MAX_LEN];
     scan_path(s, path);
     size_t n = strlen(path);
@@ -476,10 +475,8 @@ int yaml_claims(struct bytes text, const struct yaml_claim *claims, size_t count
     return yaml_scan_claims(text, false, claims, count, err);
 }
 
-static bool on_value(void *left, const struct scan *s, const char *scalar)
+static bool on_value(void *left, const struct scan *, const char *)
 {
-    (void)s;
-    (void)scalar;
     return --*(size_t *)left == 0;
 }
 

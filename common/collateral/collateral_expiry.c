@@ -35,9 +35,8 @@ static void each_leaf(const struct shelf *s, leaf_visit visit, void *arg)
     }
 }
 
-static void note_any(void *arg, const struct factor *leaf)
+static void note_any(void *arg, const struct factor *)
 {
-    (void)leaf;
     *(bool *)arg = true;
 }
 

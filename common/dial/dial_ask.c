@@ -28,11 +28,10 @@ static void finish(struct dial_ask *a, struct message *answer, const struct err 
     a->on_answer(a->arg, answer, why);
 }
 
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *, const struct tls_peer *)
 {
     struct dial_ask *a = arg;
     struct err why = {0};
-    (void)c, (void)peer;
     a->is_ready = true;
 
     if (send_question(a, &why) != 0)

@@ -82,10 +82,9 @@ static void on_ready(struct conn *c, void *arg)
         d->events->on_ready(d->arg, c, &peer);
 }
 
-static void on_message(struct conn *c, void *arg, struct message *m)
+static void on_message(struct conn *, void *arg, struct message *m)
 {
     struct dial *d = arg;
-    (void)c;
     if (d->orphan || d->parked || !d->ready) {
         message_free(m);
         return;
@@ -333,10 +332,9 @@ static bool is_direct(const struct dial *d)
 }
 
 /* A direct connection is preferred even if it is slower, because the node then sees this host's own address. */
-static void on_proxy_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_proxy_ready(void *arg, struct conn *c, const struct tls_peer *)
 {
     struct dial *d = arg, *rival = d->rival;
-    (void)peer;
     if (d->conn != NULL && conn_was_reached(d->conn)) {
         dial_stop_rival(d);
         return;

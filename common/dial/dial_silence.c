@@ -13,10 +13,9 @@ static void drop_idle(struct dial_pool *p)
 
 /* The node has completed a handshake that began after our request, so the old connection is dead. Whatever dropped it
  * has probably dropped the others too. */
-static void on_fresh_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_fresh_ready(void *arg, struct conn *, const struct tls_peer *)
 {
     struct dial *d = arg, *fresh = d->rival;
-    (void)c, (void)peer;
     d->rival = NULL;
     drop_idle(d->pool);
     fresh->is_replacement = true;
@@ -24,9 +23,8 @@ static void on_fresh_ready(void *arg, struct conn *c, const struct tls_peer *pee
     conn_abort(d->conn, ERR_CLOSED, "the kept connection no longer carries data");
 }
 
-static void on_fresh_close(void *arg, const struct err *why)
+static void on_fresh_close(void *arg, const struct err *)
 {
-    (void)why;
     dial_stop_rival(arg);
 }
 

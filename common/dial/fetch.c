@@ -66,10 +66,9 @@ static void send_request(struct fetch *f, struct conn *c)
     }
 }
 
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *c, const struct tls_peer *)
 {
     struct fetch *f = arg;
-    (void)peer;
     f->was_ready = true;
     send_request(f, c);
 }
@@ -133,9 +132,8 @@ static void on_close(void *arg, const struct err *why)
         finish(f, NULL, &copy);
 }
 
-static bool allowed(void *arg, enum message_type type)
+static bool allowed(void *, enum message_type type)
 {
-    (void)arg;
     return type == MESSAGE_DOCUMENTS || type == MESSAGE_DENY || type == MESSAGE_BUSY;
 }
 

@@ -9,11 +9,9 @@ struct keepalive {
     bool busy;
 };
 
-static void on_answer(void *arg, const struct msg_documents *documents, const struct err *err)
+static void on_answer(void *arg, const struct msg_documents *, const struct err *)
 {
     struct keepalive *k = arg;
-    (void)documents;
-    (void)err;
     k->answered++;
     k->busy = k->answered < k->count;
 }

@@ -246,9 +246,8 @@ static int check_policy(struct document *d, const struct opening *o, struct err 
     return objection_read(d, o->trust.root, err);
 }
 
-static int check_root(struct document *d, const struct opening *o, struct err *err)
+static int check_root(struct document *d, const struct opening *, struct err *err)
 {
-    (void)o;
     TRY(document_check_role(d->note, &d->root, ROLE_ROOT, err));
 
     /* Anybody can alter a grant outside the text. The others are verified when they are used. */

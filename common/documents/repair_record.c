@@ -134,11 +134,10 @@ static void log_name(const char *network, const char *node, char ret[NOTE_NAME_M
     (void)snprintf(ret, NOTE_NAME_MAX + 1, "%s/%s/log", network, node);
 }
 
-static int copy_log_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int copy_log_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
 {
     struct log_signature *s = arg;
     (void)text;
-    (void)err;
     if (bytes_is(name, s->name))
         note_line(s->name, blob, s->out);
     return 0;
@@ -206,10 +205,9 @@ struct signatures {
 };
 
 /* Anybody can append lines to a note, so only a few are kept. Otherwise they could leave no room for records. */
-static int copy_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int copy_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
 {
     struct signatures *s = arg;
-    (void)err;
     if (bytes_is(name, REPAIR_LINE_NAME) || name.len > NOTE_NAME_MAX)
         return 0;
 

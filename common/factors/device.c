@@ -3,20 +3,18 @@
 #include "common/factors/leaves.h"
 #include <string.h>
 
-static int read_device(struct reader *r, const void *raw, void *ret_terms)
+static int read_device(struct reader *r, const void *raw, void *)
 {
-    (void)ret_terms;
     if (!str_equal(raw, "enrolled"))
         return read_fail(r, ERR_FORMAT, "device",
                          "must be the word enrolled; device_name and device_ca choose among workloads");
     return 0;
 }
 
-static int evaluate_device(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_device(const void *, const struct appraise_facts *facts, struct explanation *ret)
 {
     static const char unknown[] = "a key that the inventory does not list, or that is revoked";
     char key[2 * HASH_LEN + 1];
-    (void)terms;
 
     hex_encode(BYTES(facts->device_key, HASH_LEN), key);
     explanation_expected(ret, "a workload that the inventory lists");
@@ -24,9 +22,8 @@ static int evaluate_device(const void *terms, const struct appraise_facts *facts
     return facts->device != NULL ? 0 : ERR_DEVICE;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_ENROLMENT, .effort = 4};
 }
 

@@ -59,9 +59,8 @@ static int evaluate_ca(const void *terms, const struct appraise_facts *facts, st
     return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_CERTIFICATE, .effort = 3};
 }
 

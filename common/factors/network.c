@@ -128,9 +128,8 @@ static int evaluate_network(const void *terms, const struct appraise_facts *fact
     return network_holds(f, facts->address) || mutant("CLIENT_ADDRESS") ? 0 : ERR_NETWORK;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_NOTHING, .effort = 2};
 }
 

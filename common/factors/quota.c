@@ -30,19 +30,17 @@ static int read_quota(struct reader *r, const void *raw, void *ret_terms)
 }
 
 /* Always succeeds, because the node counts the grant only after all other factors are met. */
-static int evaluate_quota(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
+static int evaluate_quota(const void *terms, const struct appraise_facts *, struct explanation *ret)
 {
     const struct quota_terms *q = terms;
-    (void)facts;
     explanation_expected(ret, "at most %" PRIu64 " in %" PRIu64 " s", q->count, q->window_ms / 1000);
     explanation_expected(ret, " per %s", per_names[q->per].str);
     explanation_actual(ret, "counted once all other factors are met");
     return 0;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_NOTHING, .effort = 0};
 }
 

@@ -130,9 +130,8 @@ static int evaluate_time(const void *terms, const struct appraise_facts *facts, 
     return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_NOTHING, .effort = 1};
 }
 

@@ -73,9 +73,8 @@ static int evaluate_vouched(const void *terms, const struct appraise_facts *fact
     return ERR_DEVICE;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_ENROLMENT, .effort = 7};
 }
 

@@ -39,10 +39,9 @@ static void on_start(void *arg, const char *name, const char **attributes)
     }
 }
 
-static void on_end(void *arg, const char *name)
+static void on_end(void *arg, const char *)
 {
     struct reading *r = arg;
-    (void)name;
     r->depth--;
     r->value = NULL;
 }

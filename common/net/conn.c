@@ -137,16 +137,14 @@ static void stop_reading(struct conn *c)
     c->reading = false;
 }
 
-static void on_discard(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+static void on_discard(uv_stream_t *stream, ssize_t n, const uv_buf_t *)
 {
-    (void)buf;
     if (n < 0)
         close_now(stream->data);
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *, size_t suggested, uv_buf_t *buf)
 {
-    (void)handle;
     (void)suggested;
     char *input = thread_input();
     *buf = uv_buf_init(input, input != NULL ? CONN_CHUNK : 0); /* 0: the read callback gets UV_ENOBUFS */

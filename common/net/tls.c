@@ -228,12 +228,10 @@ static int any_certificate(int ok, X509_STORE_CTX *store)
     return 1;
 }
 
-static int on_offer(SSL *ssl, const unsigned char **ret, unsigned char *ret_len, const unsigned char *offer,
-                    unsigned len, void *arg)
+static int on_offer(SSL *, const unsigned char **ret, unsigned char *ret_len, const unsigned char *offer, unsigned len,
+                    void *)
 {
     struct bytes name = alpn_choose(BYTES(offer, len));
-    (void)ssl;
-    (void)arg;
     *ret = name.p;
     *ret_len = (unsigned char)name.len;
     return name.len > 0 ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
@@ -431,11 +429,10 @@ static void shrink(BIO *b)
 
 /* Each key update costs its receiver a derivation, and an answer if the sender likes: a peer that floods us is cut off.
  */
-static void on_tls_message(int written, int version, int type, const void *data, size_t len, SSL *ssl, void *arg)
+static void on_tls_message(int written, int version, int type, const void *data, size_t len, SSL *, void *arg)
 {
     struct tls *t = arg;
     (void)version;
-    (void)ssl;
     if (written == 0 && type == SSL3_RT_HANDSHAKE && len > 0 && *(const uint8_t *)data == SSL3_MT_KEY_UPDATE)
         t->key_updates++;
     if (t->key_updates > KEY_UPDATES_MAX && !mutant("KEY_UPDATES"))

@@ -18,11 +18,10 @@ static uint64_t read_socket_ns(const struct node *n)
     return (uint64_t)st.st_mtim.tv_sec * 1000000000U + (uint64_t)st.st_mtim.tv_nsec;
 }
 
-static void on_listed(void *node, const struct message *reply, const struct err *err)
+static void on_listed(void *node, const struct message *reply, const struct err *)
 {
     struct node *n = node;
     struct signing_keys *k = &n->signing_keys;
-    (void)err;
     k->is_asking = false;
     k->is_known = false;
     k->next_ms = clock_monotonic_ms(&n->clock) + (reply != NULL ? PERIOD_MS : RETRY_MS);

@@ -220,9 +220,8 @@ static int call(struct collateral_poll *r, const struct leaf *l, const struct ro
 
 /* ---- rounds */
 
-static void note_missing(void *arg, const struct expiry_item *i, enum expiry_step step)
+static void note_missing(void *arg, const struct expiry_item *i, enum expiry_step)
 {
-    (void)step;
     if (str_equal(i->type, EXPIRY_COLLATERAL_MISSING))
         *(enum updater_plan_status *)arg = UPDATER_STATUS_EXPIRED;
 }

@@ -228,10 +228,9 @@ struct secret_scan {
     void *arg;
 };
 
-static bool on_version(void *arg, const struct envelope_record *c, enum envelope_rank rank)
+static bool on_version(void *arg, const struct envelope_record *c, enum envelope_rank)
 {
     const struct secret_scan *s = arg;
-    (void)rank;
     return is_same_secret(c, &s->secret) && s->visit(s->arg, c);
 }
 
@@ -551,9 +550,8 @@ int envelope_store_migrate(struct store *s, struct err *err)
 
 /* ---- a store that release 0.2, 0.3 or 0.4 has written to */
 
-static bool take_one(void *ret, const struct envelope_record *c, enum envelope_rank rank)
+static bool take_one(void *ret, const struct envelope_record *c, enum envelope_rank)
 {
-    (void)rank;
     *(struct envelope_record *)ret = *c;
     return false;
 }

@@ -152,10 +152,9 @@ static void on_refused(void *arg, const struct err *err)
     refuse(arg, err);
 }
 
-static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
+static void on_intake_done(void *arg, unsigned accepted, const struct err *)
 {
     struct updater_envelopes *b = arg;
-    (void)err;
     b->intake = NULL;
 
     if ((b->accepted + accepted) / PROGRESS > b->accepted / PROGRESS)

@@ -163,10 +163,9 @@ struct expiring {
     struct fetch_want *want;
 };
 
-static void count_envelope(void *arg, const struct document *d, enum expiry_step step)
+static void count_envelope(void *arg, const struct document *d, enum expiry_step)
 {
     struct expiring *e = arg;
-    (void)step;
     if (d->type != DOCUMENT_ENVELOPE)
         return;
     if (e->want != NULL && e->count == e->chosen) {

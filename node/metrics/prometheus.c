@@ -90,10 +90,9 @@ static void write_node(const struct metrics_sources *w, struct buf *out)
         (double)control_count_absent_signers(w->control));
 }
 
-static void track_first_expiry(void *arg, const struct document *d, enum expiry_step step)
+static void track_first_expiry(void *arg, const struct document *d, enum expiry_step)
 {
     uint64_t *first_ms = arg;
-    (void)step;
     if (first_ms[d->type] == 0 || d->expires_ms < first_ms[d->type])
         first_ms[d->type] = d->expires_ms;
 }

@@ -2,10 +2,9 @@
 #include "node/metrics/token_monitor.h"
 #include <string.h>
 
-static void on_answer(void *arg, const struct message *reply, const struct err *err)
+static void on_answer(void *arg, const struct message *reply, const struct err *)
 {
     struct token_monitor *p = arg;
-    (void)err;
     p->is_asking = false;
     /* If the token has released shares in the meantime, it is only overloaded. */
     p->has_failed = reply == NULL && p->node->counters.releases == p->releases;

@@ -465,20 +465,18 @@ static bool is_allowed(void *arg, enum message_type type)
     return needed != 0;
 }
 
-static void on_local_ready(struct conn *conn, void *arg)
+static void on_local_ready(struct conn *conn, void *)
 {
     unsigned uid = 0;
-    (void)arg;
     if (conn_peer_uid(conn, &uid) != 0 || (uid != 0 && uid != getuid()))
         conn_abort(conn, ERR_IDENTITY, "only root and the node's own user may use the control socket");
     else
         conn_deadline(conn, IDLE_MS, "idle");
 }
 
-static void on_close(struct conn *conn, void *arg, const struct err *why)
+static void on_close(struct conn *, void *arg, const struct err *why)
 {
     struct client *c = arg;
-    (void)conn;
     if (why->code != 0 && why->code != ERR_CLOSED)
         log_debug("control connection closed: %s", why->text);
     c->conn = NULL;

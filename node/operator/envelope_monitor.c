@@ -141,10 +141,8 @@ static void follow_size(struct envelope_monitor *m, const struct node *n)
         m->size_ticks--;
 }
 
-static int stop_at_withdrawal(void *arg, const struct withdrawal *w)
+static int stop_at_withdrawal(void *, const struct withdrawal *)
 {
-    (void)arg;
-    (void)w;
     return ERR_REVOKED;
 }
 

@@ -221,10 +221,9 @@ struct ending_list {
     size_t count;
 };
 
-static void add_ending(void *arg, const struct expiry_item *i, enum expiry_step step)
+static void add_ending(void *arg, const struct expiry_item *i, enum expiry_step)
 {
     struct ending_list *l = arg;
-    (void)step;
     if (l->count == ENDINGS_MAX)
         return;
 

@@ -298,12 +298,11 @@ static bool give_cosignature(struct mesh *m, const struct member *o, uint64_t re
 }
 
 /* The signature is not verified here. The author verifies it before it counts. */
-static void on_signature(void *arg, const struct message *reply, const struct err *err)
+static void on_signature(void *arg, const struct message *reply, const struct err *)
 {
     struct asking *q = arg;
     struct mesh *m = q->mesh;
     struct member *o = m->members[q->author];
-    (void)err;
     bool ok = reply != NULL && reply->type == MESSAGE_TOKEN_SIGNATURE &&
               reply->token_signature.signature.len == ED25519_SIGNATURE_LEN;
 

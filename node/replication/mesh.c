@@ -21,10 +21,9 @@ static void halt(struct mesh *m, const struct err *why)
     node_log_halt(m->node->log, why);
 }
 
-static void on_halt(struct mesh *m, const struct gossip_action *a)
+static void on_halt(struct mesh *m, const struct gossip_action *)
 {
     struct err why = {.code = 0};
-    (void)a;
     (void)err_set(&why, ERR_EQUIVOCATION,
                   "this node's log has forked: two of its checkpoints contradict each other, because a clone of the "
                   "node or a rolled-back disk signed one. The node has stopped appending and can only rejoin under a "
@@ -32,9 +31,8 @@ static void on_halt(struct mesh *m, const struct gossip_action *a)
     halt(m, &why);
 }
 
-static void on_ready(struct mesh *m, const struct gossip_action *a)
+static void on_ready(struct mesh *m, const struct gossip_action *)
 {
-    (void)a;
     if (m->phase != MESH_HALTED)
         m->phase = MESH_OPEN; /* the owner is told with the next tick */
 }

@@ -24,11 +24,10 @@ int store_crash_leave(int rc)
     return rc;
 }
 
-static void on_crash(int number, siginfo_t *info, void *context)
+static void on_crash(int number, siginfo_t *info, void *)
 {
     bool is_fault = info->si_code > 0;
     bool is_own = is_fault || info->si_pid == getpid(); /* a watchdog sends SIGABRT too */
-    (void)context;
     const bool is_past_end_of_file = number == SIGBUS && info->si_code == BUS_ADRERR;
     if (is_own && (is_inside || is_past_end_of_file)) {
         (void)!write(STDERR_FILENO, message, strlen(message));

@@ -323,10 +323,9 @@ static void on_refused(void *arg, const struct err *why)
     f->page.was_refused_for_space = f->page.was_refused_for_space || why->code == ERR_FULL;
 }
 
-static void on_offered(void *arg, unsigned accepted, const struct err *err)
+static void on_offered(void *arg, unsigned accepted, const struct err *)
 {
     struct follower *f = arg;
-    (void)err;
     f->intake = NULL;
     f->host->accepted_count += accepted;
     f->host->changed(f->host->arg); /* also for past rosters, which do not count as accepted */
@@ -459,10 +458,9 @@ static void on_message(void *arg, struct message *m)
     message_free(m);
 }
 
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *, const struct tls_peer *)
 {
     struct follower *f = arg;
-    (void)c, (void)peer;
     f->was_connected = true;
     f->wants_current = true;
     ask_for_page(f);

@@ -284,11 +284,10 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
     carrier_plan_by(c, UINT64_MAX);
 }
 
-static void on_guest_ended(void *arg, int code, const char *why)
+static void on_guest_ended(void *arg, int code, const char *)
 {
     struct guest *g = arg;
     struct carrier *c = g->carrier;
-    (void)why;
     if (code == ERR_TLS)
         c->counts.refused_here++;
     guest_leaves(g);

@@ -129,10 +129,9 @@ static bool on_peer_record(void *arg, uint64_t number, struct bytes record)
     return true; /* an answer that nobody waits for any more is dropped */
 }
 
-static void on_peer_sent(void *arg, struct link_out *out)
+static void on_peer_sent(void *, struct link_out *out)
 {
     struct call *k = (struct call *)(void *)out;
-    (void)arg;
     buf_done(&out->bytes);
     if (k->state == CALL_LATE)
         k->state = CALL_IDLE;
@@ -230,10 +229,9 @@ static void dial_next(struct peer *p)
         p->carrier->counts.dialled++;
 }
 
-static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t count, const struct err *err)
+static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t count, const struct err *)
 {
     struct peer *p = arg;
-    (void)err;
     memcpy(p->found, found, count * sizeof(*found));
     p->found_count = count;
     resolve_free(p->resolve);
