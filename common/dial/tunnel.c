@@ -122,8 +122,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 
 static void on_late(uv_timer_t *timer)
 {
-    struct err why = {0};
-    (void)err_set(&why, ERR_DEADLINE, "no response in time");
+    const struct err why = {ERR_DEADLINE, "no response in time"};
     finish(timer->data, &why);
 }
 

@@ -133,8 +133,8 @@ static void log_revoked_approvals(const struct approval_state *b, struct request
     if (answers.all.count == answers.valid_count || answers.all.count <= r->logged_approval_count)
         return;
 
-    struct err why = {.code = 0};
-    (void)err_set(&why, ERR_APPROVALS, "the request was granted, and the approval of a revoked key was not counted");
+    const struct err why = {ERR_APPROVALS,
+                            "the request was granted, and the approval of a revoked key was not counted"};
     write_denial(b, r, &answers, &why);
 }
 

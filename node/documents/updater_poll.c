@@ -132,8 +132,7 @@ static void on_documents(void *arg, const struct msg_documents *documents, const
     int rc =
         intake_offer(a->papers, documents->notes.at, documents->notes.count, a->server, on_intake_done, a, &a->intake);
     if (rc != 0) {
-        struct err mine = {.code = 0};
-        (void)err_set(&mine, rc, "this node is too busy to verify them");
+        const struct err mine = {rc, "this node is too busy to verify them"};
         failed(a, &mine);
         return;
     }

@@ -172,8 +172,7 @@ static void log_batch(struct request *r)
     if (count > 0)
         rc = node_log_append(r->node->log, &r->append);
     if (rc != 0) {
-        struct err err = {.code = 0};
-        (void)err_set(&err, rc, "the log takes no entry now");
+        const struct err err = {rc, "the log takes no entry now"};
         fail(r, &err);
     }
 }

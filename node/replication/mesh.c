@@ -23,11 +23,11 @@ static void halt(struct mesh *m, const struct err *why)
 
 static void on_halt(struct mesh *m, const struct gossip_action *)
 {
-    struct err why = {.code = 0};
-    (void)err_set(&why, ERR_EQUIVOCATION,
-                  "this node's log has forked: two of its checkpoints contradict each other, because a clone of the "
-                  "node or a rolled-back disk signed one. The node has stopped appending and can only rejoin under a "
-                  "new name. 'enfilade audit evidence' shows the proof");
+    const struct err why = {
+        ERR_EQUIVOCATION,
+        "this node's log has forked: two of its checkpoints contradict each other, because a clone of the "
+        "node or a rolled-back disk signed one. The node has stopped appending and can only rejoin under a "
+        "new name. 'enfilade audit evidence' shows the proof"};
     halt(m, &why);
 }
 
@@ -39,8 +39,7 @@ static void on_ready(struct mesh *m, const struct gossip_action *)
 
 static void on_action_lost(struct mesh *m, int code)
 {
-    struct err why = {.code = 0};
-    (void)err_set(&why, code, "gossip has run out of memory and stopped: restart this node");
+    const struct err why = {code, "gossip has run out of memory and stopped: restart this node"};
     halt(m, &why);
 }
 

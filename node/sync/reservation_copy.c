@@ -51,8 +51,7 @@ void reservation_copy_answer(const struct node *n, struct bytes after, caller_re
     if (rc == 0) {
         send_page(a, reply, arg);
     } else {
-        struct err err = {.code = 0};
-        (void)err_set(&err, rc, "the reservations cannot be read");
+        const struct err err = {rc, "the reservations cannot be read"};
         reply(arg, NULL, &err);
     }
     free(a);
