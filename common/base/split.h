@@ -3,6 +3,7 @@
 #define ENFILADE_BASE_SPLIT_H
 
 #include "common/base/bytes.h"
+#include "common/base/prefix.h"
 #include <string.h>
 
 /* Removes and returns the text before the separator, or all of it if there is none. The separator is removed too. */
@@ -24,6 +25,15 @@ static inline struct bytes cursor_line_value(struct cursor *c)
 
     (void)bytes_take_until(&line, ' ');
     return line;
+}
+
+/* Consumes the lines up to the next one that begins with `head`, and returns the rest of that line. */
+static inline bool cursor_find_line(struct cursor *c, const char *head, struct bytes *ret_rest)
+{
+    while (cursor_line(c, ret_rest) == 0)
+        if (bytes_take_prefix(ret_rest, head))
+            return true;
+    return false;
 }
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/recovery.h"
 #include "common/documents/schema.h"
@@ -304,16 +305,12 @@ static bool has_line(struct bytes text, const char *wanted)
 static int read_comment(struct reader *r, const char *head, char ret[SCALAR_MAX + 1], bool *ret_is_there)
 {
     struct cursor c = {r->text};
-    struct bytes line;
-    *ret_is_there = false;
-    while (cursor_line(&c, &line) == 0) {
-        if (!bytes_take_prefix(&line, head))
-            continue;
-        if (*ret_is_there)
-            return read_fail(r, ERR_FORMAT, NULL, "an envelope has only one line that begins with `%s`", head);
-        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", PRINTF_BYTES(line));
-        *ret_is_there = true;
-    }
+    struct bytes value;
+    *ret_is_there = cursor_find_line(&c, head, &value);
+    if (*ret_is_there)
+        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", PRINTF_BYTES(value));
+    if (cursor_find_line(&c, head, &value))
+        return read_fail(r, ERR_FORMAT, NULL, "an envelope has only one line that begins with `%s`", head);
     return 0;
 }
 

@@ -1,20 +1,9 @@
 /* former_nodes: reads, writes and carries over the roster's lines for nodes that have left. */
 #include "common/documents/former_nodes.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/documents/schema.h"
 #include <string.h>
-
-static bool next_line(struct cursor *c, struct bytes *ret_value)
-{
-    const size_t head = strlen(ROSTER_FORMER_LINE);
-    struct bytes line;
-    while (cursor_line(c, &line) == 0)
-        if (bytes_start_with(line, ROSTER_FORMER_LINE)) {
-            *ret_value = BYTES(line.p + head, line.len - head);
-            return true;
-        }
-    return false;
-}
 
 int former_nodes_read(struct reader *r, struct roster *roster)
 {
@@ -22,7 +11,7 @@ int former_nodes_read(struct reader *r, struct roster *roster)
     struct cursor c = {r->text};
     struct bytes value;
     size_t count = 0;
-    while (next_line(&c, &value))
+    while (cursor_find_line(&c, ROSTER_FORMER_LINE, &value))
         count++;
 
     reader_at(r, "%s", "");
@@ -30,7 +19,8 @@ int former_nodes_read(struct reader *r, struct roster *roster)
         return read_fail(r, ERR_FORMAT, key, "there are more than %u such lines", FORMER_NODES_MAX);
 
     TRY(read_array(r, count, sizeof(*roster->former), &roster->former));
-    for (c.left = r->text; roster->former_count < count && next_line(&c, &value); roster->former_count++) {
+    for (c.left = r->text; roster->former_count < count && cursor_find_line(&c, ROSTER_FORMER_LINE, &value);
+         roster->former_count++) {
         struct former_node *node = &roster->former[roster->former_count];
         char words[SCALAR_MAX + 1], *left = words;
         WORDS_COPY_BYTES(words, value);

@@ -58,15 +58,14 @@ int parts_from_text(struct bytes text, const char *source, struct parts **ret, s
     if (!is_inventory && !bytes_start_with(text, "enfilade: status/v1\n"))
         return 0;
 
-    const size_t head = strlen(PARTS_LINE);
     struct cursor c = {text};
     struct bytes line;
     uint8_t hash[HASH_LEN];
     bool is_named = false;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++) {
-        if (!bytes_start_with(line, PARTS_LINE))
+        if (!bytes_take_prefix(&line, PARTS_LINE))
             continue;
-        if (is_named || hex_decode(BYTES(line.p + head, line.len - head), hash, HASH_LEN) != 0)
+        if (is_named || hex_decode(line, hash, HASH_LEN) != 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: " PARTS_LINE "needs 64 hex digits, and may appear only once",
                            source, number);
         is_named = true;

@@ -2,16 +2,15 @@
 #include "common/documents/policy_end.h"
 #include <string.h>
 
+#include "common/base/split.h"
+
 bool policy_end_is_marked(struct bytes text)
 {
-    static const char key[] = "expires: ";
-    const size_t key_len = strlen(key), mark_len = strlen(POLICY_END_MARK);
-    struct bytes line;
-    for (struct cursor c = {text}; cursor_line(&c, &line) == 0;) {
-        if (line.len > key_len + mark_len && memcmp(line.p, key, key_len) == 0 &&
-            memcmp(line.p + line.len - mark_len, POLICY_END_MARK, mark_len) == 0)
+    const struct bytes mark = bytes_str(POLICY_END_MARK);
+    struct bytes value;
+    for (struct cursor c = {text}; cursor_find_line(&c, "expires: ", &value);)
+        if (value.len > mark.len && bytes_end_with(value, mark))
             return true;
-    }
     return false;
 }
 

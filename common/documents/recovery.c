@@ -2,6 +2,7 @@
 #include "common/documents/recovery.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/crypto/mlkem.h"
 #include "common/documents/schema.h"
 #include <string.h>
@@ -123,13 +124,9 @@ int recovery_read_policy(struct reader *r, const struct raw_recovery *raw, struc
 /* Copies the rest of a line that begins with `head`. One that is too long becomes "", which no reader accepts. */
 static bool take_value(struct bytes line, const char *head, char ret[LINE_LEN_MAX])
 {
-    if (!bytes_start_with(line, head))
+    if (!bytes_take_prefix(&line, head))
         return false;
-
-    const size_t head_len = strlen(head);
-    const size_t len = line.len - head_len < LINE_LEN_MAX ? line.len - head_len : 0;
-    memcpy(ret, line.p + head_len, len);
-    ret[len] = '\0';
+    words_copy_bytes(ret, LINE_LEN_MAX, line.len < LINE_LEN_MAX ? line : BYTES_NONE);
     return true;
 }
 
@@ -156,11 +153,10 @@ static int read_share(struct reader *r, char *words, bool is_hybrid, struct reco
 
 static size_t count_shares(struct bytes text)
 {
-    char value[LINE_LEN_MAX];
-    struct bytes line;
+    struct bytes value;
     size_t count = 0;
-    for (struct cursor c = {text}; cursor_line(&c, &line) == 0;)
-        count += take_value(line, RECOVERY_SHARE_LINE, value);
+    for (struct cursor c = {text}; cursor_find_line(&c, RECOVERY_SHARE_LINE, &value);)
+        count++;
     return count;
 }
 

@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/documents/team.h"
 #include "common/documents/team_lines.h"
 #include "common/ledger/entry.h"
@@ -464,17 +465,14 @@ static int compute_subject(struct document *d, struct err *err)
 }
 
 /* The text of a note is ASCII, so it cannot contain the dash. */
-static bool is_record_line(struct bytes line)
-{
-    return bytes_start_with(line, "\xe2\x80\x94 " REPAIR_LINE_NAME " ");
-}
+#define RECORD_LINE "\xe2\x80\x94 " REPAIR_LINE_NAME " "
 
 int repair_record_copy_lines(struct bytes from, struct buf *note, struct err *err)
 {
     struct cursor c = {from};
     struct bytes line;
     while (cursor_line(&c, &line) == 0)
-        if (is_record_line(line))
+        if (bytes_start_with(line, RECORD_LINE))
             buf_put(note, BYTES(line.p, line.len + 1));
     if (!buf_ok(note))
         return err_set(err, ERR_TOO_LONG, "the envelope is too long with its repair records");
@@ -483,12 +481,8 @@ int repair_record_copy_lines(struct bytes from, struct buf *note, struct err *er
 
 bool repair_record_is_in_note(struct bytes note)
 {
-    struct cursor c = {note};
-    struct bytes line;
-    while (cursor_line(&c, &line) == 0)
-        if (is_record_line(line))
-            return true;
-    return false;
+    struct bytes rest;
+    return cursor_find_line(&(struct cursor){note}, RECORD_LINE, &rest);
 }
 
 int repair_record_read_note(struct document *d, struct err *err)

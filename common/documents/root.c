@@ -1,4 +1,6 @@
 /* root: the schema of the document that says who may sign what. */
+#include "common/base/macros.h"
+#include "common/base/split.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/document.h"
 #include "common/documents/schema.h"
@@ -85,15 +87,11 @@ static int read_role(struct reader *r, const struct raw_role *raw, struct root *
  * invalid. */
 static bool next_value(struct cursor *c, const char *head, char ret[SCALAR_MAX + 1])
 {
-    const size_t head_len = strlen(head);
-    struct bytes line;
-    while (cursor_line(c, &line) == 0) {
-        if (line.len < head_len || memcmp(line.p, head, head_len) != 0)
-            continue;
-        (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", (int)(line.len - head_len), (const char *)line.p + head_len);
-        return true;
-    }
-    return false;
+    struct bytes value;
+    if (!cursor_find_line(c, head, &value))
+        return false;
+    (void)snprintf(ret, SCALAR_MAX + 1, "%.*s", PRINTF_BYTES(value));
+    return true;
 }
 
 static size_t count_lines(struct bytes text, const char *head)
@@ -129,9 +127,8 @@ static int read_owner(struct reader *r, char *value, struct root *root)
     TRY(read_vkey(r, "owner-key", value, &owner->key));
     if (!secret_name_is_prefix(prefix))
         return read_fail(r, ERR_FORMAT, "owner-key", "the prefix must be a name followed by a slash, such as shop/");
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (strcmp(root->owners[i].prefix, prefix) == 0)
-            return read_fail(r, ERR_FORMAT, "owner-key", "the prefix '%s' has two owners", prefix);
+    if (root_find_prefix(root, prefix) != NULL)
+        return read_fail(r, ERR_FORMAT, "owner-key", "the prefix '%s' has two owners", prefix);
     memcpy(owner->prefix, prefix, strlen(prefix) + 1);
     root->owner_count++;
     return 0;

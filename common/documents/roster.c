@@ -1,4 +1,5 @@
 /* roster: the schema of the document that says who the nodes are. */
+#include "common/base/split.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
@@ -202,11 +203,8 @@ static int read_attestation(struct reader *r, struct bytes value, struct roster 
     char words[SCALAR_MAX + 1], *left = words;
     (void)snprintf(words, sizeof(words), "%.*s", (int)value.len, (const char *)value.p);
     const char *name = strsep(&left, " "), *device = strsep(&left, " ");
-    struct roster_node *node = roster->nodes;
-    while (node < roster->nodes + roster->count && strcmp(node->name, name) != 0)
-        node++;
-    if (left == NULL || node == roster->nodes + roster->count || (node->roles & NODE_HSM) == 0 ||
-        roster_attestation_exists(node))
+    struct roster_node *node = roster_find_entry(roster, bytes_str(name));
+    if (left == NULL || node == NULL || (node->roles & NODE_HSM) == 0 || roster_attestation_exists(node))
         return read_fail(r, ERR_FORMAT, key, "each such line needs its own HSM node, a device and a hash");
     TRY(read_name(r, key, device, node->attestation.device));
     return read_hex(r, key, left, node->attestation.hash, HASH_LEN);
@@ -214,13 +212,10 @@ static int read_attestation(struct reader *r, struct bytes value, struct roster 
 
 static int read_attestations(struct reader *r, struct roster *roster)
 {
-    const size_t head = strlen(ROSTER_ATTESTATION_LINE);
-    struct cursor c = {r->text};
-    struct bytes line;
+    struct bytes value;
     reader_at(r, "%s", "");
-    while (roster->count > 0 && cursor_line(&c, &line) == 0)
-        if (line.len >= head && memcmp(line.p, ROSTER_ATTESTATION_LINE, head) == 0)
-            TRY(read_attestation(r, BYTES(line.p + head, line.len - head), roster));
+    for (struct cursor c = {r->text}; roster->count > 0 && cursor_find_line(&c, ROSTER_ATTESTATION_LINE, &value);)
+        TRY(read_attestation(r, value, roster));
     return 0;
 }
 
@@ -316,8 +311,5 @@ bool roster_shares_in_token(const struct roster_node *node)
 
 const struct roster_node *roster_find(const struct document *roster, struct bytes name)
 {
-    for (size_t i = 0; i < roster->roster.count; i++)
-        if (bytes_is(name, roster->roster.nodes[i].name))
-            return &roster->roster.nodes[i];
-    return NULL;
+    return roster_find_entry(&roster->roster, name);
 }

@@ -1,6 +1,7 @@
 /* roster_keys: compares, reads and writes the key sets of a roster's nodes. */
 #include "common/documents/roster_keys.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/documents/schema.h"
 #include <string.h>
 
@@ -73,10 +74,7 @@ static int read_line(struct reader *r, struct bytes value, struct roster *roster
     WORDS_COPY_BYTES(words, value);
     const char *name = strsep(&left, " "), *kem = strsep(&left, " "), *seal = strsep(&left, " ");
 
-    struct roster_node *node = NULL;
-    for (size_t i = 0; i < roster->count; i++)
-        if (str_equal(roster->nodes[i].name, name))
-            node = &roster->nodes[i];
+    struct roster_node *node = roster_find_entry(roster, bytes_str(name));
     if (left == NULL || node == NULL || (node->roles & NODE_HSM) == 0 || roster_keys_has_next(node))
         return read_fail(r, ERR_FORMAT, KEY, "each such line needs its own HSM node and three keys");
 
@@ -87,12 +85,10 @@ static int read_line(struct reader *r, struct bytes value, struct roster *roster
 
 int roster_keys_read(struct reader *r, struct roster *roster)
 {
-    struct cursor c = {r->text};
-    struct bytes line;
+    struct bytes value;
     reader_at(r, "%s", "");
-    while (cursor_line(&c, &line) == 0)
-        if (bytes_take_prefix(&line, ROSTER_NEXT_KEYS_LINE))
-            TRY(read_line(r, line, roster));
+    for (struct cursor c = {r->text}; cursor_find_line(&c, ROSTER_NEXT_KEYS_LINE, &value);)
+        TRY(read_line(r, value, roster));
     return 0;
 }
 

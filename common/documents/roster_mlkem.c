@@ -1,25 +1,18 @@
 /* roster_mlkem: reads and writes the roster's lines for ML-KEM keys. */
 #include "common/documents/roster_mlkem.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/crypto/mlkem.h"
 #include <string.h>
 
 #define KEY "mlkem"
-
-static struct roster_node *find_node(const struct roster *roster, struct bytes name)
-{
-    for (size_t i = 0; i < roster->count; i++)
-        if (bytes_is(name, roster->nodes[i].name))
-            return &roster->nodes[i];
-    return NULL;
-}
 
 /* "NODE BASE64" */
 static int read_line(struct reader *r, struct bytes value, const struct roster *roster)
 {
     const uint8_t *space = memchr(value.p, ' ', value.len);
     size_t name_len = space != NULL ? (size_t)(space - value.p) : 0;
-    struct roster_node *node = find_node(roster, BYTES(value.p, name_len));
+    struct roster_node *node = roster_find_entry(roster, BYTES(value.p, name_len));
     if (node == NULL || (node->roles & NODE_HSM) == 0 || node->mlkem.len > 0)
         return read_fail(r, ERR_FORMAT, KEY, "each such line needs its own HSM node and a key");
 
@@ -40,12 +33,10 @@ static int read_line(struct reader *r, struct bytes value, const struct roster *
 
 int roster_mlkem_read(struct reader *r, struct roster *roster)
 {
-    struct cursor c = {r->text};
-    struct bytes line;
+    struct bytes value;
     reader_at(r, "%s", "");
-    while (cursor_line(&c, &line) == 0)
-        if (bytes_take_prefix(&line, ROSTER_MLKEM_LINE))
-            TRY(read_line(r, line, roster));
+    for (struct cursor c = {r->text}; cursor_find_line(&c, ROSTER_MLKEM_LINE, &value);)
+        TRY(read_line(r, value, roster));
     return 0;
 }
 

@@ -1,5 +1,6 @@
 /* roster_successors: reads, writes, chooses and carries over the roster's successors. */
 #include "common/documents/roster_successors.h"
+#include "common/base/split.h"
 #include "common/documents/former_nodes.h"
 #include <string.h>
 
@@ -41,22 +42,14 @@ static bool add_line(struct roster *roster, const struct successor_pair *pair)
 
 static bool parse_line(struct bytes line, struct successor_pair *ret)
 {
-    const size_t head = strlen(ROSTER_SUCCESSOR_LINE);
-    if (line.len <= head || memcmp(line.p, ROSTER_SUCCESSOR_LINE, head) != 0)
-        return false;
-
-    const uint8_t *start = line.p + head, *end = line.p + line.len, *space = memchr(start, ' ', line.len - head);
-    if (space == NULL)
-        return false;
-
-    const struct bytes replaced = BYTES(start, (size_t)(space - start));
-    const struct bytes successor = BYTES(space + 1, (size_t)(end - space - 1));
+    const struct bytes replaced = bytes_take_until(&line, ' ');
+    const struct bytes successor = line;
     if (!name_ok(replaced) || !name_ok(successor))
         return false;
 
     *ret = (struct successor_pair){.replaced = ""};
-    memcpy(ret->replaced, replaced.p, replaced.len);
-    memcpy(ret->successor, successor.p, successor.len);
+    WORDS_COPY_BYTES(ret->replaced, replaced);
+    WORDS_COPY_BYTES(ret->successor, successor);
     return true;
 }
 
@@ -65,7 +58,7 @@ int roster_successors_read(struct reader *r, struct roster *roster)
     struct cursor c = {r->text};
     struct bytes line;
     struct successor_pair pair;
-    while (roster->count > 0 && cursor_line(&c, &line) == 0) {
+    while (roster->count > 0 && cursor_find_line(&c, ROSTER_SUCCESSOR_LINE, &line)) {
         if (!parse_line(line, &pair))
             continue;
         if (roster->successors == NULL)

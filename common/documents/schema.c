@@ -28,6 +28,14 @@ int schema_read(const struct schema *schema, struct document *d, bool skips_cert
     return rc;
 }
 
+struct roster_node *roster_find_entry(const struct roster *roster, struct bytes name)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (bytes_is(name, roster->nodes[i].name))
+            return &roster->nodes[i];
+    return NULL;
+}
+
 /* ---- certificates */
 
 static bool is_named(const X509 *x, const char *name)

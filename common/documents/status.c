@@ -1,5 +1,7 @@
 /* status: the schema of the document that says what is in force now. */
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf.h"
@@ -202,19 +204,13 @@ static int read_revocation(struct reader *r, const struct raw_revocation *raw, s
 /* The next line "# revoked-KIND: HEX". */
 static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct bytes *ret_hex)
 {
-    struct bytes line;
-    while (cursor_line(c, &line) == 0) {
-        if (!bytes_start_with(line, REVOKED_LINE))
+    while (cursor_find_line(c, REVOKED_LINE, ret_hex)) {
+        const struct bytes name = bytes_take_until(ret_hex, ':');
+        if (!bytes_take_prefix(ret_hex, " "))
             continue;
-        for (enum revoked_kind kind = REVOKED_APPROVER; kind <= REVOKED_PCR11; kind++) {
-            char head[40];
-            size_t len = (size_t)snprintf(head, sizeof(head), REVOKED_LINE "%s: ", revoked_kind_name(kind));
-            if (line.len < len || memcmp(line.p, head, len) != 0)
-                continue;
-            *ret_kind = kind;
-            *ret_hex = BYTES(line.p + len, line.len - len);
-            return true;
-        }
+        for (*ret_kind = REVOKED_APPROVER; *ret_kind <= REVOKED_PCR11; (*ret_kind)++)
+            if (bytes_is(name, revoked_kind_name(*ret_kind)))
+                return true;
     }
     return false;
 }
@@ -304,14 +300,10 @@ static int read_withdrawn(struct reader *r, const struct raw_status *raw, struct
 
 static int read_number_line(struct reader *r, const char *head, const char *key, uint64_t max, uint64_t *io_number)
 {
-    const size_t len = strlen(head);
-    struct cursor c = {r->text};
-    struct bytes line;
-    while (cursor_line(&c, &line) == 0) {
+    struct bytes value;
+    for (struct cursor c = {r->text}; cursor_find_line(&c, head, &value);) {
         char number[24];
-        if (line.len < len || memcmp(line.p, head, len) != 0)
-            continue;
-        (void)snprintf(number, sizeof(number), "%.*s", (int)(line.len - len), (const char *)line.p + len);
+        WORDS_COPY_BYTES(number, value);
         TRY(read_u64(r, key, number, 1, max, io_number));
     }
     return 0;

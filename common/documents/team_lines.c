@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include <string.h>
@@ -33,13 +34,8 @@ static bool next_line(struct cursor *text, const char *head, struct bytes *ret)
 /* Returns "" at the end of the line, and for a word that is too long. */
 static const char *next_word(struct bytes *line, char ret[SCALAR_MAX + 1])
 {
-    const uint8_t *space = memchr(line->p, ' ', line->len);
-    const size_t len = space != NULL ? (size_t)(space - line->p) : line->len;
-    const size_t kept = len <= SCALAR_MAX ? len : 0, taken = min_size(len + 1, line->len);
-
-    memcpy(ret, line->p, kept);
-    ret[kept] = '\0';
-    *line = BYTES(line->p + taken, line->len - taken);
+    const struct bytes word = bytes_take_until(line, ' ');
+    words_copy_bytes(ret, SCALAR_MAX + 1, word.len <= SCALAR_MAX ? word : BYTES_NONE);
     return ret;
 }
 

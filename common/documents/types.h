@@ -287,6 +287,7 @@ struct document {
     struct arena memory;       /* owned: everything that the fields above point to */
 };
 
+struct roster_node *roster_find_entry(const struct roster *roster, struct bytes name);   /* or NULL */
 const struct roster_node *roster_find(const struct document *roster, struct bytes name); /* NULL if it is not listed */
 
 /* Returns false for profile 4, where a share passes through tokend's memory, and for a node without a token. */

@@ -345,15 +345,14 @@ static struct feed_row row_of(const struct envelope_record *c)
 
 void envelope_store_find_name(struct store_txn *t, const uint8_t hash[HASH_LEN], char ret[SECRET_NAME_MAX + 1])
 {
-    const size_t label_len = strlen(SECRET_NAME_LINE);
     struct cursor note = {BYTES_NONE};
     struct bytes line;
     memset(ret, 0, SECRET_NAME_MAX + 1);
     (void)!envelope_store_note(t, hash, &note.left);
 
     while (ret[0] == '\0' && note.left.len > 0 && cursor_line(&note, &line) == 0 && line.len > 0)
-        if (bytes_start_with(line, SECRET_NAME_LINE) && line.len - label_len <= SECRET_NAME_MAX)
-            memcpy(ret, line.p + label_len, line.len - label_len);
+        if (bytes_take_prefix(&line, SECRET_NAME_LINE) && line.len <= SECRET_NAME_MAX)
+            memcpy(ret, line.p, line.len);
 }
 
 static int list_record(struct store_txn *t, const struct envelope_record *c, struct err *err)
