@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note.h"
 #include "node/documents/notes.h"
 #include <dirent.h>
@@ -82,7 +83,7 @@ bool startup_wait_is_needed(const struct node_config *c, uint64_t now_ms, struct
     const struct {
         const char *field, *path;
     } files[] = {{"root", c->root}, {"identity", c->identity}, {"identity_key", c->identity_key}};
-    char store[PATH_MAX], when[CLOCK_TEXT_LEN + 1];
+    char store[PATH_MAX];
 
     for (size_t i = 0; i < COUNT_OF(files); i++)
         if (files[i].path != NULL && is_unmounted(files[i].path, true))
@@ -98,8 +99,8 @@ bool startup_wait_is_needed(const struct node_config *c, uint64_t now_ms, struct
     if (!is_clock_behind(c, is_first_start, now_ms))
         return false;
 
-    clock_text(now_ms, when);
     (void)err_set(ret_what, ERR_CLOCK,
-                  "waiting for the system clock, which reads %s: the network's documents were issued later", when);
+                  "waiting for the system clock, which reads %s: the network's documents were issued later",
+                  time_text(now_ms).text);
     return true;
 }

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/factors/approvals.h"
 #include "common/factors/leaves.h"
 #include "common/factors/time.h"
@@ -176,13 +177,13 @@ static int check_parsed(const struct link_expiry_walk *w, const struct msg_link_
     if (now_ms < own_ms || own_ms == w->chain->expires_ms || mutant("LINK_EXPIRY"))
         return 0;
 
-    char when[CLOCK_TEXT_LEN + 1];
-    clock_text(own_ms, when);
+    const struct value_text when = time_text(own_ms);
     bool has_approval_expired = own_ms < by_window_ms && (entry->approvers.count > 0 || !has_window(&stage->factors));
     if (has_approval_expired)
         return err_set(err, ERR_APPROVALS, "the approval of stage %s was valid until %s; request approval again",
-                       stage->name, when);
-    return err_set(err, ERR_TIME, "stage %s was passed in a time window that was valid until %s", stage->name, when);
+                       stage->name, when.text);
+    return err_set(err, ERR_TIME, "stage %s was passed in a time window that was valid until %s", stage->name,
+                   when.text);
 }
 
 static int check_link(const struct link_expiry_walk *w, const struct msg_link *link, uint64_t now_ms, uint64_t *end_ms,

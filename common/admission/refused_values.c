@@ -1,6 +1,7 @@
 /* refused_values: looks again at the evidence factors that failed, and that could have admitted this workload. */
 #include "common/admission/refused_values.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/evidence/match.h"
 #include "common/factors/evidence.h"
 #include "common/factors/evidence_builds.h"
@@ -19,9 +20,7 @@ struct search {
 
 void refused_values_source(const char *policy, const struct device *d, struct explanation *to)
 {
-    char key[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(d->ak_hash), key);
-    explanation_expected(to, "%s, attestation key %s", policy, key);
+    explanation_expected(to, "%s, attestation key %s", policy, hex_text(BYTES_OF(d->ak_hash)).text);
 }
 
 /* Returns false if the verdict is full. */

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/expiry_advice.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/policy_owners.h"
@@ -454,10 +455,8 @@ static int check_waiting_time(const struct policy *p, uint64_t consent_ms, uint6
     if (p->repair.wait_ms == 0 || has_waited)
         return 0;
 
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(min_u64(consent_ms, now_ms) + p->repair.wait_ms, until);
     return err_set(err, ERR_TIME, "policy %s gives owners time to object until %s; run the repair again then", p->name,
-                   until);
+                   time_text(min_u64(consent_ms, now_ms) + p->repair.wait_ms).text);
 }
 
 int successor_check(const struct chain_world *w, const struct successor_request *r, uint64_t now_ms, struct err *err)

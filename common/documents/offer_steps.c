@@ -1,5 +1,6 @@
 /* offer_steps: the steps that the offers of several types of document share. */
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/expiry_advice.h"
 #include "common/documents/offer_inside.h"
 #include "common/documents/revoked.h"
@@ -131,11 +132,10 @@ int offer_stale(const struct offer *o, uint64_t held)
 /* Of two texts with one version the first stays, so that a signer cannot replace what others have already seen. */
 int offer_equivocation(const struct offer *o, const struct document *held)
 {
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(held->hash), hash);
     return err_set(o->err, ERR_EQUIVOCATION,
                    "%s: another %s of version %llu was accepted earlier (hash %s), and that one is kept", o->source,
-                   document_type_name(held->type), (unsigned long long)held->version, hash);
+                   document_type_name(held->type), (unsigned long long)held->version,
+                   hex_text(BYTES_OF(held->hash)).text);
 }
 
 int offer_check_version_and_time(const struct offer *o, const struct document *held, const struct document *d)

@@ -2,6 +2,7 @@
 #include "common/documents/parts.h"
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -269,12 +270,10 @@ static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct 
     if (damaged.code != 0)
         return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
 
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES(hash, HASH_LEN), hex);
     return err_set(err, ERR_DOCUMENTS,
                    "a part of the %s is missing here (" PARTS_DIR "/%s.part): "
                    "the directory `" PARTS_DIR "` must be next to the document",
-                   p->list == PART_DEVICES ? "inventory" : "status", hex);
+                   p->list == PART_DEVICES ? "inventory" : "status", hex_text(BYTES(hash, HASH_LEN)).text);
 }
 
 int parts_load_index(struct parts *p, struct err *err)

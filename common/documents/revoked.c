@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -60,9 +61,7 @@ static uint64_t generation_of(const struct part_row *row)
 
 uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN])
 {
-    char text[ID_TEXT_LEN + 1];
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), text);
-    return part_shard_key(PART_REVOKED, bytes_str(text));
+    return part_shard_key(PART_REVOKED, bytes_str(hex_text(BYTES(id, ENVELOPE_ID_LEN)).text));
 }
 
 /* ---- finding */
@@ -284,8 +283,7 @@ int revoked_each_in_parts(const struct document *status, const struct document *
 bool revoked_names_withdrawal(const char *network, const char *what, const struct withdrawal *w)
 {
     uint8_t named[ENVELOPE_ID_LEN];
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(w->envelope), id);
     secret_name_id(network, w->owner, what, named);
-    return str_equal(what, "*") || str_equal(what, id) || memcmp(named, w->envelope, sizeof(named)) == 0;
+    return str_equal(what, "*") || str_equal(what, hex_text(BYTES_OF(w->envelope)).text) ||
+           memcmp(named, w->envelope, sizeof(named)) == 0;
 }

@@ -1,6 +1,7 @@
 /* schema: what the document types share: parsing, certificates, the head, the lines of writers. */
 #include "common/documents/schema.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/parts.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -115,9 +116,7 @@ int read_head(struct reader *r, const struct head *head, struct document *d)
 
 void write_time(struct buf *out, const char *key, uint64_t ms)
 {
-    char text[CLOCK_TEXT_LEN + 1];
-    clock_text(ms, text);
-    buf_printf(out, "%s%s\n", key, text);
+    buf_printf(out, "%s%s\n", key, time_text(ms).text);
 }
 
 void write_hex(struct buf *out, const char *key, struct bytes data)

@@ -16,6 +16,7 @@
  * at hand is passed over: a node has all, and its word decides. */
 #include "common/documents/succession.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/revoked.h"
@@ -95,12 +96,11 @@ static int keeps_device(void *arg, const char *id)
 static int keeps_withdrawal(void *arg, const struct withdrawal *w)
 {
     const struct keeping *k = arg;
-    char id[2 * ENVELOPE_ID_LEN + 1];
     uint64_t least = 0;
     if (revoked_least_generation(k->next, w->owner, w->envelope, &least, NULL) != 0 || least >= w->least_generation)
         return 0;
-    hex_encode(BYTES_OF(w->envelope), id);
-    return err_set(k->err, ERR_THRESHOLD, "drops the withdrawal of envelope %s: " ONLY_ROOT, id);
+    return err_set(k->err, ERR_THRESHOLD, "drops the withdrawal of envelope %s: " ONLY_ROOT,
+                   hex_text(BYTES_OF(w->envelope)).text);
 }
 
 static int check_parts(const struct document *last, struct keeping *k)
@@ -118,14 +118,12 @@ static int check_lists(const struct document *last, const struct document *next,
     struct keeping k = {next, err};
     for (size_t i = 0; i < a->revocation_count; i++) {
         const struct revocation *v = &a->revocations[i];
-        char hash[2 * HASH_LEN + 1];
         if (v->kind == REVOKED_DEVICE)
             TRY(keeps_device(&k, v->id));
         if (v->kind == REVOKED_DEVICE || has_revocation(b, v))
             continue;
-        hex_encode(BYTES_OF(v->hash), hash);
         return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s: " ONLY_ROOT, revoked_kind_name(v->kind),
-                       v->kind >= REVOKED_CHAIN ? hash : v->id);
+                       v->kind >= REVOKED_CHAIN ? hex_text(BYTES_OF(v->hash)).text : v->id);
     }
     for (size_t i = 0; i < a->halt_count; i++)
         if (!has_halt(b, &a->halts[i]) && !may_have_row(next, a->halts[i].policy) && !mutant("STICKY_HALTS")) {

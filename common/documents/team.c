@@ -1,6 +1,7 @@
 /* team: searches the root's lines about teams, and verifies their grants. */
 #include "common/documents/team.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include <stdio.h>
 #include <string.h>
@@ -73,13 +74,10 @@ static const struct team_line *last_line(const struct root *root, size_t count, 
 
 struct bytes team_grant_text(const char *network, const struct team_line *line, char memory[TEAM_GRANT_TEXT_MAX])
 {
-    char team[2 * ED25519_PUBLIC_LEN + 1], key[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(line->team), team);
-    hex_encode(BYTES_OF(line->key.public), key);
-
     (void)snprintf(memory, TEAM_GRANT_TEXT_MAX,
-                   "enfilade: grant/v1\nnetwork: %s\nteam: %s\nprefix: \"%s\"\nkey: %s\nrole: %s\n", network, team,
-                   line->prefix, key, team_role_name(line->role));
+                   "enfilade: grant/v1\nnetwork: %s\nteam: %s\nprefix: \"%s\"\nkey: %s\nrole: %s\n", network,
+                   hex_text(BYTES_OF(line->team)).text, line->prefix, hex_text(BYTES_OF(line->key.public)).text,
+                   team_role_name(line->role));
     return bytes_str(memory);
 }
 

@@ -4,6 +4,7 @@
 #include "common/evidence/boot_pcrs.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/build_terms.h"
 #include <stdio.h>
@@ -128,14 +129,13 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
              "rtmr2 is read without rtmr1: the same firmware can boot another system that reproduces it. Add rtmr1");
 
     for (unsigned i = 0; i < PCR_COUNT; i++) {
-        char index[16], text[128];
+        char text[128];
         if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
             continue;
 
-        (void)snprintf(index, sizeof(index), "%u", i);
         (void)snprintf(text, sizeof(text), "PCR %u proves nothing: software can reset it and extend it to any value",
                        i);
-        warn(arg, "resettable-pcr", index, text);
+        warn(arg, "resettable-pcr", number_text(i).text, text);
     }
 
     /* Firmware that leaves PCR 4 constant may measure the boot program into PCR 2. PCR 2 alone does not show that,

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/evidence/evidence.h"
 #include <inttypes.h>
 #include <jansson.h>
@@ -60,10 +61,8 @@ int build_measure_find(const struct evidence_format *f, struct bytes key, struct
 
 const char *build_measure_claim(const struct claims *c, const struct claim_rule *rule, unsigned index)
 {
-    char key[16];
     const json_t *claim = claims_at(c, rule->claim);
-    (void)snprintf(key, sizeof(key), "%u", index);
-    return json_string_value(rule->kind == RULE_REGISTERS ? json_object_get(claim, key) : claim);
+    return json_string_value(rule->kind == RULE_REGISTERS ? json_object_get(claim, number_text(index).text) : claim);
 }
 
 int build_statement_check_value(const struct evidence_format *f, struct bytes line, struct err *err)
@@ -121,16 +120,13 @@ bool build_statement_lists(const struct build_statement *s, const char *key, con
 
 void build_statement_write(const struct build_statement *s, struct buf *out)
 {
-    char time[CLOCK_TEXT_LEN + 1];
     buf_printf(out, FIRST_LINE "\nnetwork: %s\nname: %s\nversion: %" PRIu64 "\nformat: %s\nsigner: ", s->network,
                s->name, s->version, s->format->name);
     note_key_text(&s->signer, out);
 
-    clock_text(s->issued_ms, time);
-    buf_printf(out, "\nissued: %s\n", time);
-    clock_text(s->expires_ms, time);
+    buf_printf(out, "\nissued: %s\n", time_text(s->issued_ms).text);
     if (s->expires_ms != BUILD_NEVER_MS)
-        buf_printf(out, "expires: %s\n", time);
+        buf_printf(out, "expires: %s\n", time_text(s->expires_ms).text);
 
     buf_put(out, s->values);
 }

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/split.h"
+#include "common/base/value_text.h"
 #include "common/crypto/hash.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,13 +16,11 @@
 
 void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
 {
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(k->expires_ms, expires);
     buf_printf(out, "enfilade: " TYPE "\nnetwork: %s\nname: %s\nissuer: ", k->network, k->name);
     buf_put(out, k->issuer);
     buf_str(out, "\nsigner: ");
     note_key_text(&k->signer, out);
-    buf_printf(out, "\nissued_ms: %" PRIu64 "\nexpires: %s\n", k->issued_ms, expires);
+    buf_printf(out, "\nissued_ms: %" PRIu64 "\nexpires: %s\n", k->issued_ms, time_text(k->expires_ms).text);
 
     for (size_t i = 0; i < k->count; i++) {
         buf_str(out, "key: ");

@@ -1,6 +1,7 @@
 /* issuer_signers: keeps the signers in the claim `issuer_keys`, as {NAME: {PUBLIC KEY IN HEX: SIGNER'S NAME}}. */
 #include "common/evidence/issuer_signers.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/evidence/issuer_keys.h"
 #include <jansson.h>
@@ -62,11 +63,11 @@ static json_t *member(json_t *object, const char *name)
 
 int issuer_signers_record(const struct issuer_signers *s, size_t signer, struct claims *to)
 {
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(s->signers[signer].public), hex);
-
     json_t *recorded = member(member(to->fields, CLAIM), s->name);
-    return json_object_set_new(recorded, hex, json_string(s->signers[signer].name)) == 0 ? 0 : ERR_NOMEM;
+    return json_object_set_new(recorded, hex_text(BYTES_OF(s->signers[signer].public)).text,
+                               json_string(s->signers[signer].name)) == 0
+               ? 0
+               : ERR_NOMEM;
 }
 
 bool issuer_signers_are_suspected(const char *name, const struct claims *c)
@@ -82,12 +83,10 @@ bool issuer_signers_hold(const struct issuer_signers *s, const struct claims *c,
     unsigned count = 0;
 
     for (size_t i = 0; i < s->count; i++) {
-        char hex[2 * ED25519_PUBLIC_LEN + 1];
-        hex_encode(BYTES_OF(s->signers[i].public), hex);
         bool is_revoked = (revoked >> i & 1) != 0;
 
         explanation_expected(&found, "%s %s%s", i > 0 ? "," : "", s->signers[i].name, is_revoked ? " (revoked)" : "");
-        if (is_revoked || json_object_get(recorded, hex) == NULL)
+        if (is_revoked || json_object_get(recorded, hex_text(BYTES_OF(s->signers[i].public)).text) == NULL)
             continue;
         explanation_actual(&found, "%s %s", count > 0 ? "," : " only", s->signers[i].name);
         count++;

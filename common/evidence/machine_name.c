@@ -1,6 +1,7 @@
 /* machine_name: joins the first label of the common name and the start of the key's hash. */
 #include "common/evidence/machine_name.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -15,11 +16,8 @@ const char *const machine_name_cloud_roots[] = {
 
 bool machine_name_is_cloud_root(struct bytes fingerprint)
 {
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES(fingerprint.p, HASH_LEN), hex);
-
     for (const char *const *root = machine_name_cloud_roots; *root != NULL; root++)
-        if (str_equal(*root, hex))
+        if (str_equal(*root, hex_text(BYTES(fingerprint.p, HASH_LEN)).text))
             return true;
     return false;
 }

@@ -2,6 +2,7 @@
  * RULE_IF_PRESENT. */
 #include "common/evidence/match.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/token_rules.h"
@@ -64,12 +65,12 @@ static bool meets_registers(const struct claim_rule *rule, const struct rule_val
 {
     for (size_t i = 0; i < t->count; i++) {
         const struct value_list *l = &t->lists[i];
-        char index[16], what[64];
-        (void)snprintf(index, sizeof(index), "%u", l->index);
+        const struct value_text index = number_text(l->index);
+        char what[64];
         (void)snprintf(what, sizeof(what), "%s %u", rule->text, l->index);
 
-        const char *is = json_string_value(json_object_get(claim, index));
-        if (!is_among(is, l->texts, l->count) && json_object_get(skipped, index) == NULL)
+        const char *is = json_string_value(json_object_get(claim, index.text));
+        if (!is_among(is, l->texts, l->count) && json_object_get(skipped, index.text) == NULL)
             return differs(what, l->texts[0], l->count, is != NULL ? is : "not in the quote", ret);
     }
     return true;

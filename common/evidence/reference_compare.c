@@ -1,5 +1,6 @@
 /* reference_compare: interprets the rules as match.c does, with a second reference in place of the claims. */
 #include "common/evidence/reference_compare.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/token_rules.h"
@@ -180,9 +181,7 @@ static json_t *value_of(const struct example *e, size_t i)
     }
 
     for (size_t j = 0; j < t->count; j++) {
-        char index[16];
-        (void)snprintf(index, sizeof(index), "%u", t->lists[j].index);
-        object = with_member(object, index, pick(e, i, &t->lists[j]));
+        object = with_member(object, number_text(t->lists[j].index).text, pick(e, i, &t->lists[j]));
     }
     return object;
 }

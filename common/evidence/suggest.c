@@ -1,5 +1,6 @@
 /* suggest: uses a format's rules to turn claims into policy values. */
 #include "common/evidence/suggest.h"
+#include "common/base/value_text.h"
 #include "common/evidence/kit/jose.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -132,13 +133,12 @@ static void write_value(const json_t *value, struct buf *out)
 static void write_registers(const struct claim_rule *rule, const json_t *values, struct buf *out)
 {
     for (unsigned i = 0; i <= rule->number; i++) {
-        char index[16];
-        (void)snprintf(index, sizeof(index), "%u", i);
-        if (json_object_get(values, index) == NULL)
+        const json_t *value = json_object_get(values, number_text(i).text);
+        if (value == NULL)
             continue;
 
         buf_printf(out, "\n    - {index: %u, values: ", i);
-        write_value(json_object_get(values, index), out);
+        write_value(value, out);
         buf_str(out, "}");
     }
 }

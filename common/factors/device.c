@@ -1,5 +1,6 @@
 /* device: requires that the key of the workload's TLS certificate belongs to an enrolled device. */
 #include "common/factors/device.h"
+#include "common/base/value_text.h"
 #include "common/factors/leaves.h"
 #include <string.h>
 
@@ -14,11 +15,10 @@ static int read_device(struct reader *r, const void *raw, void *)
 static int evaluate_device(const void *, const struct appraise_facts *facts, struct explanation *ret)
 {
     static const char unknown[] = "a key that the inventory does not list, or that is revoked";
-    char key[2 * HASH_LEN + 1];
 
-    hex_encode(BYTES(facts->device_key, HASH_LEN), key);
     explanation_expected(ret, "a workload that the inventory lists");
-    explanation_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown, key);
+    explanation_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown,
+                       hex_text(BYTES(facts->device_key, HASH_LEN)).text);
     return facts->device != NULL ? 0 : ERR_DEVICE;
 }
 

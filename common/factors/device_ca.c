@@ -1,4 +1,5 @@
 /* device_ca: requires that one of the listed device CAs issued the workload's certificate. */
+#include "common/base/value_text.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include <stdio.h>
@@ -42,20 +43,14 @@ bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash)
 static int evaluate_ca(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device_ca_terms *f = terms;
-    char hex[2 * HASH_LEN + 1];
+    for (size_t i = 0; i < f->count; i++)
+        explanation_expected(ret, "%s %s...", i == 0 ? "a certificate from the CA" : " or",
+                             hex_text(BYTES(f->hashes[i], SHOWN_LEN)).text);
 
-    for (size_t i = 0; i < f->count; i++) {
-        hex_encode(BYTES(f->hashes[i], SHOWN_LEN), hex);
-        explanation_expected(ret, "%s %s...", i == 0 ? "a certificate from the CA" : " or", hex);
-    }
-
-    if (facts->device_ca != NULL) {
-        hex_encode(BYTES(facts->device_ca, HASH_LEN), hex);
-        explanation_actual(ret, "a certificate from the CA %s", hex);
-    } else {
+    if (facts->device_ca != NULL)
+        explanation_actual(ret, "a certificate from the CA %s", hex_text(BYTES(facts->device_ca, HASH_LEN)).text);
+    else
         explanation_actual(ret, "no certificate from a device CA");
-    }
-
     return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
 }
 

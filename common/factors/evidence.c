@@ -2,6 +2,7 @@
 #include "common/factors/evidence.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/evidence/chip.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/evidence/match.h"
@@ -83,14 +84,14 @@ static bool is_of_another_chip(const struct appraise_evidence *e, const struct a
 
 static int refuse_chip(const struct appraise_evidence *e, const struct device *d, struct explanation *ret)
 {
-    char hex[2 * sizeof(d->chip_id) + 1];
-    hex_encode(BYTES(d->chip_id, d->chip_id_len), hex);
-    explanation_expected(ret, "the chip that the inventory lists for this workload, %s", hex);
+    explanation_expected(ret, "the chip that the inventory lists for this workload, %s",
+                         hex_text(BYTES(d->chip_id, d->chip_id_len)).text);
 
     struct device named = {.chip_id_len = 0};
-    bool has_chip = chip_take(e->format, &e->claims, &named);
-    hex_encode(BYTES(named.chip_id, named.chip_id_len), hex);
-    explanation_actual(ret, "%s%s", has_chip ? "the chip " : "evidence that names no chip", hex);
+    if (chip_take(e->format, &e->claims, &named))
+        explanation_actual(ret, "the chip %s", hex_text(BYTES(named.chip_id, named.chip_id_len)).text);
+    else
+        explanation_actual(ret, "evidence that names no chip");
     return ERR_DEVICE;
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/roster_keys.h"
 #include "common/key_attestation/vendor.h"
 #include <inttypes.h>
@@ -47,10 +48,8 @@ static int read_statement(const struct vendor *v, struct bundle *b, struct bundl
     (void)snprintf(s->device, sizeof(s->device), "%" PRIu64, claims.serial);
     memcpy(s->root, claims.issuers.root, HASH_LEN);
 
-    char root[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(s->root), root);
     for (const char *const *pin = v->roots; *pin != NULL; pin++)
-        s->is_vendor_root |= str_equal(*pin, root);
+        s->is_vendor_root |= str_equal(*pin, hex_text(BYTES_OF(s->root)).text);
     return 0;
 }
 
@@ -80,12 +79,10 @@ int key_attestation_check_root(const struct key_statement *s, struct bytes roots
     if (is_trusted)
         return 0;
 
-    char root[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(s->root), root);
     return err_set(err, ERR_POLICY,
                    "it ends at the root %s, which is not a known root of %s. If you trust that root, list it in the "
                    "policy's hsm_roots",
-                   root, s->vendor);
+                   hex_text(BYTES_OF(s->root)).text, s->vendor);
 }
 
 static int check_covered(const struct key_statements *s, const uint8_t point[EC_POINT_LEN], const char *key,

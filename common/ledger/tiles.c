@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/value_text.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include <errno.h>
@@ -287,9 +288,7 @@ static int open_tile(struct check *c, unsigned level, uint64_t index)
 
 static int differs(struct check *c, const struct tiles_difference *d)
 {
-    char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1], what[64];
-    hex_encode(BYTES_OF(d->stored), stored);
-    hex_encode(BYTES_OF(d->recomputed), recomputed);
+    char what[64];
     if (d->is_root)
         (void)snprintf(what, sizeof(what), "the root of %" PRIu64 " entries", d->index);
     else if (d->level == 0)
@@ -298,7 +297,8 @@ static int differs(struct check *c, const struct tiles_difference *d)
         (void)snprintf(what, sizeof(what), "node %" PRIu64 " of level %u", d->index, d->level);
     c->report->is_difference = true;
     c->report->difference = *d;
-    return err_set(c->err, ERR_INTEGRITY, "%s: %s is %s, but the entries give %s", c->folder, what, stored, recomputed);
+    return err_set(c->err, ERR_INTEGRITY, "%s: %s is %s, but the entries give %s", c->folder, what,
+                   hex_text(BYTES_OF(d->stored)).text, hex_text(BYTES_OF(d->recomputed)).text);
 }
 
 static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])

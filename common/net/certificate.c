@@ -2,6 +2,7 @@
 #include "common/net/certificate.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/crypto/openssl_cleanup.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
@@ -170,19 +171,15 @@ int certificate_check_ca(struct bytes der, uint64_t now_ms, uint64_t until_ms, s
     if (problem != NULL)
         return err_set(err, ERR_CONFIG, "%s", problem);
 
-    char start[CLOCK_TEXT_LEN + 1], end[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(from, start);
-    clock_text(to, end);
-    clock_text(until_ms, until);
     if (from > now_ms + CLOCK_SKEW_MS)
-        return err_set(err, ERR_CONFIG, "it is not valid before %s", start);
+        return err_set(err, ERR_CONFIG, "it is not valid before %s", time_text(from).text);
     if (to < now_ms)
-        return err_set(err, ERR_CONFIG, "it expired at %s: replace or remove it", end);
+        return err_set(err, ERR_CONFIG, "it expired at %s: replace or remove it", time_text(to).text);
     if (to < until_ms)
         return err_set(
             err, ERR_CONFIG,
-            "it expires at %s, before this document does (%s): renew it, or give the document an earlier expiry", end,
-            until);
+            "it expires at %s, before this document does (%s): renew it, or give the document an earlier expiry",
+            time_text(to).text, time_text(until_ms).text);
     return 0;
 }
 

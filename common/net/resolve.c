@@ -7,6 +7,7 @@
  * outlive its deadline by half a minute. */
 #include "common/net/resolve.h"
 #include "common/base/bytes.h"
+#include "common/base/value_text.h"
 #include "common/net/address.h"
 #include <netdb.h>
 #include <netinet/in.h>
@@ -91,13 +92,11 @@ static void take_alternating(struct resolve *r, const struct addrinfo *all)
 static void *lookup_thread(void *arg)
 {
     struct resolve *r = arg;
-    char port[8];
     struct addrinfo *all = NULL;
     /* AI_ADDRCONFIG is not set, because it would find nothing on a host that has only loopback addresses. */
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
 
-    (void)snprintf(port, sizeof(port), "%u", r->port);
-    r->failure = getaddrinfo(r->host, port, &hints, &all);
+    r->failure = getaddrinfo(r->host, number_text(r->port).text, &hints, &all);
     if (r->failure == 0) {
         take_alternating(r, all);
         freeaddrinfo(all);

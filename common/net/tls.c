@@ -10,6 +10,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/net/alpn.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -141,18 +142,14 @@ static int explain_refusal(struct tls *t, struct err *err)
     bool is_late = code == X509_V_ERR_CERT_NOT_YET_VALID || code == X509_V_ERR_CERT_HAS_EXPIRED;
     const STACK_OF(X509) *chain = is_late ? SSL_get0_verified_chain(t->ssl) : NULL;
     uint64_t now = clock_system_now_ms(), from, to;
-    char time[CLOCK_TEXT_LEN + 1];
     bool has_times = !t->context->server && chain != NULL && sk_X509_num(chain) > 0 &&
                      certificate_times_of(sk_X509_value(chain, 0), &from, &to) == 0;
-    clock_text(now, time);
     if (has_times && (now < from || now > to)) {
-        char theirs[CLOCK_TEXT_LEN + 1];
-        clock_text(from, theirs);
         return err_set(
             err, ERR_CLOCK,
             "the node's certificate %s by this host's clock, which says %s. The node's clock said %s when it "
             "last renewed it, as it does every day: set the clock that is wrong, and wait five minutes%s",
-            now < from ? "is not valid yet" : "has expired", time, theirs,
+            now < from ? "is not valid yet" : "has expired", time_text(now).text, time_text(from).text,
             now < from ? "" : ". If both are right, check that node's HSM and disk, which a renewal needs");
     }
     return err_set(err, ERR_TLS, "we refused the certificate of %s: %s", peer_word(t),

@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include <stdlib.h>
 
 /* A time that has passed: documents were signed then. After a reset of the clock, only the status is known to be
@@ -34,14 +35,12 @@ static uint64_t passed_ms(const struct node *n)
  * equal and share a line in `network status`. */
 static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct err *err)
 {
-    char now[CLOCK_TEXT_LEN + 1], when[CLOCK_TEXT_LEN + 1];
-    clock_text(clock_now_ms(&n->clock), now);
-    clock_text(newest_ms, when);
     const bool is_entry = n->log != NULL && node_log_last_time(n->log) >= newest_ms;
     return err_set(err, ERR_CLOCK,
                    "the system clock is behind %s, dated %.16sZ. It says %.16sZ: correct it. If it is correct, a clock "
                    "was ahead earlier: wait until that date, or run `enfilade plan --reset-clock --sign`",
-                   is_entry ? "this node's newest ledger entry" : "the newest document", when, now);
+                   is_entry ? "this node's newest ledger entry" : "the newest document", time_text(newest_ms).text,
+                   time_text(clock_now_ms(&n->clock)).text);
 }
 
 static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, struct err *err)

@@ -1,6 +1,8 @@
 /* envelope_summary: groups envelopes by how soon they expire. */
 #include "node/documents/envelope_summary.h"
 
+#include "common/base/value_text.h"
+
 static void keep_earliest(uint64_t *first_ms, uint64_t ms)
 {
     if (*first_ms == 0 || ms < *first_ms)
@@ -31,9 +33,9 @@ void envelope_summary_each_expiring(const struct envelope_summary *c,
     for (enum expiry_step step = EXPIRY_OVER; step != EXPIRY_FAR; step--) {
         const struct envelope_summary_step *s = &c->steps[step];
         for (size_t i = 0; i < s->count && i < ENVELOPE_SUMMARY_LISTED; i++) {
-            char id[2 * ENVELOPE_ID_LEN + 1];
-            hex_encode(BYTES_OF(s->listed[i].id), id);
-            expiring(arg, &(struct expiry_item){"envelope", id, s->listed[i].generation, s->listed[i].expires_ms},
+            expiring(arg,
+                     &(struct expiry_item){"envelope", hex_text(BYTES_OF(s->listed[i].id)).text,
+                                           s->listed[i].generation, s->listed[i].expires_ms},
                      step);
         }
 

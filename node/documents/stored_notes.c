@@ -2,6 +2,7 @@
 #include "node/documents/stored_notes.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/document.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/feed_store.h"
@@ -78,14 +79,11 @@ static int find_policy(struct store_txn *t, const uint8_t hash[HASH_LEN], struct
     if (store_get(t, STORE_FEED, HASH_KEY(POLICY_NAME_PREFIX, hash), &name) == 0 && name_ok(name))
         (void)snprintf(prefix, sizeof(prefix), STORED_POLICY_PREFIX "%.*s/", PRINTF_BYTES(name));
 
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES(hash, HASH_LEN), hex);
-    return find_by_key(t, prefix, bytes_str(hex), ret);
+    return find_by_key(t, prefix, bytes_str(hex_text(BYTES(hash, HASH_LEN)).text), ret);
 }
 
 int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
-    char hex[2 * HASH_LEN + 1];
     switch (type) {
     case DOCUMENT_RECORD:
         return record_store_note(t, hash, ret);
@@ -98,8 +96,7 @@ int stored_notes_find(struct store_txn *t, enum document_type type, const uint8_
     case DOCUMENT_POLICY:
         return find_policy(t, hash, ret);
     case DOCUMENT_REMOVAL:
-        hex_encode(BYTES(hash, HASH_LEN), hex);
-        return find_by_key(t, "removal/", bytes_str(hex), ret);
+        return find_by_key(t, "removal/", bytes_str(hex_text(BYTES(hash, HASH_LEN)).text), ret);
     case DOCUMENT_INVENTORY:
     case DOCUMENT_STATUS:
     case DOCUMENT_CHAIN:
@@ -139,10 +136,8 @@ bool stored_notes_is_damaged(struct bytes key, struct bytes value)
     if (is_past)
         return !bytes_end_with(key, BYTES_OF(hash));
 
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(hash), hex);
     const bool names_hash = type == DOCUMENT_ENVELOPE || type == DOCUMENT_POLICY || type == DOCUMENT_REMOVAL;
-    return names_hash && !bytes_end_with(key, bytes_str(hex));
+    return names_hash && !bytes_end_with(key, bytes_str(hex_text(BYTES_OF(hash)).text));
 }
 
 /* ---- a store that an older release has written to */

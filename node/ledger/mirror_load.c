@@ -3,6 +3,7 @@
 #include "node/ledger/mirror_load.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,16 +24,15 @@ struct load {
 static int differs(struct load *l, unsigned level, uint64_t index, const uint8_t stored[HASH_LEN],
                    const uint8_t recomputed[HASH_LEN])
 {
-    char was[2 * HASH_LEN + 1], is[2 * HASH_LEN + 1], where[80];
+    char where[80];
     uint64_t first = index << level, last = ((index + 1) << level) - 1;
-    hex_encode(BYTES(stored, HASH_LEN), was);
-    hex_encode(BYTES(recomputed, HASH_LEN), is);
     if (level == 0)
         (void)snprintf(where, sizeof(where), "entry %" PRIu64 " was", first);
     else
         (void)snprintf(where, sizeof(where), "one of entries %" PRIu64 " to %" PRIu64 " was", first, last);
     return err_set(l->err, ERR_INTEGRITY, "%.*s: %s altered: hash stored %s, recomputed %s",
-                   PRINTF_BYTES(l->log.author), where, was, is);
+                   PRINTF_BYTES(l->log.author), where, hex_text(BYTES(stored, HASH_LEN)).text,
+                   hex_text(BYTES(recomputed, HASH_LEN)).text);
 }
 
 static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])

@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/ledger/entry.h"
 #include "node/base/refusals.h"
 #include "node/documents/roster_history.h"
@@ -77,12 +78,10 @@ static int erase_names(struct store *store, struct erase_limit limit, uint64_t *
     store_abort(t);
     TRY(rc);
 
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(e.time_ms, time);
     (void)fprintf(stderr,
                   "enfilade-node: erasing the names of %llu entries: this node's own, and its copies of all names from "
                   "before %s\n",
-                  (unsigned long long)count, time);
+                  (unsigned long long)count, time_text(e.time_ms).text);
 
     if (!mutant("COPIES_ERASED"))
         TRY(names_apply_erasure(store, e, erases_all, err));

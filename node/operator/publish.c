@@ -10,6 +10,7 @@
 #include "common/admission/enrolled_keys.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
@@ -142,11 +143,9 @@ static void sort_notes(struct worker_job *job)
     /* Each document counts as malformed until the sorting has kept it. */
     for (size_t i = 0; i < p->count; i++) {
         struct bytes text = p->message->notes.at[i].text;
-        char position[24];
-        (void)snprintf(position, sizeof(position), "%zu", i);
         if (parts_is_text(text))
             continue;
-        int rc = notes_add(&p->notes, text, position);
+        int rc = notes_add(&p->notes, text, number_text(i).text);
         (void)err_set(&p->outcomes[i].err, rc != 0 ? rc : ERR_FORMAT, "%s",
                       rc != 0 ? err_advice_text(rc) : "this is not a signed document");
     }

@@ -2,6 +2,7 @@
 #include "common/evidence/kit/field.h"
 
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -65,9 +66,7 @@ void field_number(struct verification *q, json_t *to, const char *key, uint64_t 
 
 void field_indexed(struct verification *q, json_t *to, unsigned index, struct bytes data)
 {
-    char key[16];
-    (void)snprintf(key, sizeof(key), "%u", index);
-    field_hex(q, to, key, data);
+    field_hex(q, to, number_text(index).text, data);
 }
 
 void field_age(struct verification *q, uint64_t made_ms)

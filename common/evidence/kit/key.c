@@ -1,6 +1,7 @@
 /* key: reads keys with OpenSSL, and tries the trusted ones. */
 #include "common/evidence/kit/key.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/crypto/hash.h"
 #include "common/evidence/kit/field.h"
@@ -71,9 +72,7 @@ bool key_is_published(EVP_PKEY *key)
     if (EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point), NULL) != 1)
         return true;
 
-    char x[2 * 16 + 1];
-    hex_encode(BYTES(point + 1, 16), x);
-    return word_list_has(published, COUNT_OF(published), x);
+    return word_list_has(published, COUNT_OF(published), hex_text(BYTES(point + 1, 16)).text);
 }
 
 int key_verify_anchored(struct verification *q, const char *alg, struct bytes data, struct bytes signature)

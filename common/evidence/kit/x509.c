@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/evidence/kit/signature_cache.h"
 #include <openssl/pem.h>
 #include <string.h>
@@ -24,11 +25,9 @@ static bool is_trusted(const struct verification *q, const char *const *pins, co
     if (is_test_root(x))
         return x509_takes_test_roots();
 
-    char hex[2 * HASH_LEN + 1];
     bool found = false;
-    hex_encode(BYTES(ret_hash, HASH_LEN), hex);
     for (; *pins != NULL; pins++)
-        found |= str_equal(*pins, hex);
+        found |= str_equal(*pins, hex_text(BYTES(ret_hash, HASH_LEN)).text);
     for (size_t i = 0; i < q->anchors->root_count; i++)
         found |= bytes_equal(q->anchors->roots[i], BYTES(ret_hash, HASH_LEN));
     return found;
@@ -161,10 +160,8 @@ static bool is_valid(const struct verification *q, struct validity v)
 
 int x509_in_date(struct verification *q, const struct x509_chain *chain)
 {
-    char from[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(chain->valid.from_ms, from);
-    clock_text(chain->valid.until_ms, until);
-    return REQUIRE(q, TIME, is_valid(q, chain->valid), "its certificates are valid only from %s to %s", from, until);
+    return REQUIRE(q, TIME, is_valid(q, chain->valid), "its certificates are valid only from %s to %s",
+                   time_text(chain->valid.from_ms).text, time_text(chain->valid.until_ms).text);
 }
 
 static void release_crl(void *crl)

@@ -6,6 +6,7 @@
  * A new product's root is not built in. Its items are named after that root's fingerprint, so they cannot replace other
  * items, and they are used only under a policy that lists the root. */
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/evidence/snp/snp.h"
 #include <stdio.h>
 #include <string.h>
@@ -22,27 +23,21 @@ static const char *kind_of(bool is_vlek)
 /* `root` is NULL for a product whose root is built in. */
 static void name_product(const struct snp_product *p, const uint8_t *root, bool is_vlek, name_text ret)
 {
-    char hex[2 * NAMED_LEN + 1];
-    if (root != NULL)
-        hex_encode(BYTES(root, NAMED_LEN), hex);
-    (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", root != NULL ? hex : p->lower_name, kind_of(is_vlek));
+    (void)snprintf(ret, sizeof(name_text), "snp-%.32s-%s",
+                   root != NULL ? hex_text(BYTES(root, NAMED_LEN)).text : p->lower_name, kind_of(is_vlek));
 }
 
 static void name_chip(const uint8_t *root, struct bytes chip_id, const uint8_t tcb[SNP_COMPONENTS], name_text ret)
 {
     uint8_t id[NAMED_LEN] = {0};
-    char root_hex[2 * NAMED_LEN + 1], id_hex[2 * NAMED_LEN + 1], tcb_hex[2 * SNP_COMPONENTS + 1];
     memcpy(id, chip_id.p, min_size(chip_id.len, sizeof(id)));
-    hex_encode(BYTES_OF(id), id_hex);
-    hex_encode(BYTES(tcb, SNP_COMPONENTS), tcb_hex);
+    const struct value_text chip = hex_text(BYTES_OF(id)), levels = hex_text(BYTES(tcb, SNP_COMPONENTS));
 
-    if (root == NULL) {
-        (void)snprintf(ret, sizeof(name_text), "snp-%s-%s", id_hex, tcb_hex);
-        return;
-    }
-
-    hex_encode(BYTES(root, NAMED_LEN), root_hex);
-    (void)snprintf(ret, sizeof(name_text), "snp-%s-%.16s-%s", root_hex, id_hex, tcb_hex);
+    if (root == NULL)
+        (void)snprintf(ret, sizeof(name_text), "snp-%.32s-%.10s", chip.text, levels.text);
+    else
+        (void)snprintf(ret, sizeof(name_text), "snp-%.32s-%.16s-%.10s", hex_text(BYTES(root, NAMED_LEN)).text,
+                       chip.text, levels.text);
 }
 
 static const uint8_t *new_root(const struct snp_product *p, const struct x509_chain *chain)
@@ -166,14 +161,12 @@ static int find_chain(struct verification *q, const struct snp_report *r, struct
  * another. Roots that come with certificates are not from a policy, but from `evidence verify --trust-given`. */
 static void describe_root(struct verification *q, const struct snp_product *p, const struct x509_chain *chain)
 {
-    char hex[2 * HASH_LEN + 1];
     bool is_from_policy = false;
     if (q->anchors->certificates.len == 0)
         for (size_t i = 0; i < q->anchors->root_count; i++)
             is_from_policy |= bytes_equal(q->anchors->roots[i], BYTES_OF(chain->root));
 
-    hex_encode(BYTES_OF(chain->root), hex);
-    if (p == &snp_new_product || (is_from_policy && !str_equal(hex, p->root)))
+    if (p == &snp_new_product || (is_from_policy && !str_equal(hex_text(BYTES_OF(chain->root)).text, p->root)))
         field_hex(q, q->claims.fields, "ark", BYTES_OF(chain->root));
 }
 
