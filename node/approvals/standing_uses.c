@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "node/approvals/approval_table.h"
 #include "node/ledger/lost.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -30,10 +31,8 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
     if (!take)
         return 0;
 
-    uint8_t value[8];
     ++*ret_count;
-    u64be_put(used + 1, value);
-    return approval_table_put(t, &key, standing->expires_ms, BYTES_OF(value), err);
+    return approval_table_put(t, &key, standing->expires_ms, STORE_NUMBER(used + 1), err);
 }
 
 int standing_uses_check(struct store_txn *t, const struct approval *standing, const char *node, uint64_t *ret_count,

@@ -3,6 +3,7 @@
 #include "node/ledger/held.h"
 #include "node/ledger/names.h"
 #include "node/ledger/retention.h"
+#include "node/store/store_rows.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -71,7 +72,6 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
     const uint64_t keep_ms = roster->roster.retention_days * RETENTION_DAY_MS;
     struct cursor stored = {BYTES_NONE};
     uint64_t since_ms = 0;
-    uint8_t now[8];
 
     int rc = store_get(t, STORE_META, bytes_str(c->mark), &stored.left);
     if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -81,9 +81,8 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
         return rc == 0 ? store_delete(t, STORE_META, bytes_str(c->mark)) : 0;
 
     /* The first pass that finds the author gone only stores the time. */
-    u64be_put(now_ms, now);
     if (cursor_u64be(&stored, &since_ms) != 0)
-        return store_put(t, STORE_META, bytes_str(c->mark), BYTES_OF(now), false, err);
+        return store_put(t, STORE_META, bytes_str(c->mark), STORE_NUMBER(now_ms), false, err);
 
     const bool is_due = keep_ms > 0 && now_ms > since_ms && now_ms - since_ms >= keep_ms;
     if (!is_due || c->must_stay)

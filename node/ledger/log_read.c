@@ -3,6 +3,7 @@
 #include "node/ledger/log_inside.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_rows.h"
 #include <stdlib.h>
 
 struct read {
@@ -33,13 +34,11 @@ static void read_run(struct worker_job *worker)
 {
     struct read *r = (struct read *)worker;
     CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
-    uint8_t key[8];
     if (store_begin(r->log->store, false, &txn, &r->err) != 0)
         return;
     int rc = segment_begin(txn, BYTES_NONE, &r->from, &r->low, &r->range_count, &r->err);
-    u64be_put(r->from, key);
     if (rc == 0)
-        rc = store_scan(txn, STORE_ENTRIES, BYTES_OF(key), read_one, r);
+        rc = store_scan(txn, STORE_ENTRIES, STORE_NUMBER(r->from), read_one, r);
     if (rc == 0 && !buf_ok(&r->data))
         rc = ERR_NOMEM;
     if (rc != 0 && r->err.code == 0)

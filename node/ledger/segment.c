@@ -6,6 +6,7 @@
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -197,10 +198,8 @@ int segment_read_confirmed(struct store *store, struct bytes author, uint64_t fr
 /* The checkpoint of just this head, as it was signed: what is confirmed has others' lines too. */
 static int take_head(struct source *s, const struct tree_head *head, struct err *err)
 {
-    uint8_t key[8];
     struct noted noted = {.note = BYTES_NONE};
-    u64be_put(head->size, key);
-    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, BYTES_OF(key), &noted.note);
+    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, STORE_NUMBER(head->size), &noted.note);
     if (rc == 0 && noted_make(noted.note, &noted, err) != 0)
         rc = ERR_INTEGRITY;
     if (rc != 0)
@@ -268,7 +267,6 @@ void segment_done(struct segment_out *o)
 static int find_note(struct source *s, uint64_t size, struct noted *ret, struct err *err)
 {
     const struct noted *notes[] = {&s->record.confirmed, &s->record.covered, &s->record.cosigned};
-    uint8_t key[8];
     struct bytes note;
     *ret = (struct noted){.note = BYTES_NONE};
     for (size_t i = 0; i < 3; i++)
@@ -278,8 +276,7 @@ static int find_note(struct source *s, uint64_t size, struct noted *ret, struct 
         }
     if (s->log.author.len > 0)
         return 0;
-    u64be_put(size, key);
-    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
+    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, STORE_NUMBER(size), &note);
     if (rc == ERR_NOT_FOUND)
         return 0;
     if (rc == 0 && noted_make(note, ret, err) != 0)

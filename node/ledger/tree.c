@@ -39,10 +39,9 @@ static void put_node(void *arg, unsigned level, uint64_t index, const uint8_t ha
 
 int tree_write(struct tree *t, struct store_txn *txn, struct bytes entry, struct err *err)
 {
-    uint8_t key[8], leaf[HASH_LEN];
+    uint8_t leaf[HASH_LEN];
     struct put p = {txn, err, 0};
-    u64be_put(t->range.size, key);
-    TRY(store_put(txn, STORE_ENTRIES, BYTES_OF(key), entry, true, err));
+    TRY(store_put(txn, STORE_ENTRIES, STORE_NUMBER(t->range.size), entry, true, err));
     merkle_leaf(entry, leaf);
     merkle_range_append(&t->range, leaf, put_node, &p);
     return p.rc;
@@ -185,12 +184,11 @@ static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_
 /* Was what is stored what was signed at this size? */
 static void compare_checkpoint(struct load *l)
 {
-    uint8_t key[8], root[HASH_LEN];
+    uint8_t root[HASH_LEN];
     struct bytes note;
     struct checkpoint c;
     uint64_t size = l->range->size;
-    u64be_put(size, key);
-    int rc = store_get(l->txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
+    int rc = store_get(l->txn, STORE_CHECKPOINTS, STORE_NUMBER(size), &note);
     if (rc == ERR_NOT_FOUND && l->confirmed.size != size)
         return;
     merkle_range_root(l->range, root);
@@ -265,9 +263,7 @@ static int load_low(struct load *l)
 
 static int load_entries(struct load *l)
 {
-    uint8_t key[8];
-    u64be_put(l->range->size, key);
-    int rc = store_scan(l->txn, STORE_ENTRIES, BYTES_OF(key), load_entry, l);
+    int rc = store_scan(l->txn, STORE_ENTRIES, STORE_NUMBER(l->range->size), load_entry, l);
     return rc == 0 ? l->rc : err_set(l->err, rc, "the entries cannot be read");
 }
 

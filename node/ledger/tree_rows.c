@@ -1,5 +1,7 @@
 /* tree_rows: encodes the keys of the node's own log and reads its rows. */
 #include "node/ledger/tree_rows.h"
+
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -33,9 +35,7 @@ int tree_node(struct store_txn *txn, unsigned level, uint64_t index, uint8_t ret
 
 int tree_entry(struct store_txn *txn, uint64_t index, struct bytes *ret_view)
 {
-    uint8_t key[8];
-    u64be_put(index, key);
-    int rc = store_get(txn, STORE_ENTRIES, BYTES_OF(key), ret_view);
+    int rc = store_get(txn, STORE_ENTRIES, STORE_NUMBER(index), ret_view);
     return rc == ERR_NOT_FOUND ? ERR_INTEGRITY : rc;
 }
 

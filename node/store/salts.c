@@ -11,9 +11,7 @@
 
 int salts_put_row(struct store_txn *t, uint64_t index, struct bytes row, struct err *err)
 {
-    uint8_t key[KEY_LEN];
-    u64be_put(index, key);
-    return store_put(t, STORE_SALTS, BYTES_OF(key), row, true, err);
+    return store_put(t, STORE_SALTS, STORE_NUMBER(index), row, true, err);
 }
 
 int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err)
@@ -59,16 +57,12 @@ int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approv
     if (!buf_ok(&all))
         return err_nomem(err);
 
-    uint8_t key[KEY_LEN];
-    u64be_put(index, key);
-    return store_put(t, STORE_APPROVED, BYTES_OF(key), buf_view(&all), true, err);
+    return store_put(t, STORE_APPROVED, STORE_NUMBER(index), buf_view(&all), true, err);
 }
 
 int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err)
 {
-    uint8_t key[KEY_LEN];
-    u64be_put(index, key);
-    return store_put(t, STORE_INPUTS, BYTES_OF(key), input, true, err);
+    return store_put(t, STORE_INPUTS, STORE_NUMBER(index), input, true, err);
 }
 
 struct row {

@@ -15,6 +15,15 @@ struct bytes store_join_key(const struct bytes parts[STORE_KEY_PARTS], uint8_t m
 #define STORE_KEY(...) store_join_key((struct bytes[STORE_KEY_PARTS]){__VA_ARGS__}, (uint8_t[STORE_JOINED_KEY_MAX]){0})
 #define HASH_KEY(prefix, hash) STORE_KEY(bytes_str(prefix), BYTES(hash, HASH_LEN))
 
+static inline struct bytes store_number(uint64_t number, uint8_t memory[8])
+{
+    u64be_put(number, memory);
+    return BYTES(memory, 8);
+}
+
+/* A number as u64be, likewise until the end of the enclosing block. */
+#define STORE_NUMBER(number) store_number(number, (uint8_t[8]){0})
+
 /* Finds the first row at or after `from`. Both views are empty if there is none. */
 MUST_CHECK int store_seek(struct store_txn *t, enum store_table table, struct bytes from, struct bytes *ret_key,
                           struct bytes *ret_value);
