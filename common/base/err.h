@@ -126,6 +126,12 @@ static inline int err_plain(struct err *err, int code)
     return err_set(err, code, "%s", err_advice_text(code));
 }
 
+/* The same, unless the code is 0 or `err` already has an error. `err` is not NULL. */
+static inline int err_complete(struct err *err, int code)
+{
+    return code != 0 && err->code == 0 ? err_plain(err, code) : code;
+}
+
 /* Uses "what: " and the text of errno. */
 static inline int err_errno(struct err *err, int code, const char *what)
 {

@@ -132,8 +132,7 @@ static void run(struct worker_job *job)
 {
     struct row_job *j = (struct row_job *)job;
     int rc = transact(j);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 static void on_job_done(struct worker_job *job, bool cancelled)

@@ -227,11 +227,6 @@ static int post(struct subscriber *l, struct bytes note, struct err *err)
 void subscriber_post(struct subscriber *l, struct bytes note)
 {
     struct err err = {.code = 0};
-    int rc = post(l, note, &err);
-    if (rc == 0)
-        return;
-
-    if (err.code == 0)
-        (void)err_plain(&err, rc);
-    on_posted(l, &err);
+    if (err_complete(&err, post(l, note, &err)) != 0)
+        on_posted(l, &err);
 }

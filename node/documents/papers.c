@@ -238,8 +238,7 @@ static void put_run(struct worker_job *job)
     for (const struct paper *each = p; each != NULL && rc == 0; each = each->next)
         rc = put_document(t, each, &p->err);
     rc = store_finish(t, rc, true, &p->err);
-    if (rc != 0 && p->err.code == 0)
-        (void)err_plain(&p->err, rc);
+    (void)err_complete(&p->err, rc);
 }
 
 static void group_done(struct paper *first, bool written)

@@ -18,8 +18,7 @@ static void delete_portion(struct worker_job *job)
         rc = removals_delete_due(t, &s->pass, &s->err);
     rc = store_finish(t, rc, s->pass.deleted_count > 0, &s->err);
 
-    if (rc != 0 && s->err.code == 0)
-        (void)err_plain(&s->err, rc);
+    (void)err_complete(&s->err, rc);
 }
 
 static void finish(struct removal_sweep *s, bool is_complete)

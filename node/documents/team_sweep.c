@@ -38,8 +38,7 @@ static void run_portion(struct worker_job *job)
         rc = team_pass_step(t, &s->pass, &s->err);
 
     rc = store_finish(t, rc, s->pass.moved_count > moved_before, &s->err);
-    if (rc != 0 && s->err.code == 0)
-        (void)err_plain(&s->err, rc);
+    (void)err_complete(&s->err, rc);
 }
 
 /* ---- on the loop */

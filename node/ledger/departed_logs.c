@@ -125,5 +125,5 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
     if (rc != 0 || c.prune_to == 0)
         memcpy(round->after, c.author, sizeof(c.author));
     round->is_removed = rc == 0 && c.is_removed;
-    return rc != 0 && err->code == 0 ? err_plain(err, rc) : rc;
+    return err_complete(err, rc);
 }

@@ -74,7 +74,7 @@ int publish_check_before(const struct node *n, const struct document *d, struct 
     int rc = store_begin(n->store, false, &t, NULL);
     if (rc == 0)
         rc = check_before(t, d, err);
-    return rc != 0 && err->code == 0 ? err_plain(err, rc) : rc;
+    return err_complete(err, rc);
 }
 
 int publish_check_after(const struct node *n, const struct document *d, struct err *err)

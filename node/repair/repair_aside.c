@@ -128,8 +128,7 @@ static void run(struct worker_job *job)
         rc = store_envelope(k, t);
 
     rc = store_finish(t, rc, true, &k->err);
-    if (rc != 0 && k->err.code == 0)
-        (void)err_plain(&k->err, rc);
+    (void)err_complete(&k->err, rc);
 }
 
 static void keeping_free(struct keeping *k)

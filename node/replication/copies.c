@@ -369,8 +369,7 @@ static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64
 static void record_run(struct mesh_job *j)
 {
     int rc = mirror_cosign(j->mesh->node->store, bytes_str(j->name), &j->floor, &j->state, &j->flag, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 static void on_recorded(struct mesh_job *j)
@@ -436,6 +435,5 @@ void copies_read_run(struct mesh_job *j)
         rc = read_own(j);
     else
         rc = segment_read(j->mesh->node->store, author, j->from, j->head.size, &j->segment, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }

@@ -60,8 +60,7 @@ static void prune_run(struct worker_job *worker)
         rc = salts_erase(s, 0, p->next.minimum, &erased, &p->err);
     if (rc == 0 && p->next.step == RETENTION_REMOVE)
         rc = mirror_prune(s, author, p->next.minimum, &p->err);
-    if (rc != 0 && p->err.code == 0)
-        (void)err_plain(&p->err, rc);
+    (void)err_complete(&p->err, rc);
 }
 
 static void next_author(struct mesh *m)

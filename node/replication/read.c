@@ -106,8 +106,7 @@ static void entries_run(struct worker_job *worker)
     store_abort(t);
     if (rc == 0)
         rc = mirror_notes(s, bytes_str(r->author), &r->note, &confirmed, &cosigned, &r->err);
-    if (rc != 0 && r->err.code == 0)
-        (void)err_plain(&r->err, rc);
+    (void)err_complete(&r->err, rc);
     buf_done(&confirmed);
     buf_done(&cosigned);
 }
@@ -193,8 +192,7 @@ static void subtrees_run(struct worker_job *worker)
     int rc = store_begin(r->mesh->node->store, false, &t, &r->err);
     if (rc == 0)
         rc = read_subtrees(r, t);
-    if (rc != 0 && r->err.code == 0)
-        (void)err_plain(&r->err, rc);
+    (void)err_complete(&r->err, rc);
 }
 
 static void subtrees_done(struct worker_job *worker, bool cancelled)
@@ -237,8 +235,7 @@ static void forks_run(struct worker_job *worker)
 {
     struct reading *r = (struct reading *)worker;
     int rc = forks_each(r->mesh->node->store, visit_fork, r, &r->err);
-    if (rc != 0 && r->err.code == 0)
-        (void)err_plain(&r->err, rc);
+    (void)err_complete(&r->err, rc);
 }
 
 static void forks_done(struct worker_job *worker, bool cancelled)

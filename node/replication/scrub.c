@@ -110,8 +110,7 @@ static void slice_run(struct mesh_job *j)
     else
         rc = mirror_scrub(store, author_of(j), SCRUB_SLICE, at, &j->err);
 
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
     if (rc == ERR_STORAGE)
         (void)!store_damage(store, &j->err);
 }

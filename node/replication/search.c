@@ -40,8 +40,7 @@ struct search {
 static void keep_run(struct mesh_job *j)
 {
     int rc = forks_put(j->mesh->node->store, buf_view(&j->bytes), &j->flag, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 static void write_down(struct mesh *m, struct bytes fork)
@@ -280,8 +279,7 @@ static void look_run(struct mesh_job *j)
 static void prove_run(struct mesh_job *j)
 {
     int rc = prove(j, j->index, j->to);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 /* ---- their side */

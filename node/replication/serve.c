@@ -104,8 +104,7 @@ static void prove_run(struct mesh_job *j)
 {
     int rc = mirror_prove(j->mesh->node->store, j->own ? BYTES_NONE : bytes_str(j->name), j->index, j->to, &j->proof,
                           &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 static void on_proven(struct mesh_job *j)
