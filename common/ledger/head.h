@@ -5,12 +5,20 @@
 #define ENFILADE_LEDGER_HEAD_H
 
 #include "common/crypto/hash.h"
+#include "common/ledger/checkpoint.h"
 #include <string.h>
 
 struct tree_head {
     uint64_t size;
     uint8_t root[HASH_LEN];
 };
+
+static inline struct tree_head checkpoint_head(const struct checkpoint *c)
+{
+    struct tree_head head = {.size = c->size};
+    memcpy(head.root, c->root, HASH_LEN);
+    return head;
+}
 
 static inline bool head_equal(const struct tree_head *a, const struct tree_head *b)
 {

@@ -136,7 +136,7 @@ MUST_CHECK int mirror_prove(struct store *s, struct bytes author, uint64_t index
                             struct err *err);
 void proof_done(struct proof_out *o);
 /* The newest note (of author; own when empty), the newest confirmed one, the last cosigned one: empty when there is
- * none. */
+ * none. A buffer may be NULL. */
 MUST_CHECK int mirror_notes(struct store *s, struct bytes author, struct buf *ret_note, struct buf *ret_confirmed,
                             struct buf *ret_cosigned, struct err *err);
 /* Stores the newest confirmed note of the node's own log; an older one changes nothing. The caller has verified it. Its

@@ -31,8 +31,7 @@ int noted_make(struct bytes note, struct noted *ret, struct err *err)
     struct checkpoint c;
     TRY(note_text(note, &text, err));
     TRY(checkpoint_parse(text, &c, err));
-    *ret = (struct noted){.note = note, .head = {.size = c.size}};
-    memcpy(ret->head.root, c.root, HASH_LEN);
+    *ret = (struct noted){.note = note, .head = checkpoint_head(&c)};
     return 0;
 }
 

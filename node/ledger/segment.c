@@ -329,16 +329,22 @@ void proof_done(struct proof_out *o)
 
 /* ---- notes */
 
+static bool copy_note(struct bytes note, struct buf *to)
+{
+    if (to == NULL)
+        return true;
+    buf_put(to, note);
+    return buf_ok(to);
+}
+
 int mirror_notes(struct store *store, struct bytes author, struct buf *ret_note, struct buf *ret_confirmed,
                  struct buf *ret_cosigned, struct err *err)
 {
     CLEANUP(source_close) struct source s;
     TRY(source_open(store, author, false, &s, err));
 
-    buf_put(ret_note, author.len == 0 ? s.note : s.record.newest.note);
-    buf_put(ret_confirmed, s.record.confirmed.note);
-    buf_put(ret_cosigned, s.record.cosigned.note);
-    if (!buf_ok(ret_note) || !buf_ok(ret_confirmed) || !buf_ok(ret_cosigned))
+    if (!copy_note(author.len == 0 ? s.note : s.record.newest.note, ret_note) ||
+        !copy_note(s.record.confirmed.note, ret_confirmed) || !copy_note(s.record.cosigned.note, ret_cosigned))
         return err_set(err, ERR_NOMEM, "no memory for checkpoints");
     return 0;
 }

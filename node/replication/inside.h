@@ -463,6 +463,7 @@ void search_start(struct mesh *m, const struct gossip_action *a);
 int search_judge(const struct mesh *m, struct bytes fork, uint32_t *ret_author);
 /* Stores a verified fork, freezes its author's log, and logs the evidence. It then answers `request`, unless that is
  * 0. */
+void search_prove_run(struct mesh_job *j); /* fills j->proof for entry j->index in the tree of j->to */
 void search_found(struct mesh *m, uint32_t author, struct bytes fork, uint64_t request);
 void search_tick(struct mesh *m);
 void search_done(struct mesh *m);

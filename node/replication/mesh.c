@@ -122,9 +122,6 @@ static void load_run(struct worker_job *worker)
 {
     struct loading *l = (struct loading *)worker;
     struct store *s = l->mesh->node->store;
-    struct buf note, cosigned;
-    buf_init(&note, CHECKPOINT_MAX);
-    buf_init(&cosigned, CHECKPOINT_MAX);
     for (size_t i = 1; i < l->count; i++) {
         struct loaded *a = &l->at[i];
         int rc = mirror_load(s, bytes_str(a->name), &a->log, &a->state, &a->err);
@@ -133,11 +130,9 @@ static void load_run(struct worker_job *worker)
     }
     int rc = forks_each(s, keep_fork, l, &l->err);
     if (rc == 0)
-        rc = mirror_notes(s, BYTES_NONE, &note, &l->confirmed, &cosigned, &l->err);
+        rc = mirror_notes(s, BYTES_NONE, NULL, &l->confirmed, NULL, &l->err);
     if (rc != 0 && l->err.code == 0)
         (void)err_set(&l->err, rc, "the mirrors' tables cannot be read");
-    buf_done(&note);
-    buf_done(&cosigned);
 }
 
 static void free_loading(struct loading *l)

@@ -26,20 +26,25 @@ struct reading {
     void *arg;
 };
 
-static void deliver(struct reading *r, const struct message *answer)
-{
-    if (r->err.code == 0)
-        r->done(r->arg, answer, NULL);
-    else
-        r->done(r->arg, NULL, &r->err);
-}
-
 static void reading_free(struct reading *r)
 {
     buf_done(&r->data);
     buf_done(&r->note);
     free(r->end);
     free(r);
+}
+
+/* Answers the caller, and frees r. */
+static void deliver(struct reading *r, const struct message *answer)
+{
+    struct mesh *m = r->mesh;
+    if (r->err.code == 0)
+        r->done(r->arg, answer, NULL);
+    else
+        r->done(r->arg, NULL, &r->err);
+
+    reading_free(r);
+    mesh_leave(m);
 }
 
 static bool add_piece(struct reading *r, struct bytes piece)
@@ -97,24 +102,18 @@ static void entries_run(struct worker_job *worker)
     struct reading *r = (struct reading *)worker;
     struct store *s = r->mesh->node->store;
     struct store_txn *t = NULL;
-    struct buf confirmed, cosigned;
-    buf_init(&confirmed, CHECKPOINT_MAX);
-    buf_init(&cosigned, CHECKPOINT_MAX);
     int rc = store_begin(s, false, &t, &r->err);
     if (rc == 0)
         rc = read_entries(r, t);
     store_abort(t);
     if (rc == 0)
-        rc = mirror_notes(s, bytes_str(r->author), &r->note, &confirmed, &cosigned, &r->err);
+        rc = mirror_notes(s, bytes_str(r->author), &r->note, NULL, NULL, &r->err);
     (void)err_complete(&r->err, rc);
-    buf_done(&confirmed);
-    buf_done(&cosigned);
 }
 
 static void entries_done(struct worker_job *worker, bool cancelled)
 {
     struct reading *r = (struct reading *)worker;
-    struct mesh *m = r->mesh;
     struct msg_entry_bytes *at = calloc(r->piece_count + 1, sizeof(*at));
     if (cancelled || at == NULL)
         (void)err_set(&r->err, cancelled ? ERR_CLOSED : ERR_NOMEM, "the entries cannot be read now");
@@ -127,8 +126,6 @@ static void entries_done(struct worker_job *worker, bool cancelled)
     answer.entries.entries.count = r->piece_count;
     deliver(r, &answer);
     free(at);
-    reading_free(r);
-    mesh_leave(m);
 }
 
 int mesh_read(struct mesh *m, struct bytes author, uint64_t from, uint64_t count,
@@ -198,15 +195,12 @@ static void subtrees_run(struct worker_job *worker)
 static void subtrees_done(struct worker_job *worker, bool cancelled)
 {
     struct reading *r = (struct reading *)worker;
-    struct mesh *m = r->mesh;
     if (cancelled)
         (void)err_set(&r->err, ERR_CLOSED, "the node is stopping");
 
     const struct message answer = {.type = MESSAGE_SUBTREES,
                                    .subtrees = {buf_view(&r->data), buf_view(&r->note), r->reset_index}};
     deliver(r, &answer);
-    reading_free(r);
-    mesh_leave(m);
 }
 
 int mesh_subtrees(struct mesh *m, const struct msg_subtrees_get *request,
@@ -241,18 +235,13 @@ static void forks_run(struct worker_job *worker)
 static void forks_done(struct worker_job *worker, bool cancelled)
 {
     struct reading *r = (struct reading *)worker;
-    struct mesh *m = r->mesh;
     struct msg_fork_bytes at[FORKS_SHOWN_MAX];
     if (cancelled || !buf_ok(&r->data))
         (void)err_set(&r->err, cancelled ? ERR_CLOSED : ERR_NOMEM, "the forks cannot be read now");
     for (size_t i = 0; i < r->piece_count; i++)
         at[i].fork = piece(r, i);
-    struct message answer = {.type = MESSAGE_FORKS};
-    answer.forks.forks.at = at;
-    answer.forks.forks.count = r->piece_count;
+    const struct message answer = {.type = MESSAGE_FORKS, .forks.forks = {at, r->piece_count}};
     deliver(r, &answer);
-    reading_free(r);
-    mesh_leave(m);
 }
 
 int mesh_forks(struct mesh *m, void (*done)(void *arg, const struct message *forks, const struct err *err), void *arg)

@@ -79,22 +79,14 @@ struct noting {
  * learn the largest size that it signed. The size stays 0 if there is no checkpoint. */
 static int note_of(struct noting *n, struct shown_item *o, bool own)
 {
-    struct buf confirmed, cosigned;
     struct checkpoint c;
     struct err err = {.code = 0};
-
-    buf_init(&confirmed, CHECKPOINT_MAX);
-    buf_init(&cosigned, CHECKPOINT_MAX);
-    int rc = mirror_notes(n->mesh->node->store, own ? BYTES_NONE : bytes_str(o->name), &o->note, &confirmed, &cosigned,
-                          &err);
-    buf_done(&confirmed);
-    buf_done(&cosigned);
-    if (rc != 0 || o->note.len == 0)
-        return rc;
+    TRY(mirror_notes(n->mesh->node->store, own ? BYTES_NONE : bytes_str(o->name), &o->note, NULL, NULL, &err));
+    if (o->note.len == 0)
+        return 0;
 
     TRY(checkpoint_open(buf_view(&o->note), &o->log, &c, &err));
-    o->head.size = c.size;
-    memcpy(o->head.root, c.root, HASH_LEN);
+    o->head = checkpoint_head(&c);
     return 0;
 }
 

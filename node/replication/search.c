@@ -217,8 +217,7 @@ static void take_note(struct mesh_job *j, const struct buf *note, uint64_t held)
     if (note->len == 0 || checkpoint_open(buf_view(note), &j->log, &c, NULL) != 0 || c.size > held ||
         c.size <= j->head.size)
         return;
-    j->head.size = c.size;
-    memcpy(j->head.root, c.root, HASH_LEN);
+    j->head = checkpoint_head(&c);
     buf_done(&j->note);
     buf_init(&j->note, CHECKPOINT_MAX);
     buf_put(&j->note, buf_view(note));
@@ -276,7 +275,7 @@ static void look_run(struct mesh_job *j)
         find_note(j);
 }
 
-static void prove_run(struct mesh_job *j)
+void search_prove_run(struct mesh_job *j)
 {
     int rc = prove(j, j->index, j->to);
     (void)err_complete(&j->err, rc);
@@ -324,7 +323,7 @@ static void on_ours(struct mesh_job *j)
 
 static void prove_ours(struct search *s, uint64_t index, uint64_t size)
 {
-    struct mesh_job *j = mesh_job_new(s->mesh, s->author, prove_run, on_ours);
+    struct mesh_job *j = mesh_job_new(s->mesh, s->author, search_prove_run, on_ours);
     if (j == NULL) {
         end(s, "out of memory");
         return;

@@ -21,8 +21,7 @@ int seen_checkpoints_verify(struct mesh *m, uint32_t author, struct bytes note, 
     if (!o->checked_ok || !hash_equal(hash, o->checked_hash)) {
         TRY(checkpoint_open(note, &o->log, &c, NULL));
         memcpy(o->checked_hash, hash, HASH_LEN);
-        o->checked.size = c.size;
-        memcpy(o->checked.root, c.root, HASH_LEN);
+        o->checked = checkpoint_head(&c);
         o->checked_ok = true;
     }
     *ret = o->checked;

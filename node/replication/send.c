@@ -220,8 +220,7 @@ static struct gossip_item *known_items(struct mesh *m, const struct msg_frontier
             continue;
         memcpy(head.root, at[i].root.p, HASH_LEN);
         if (with_notes) {
-            bool holds = seen_checkpoints_verify(m, number, at[i].note, &noted) == 0 && noted.size == head.size &&
-                         hash_equal(noted.root, head.root);
+            bool holds = seen_checkpoints_verify(m, number, at[i].note, &noted) == 0 && head_equal(&noted, &head);
             *ret_verified = *ret_verified && holds;
             if (!holds)
                 continue;

@@ -100,13 +100,6 @@ static void on_frontier(struct mesh *m, struct incoming *in)
     free(items);
 }
 
-static void prove_run(struct mesh_job *j)
-{
-    int rc = mirror_prove(j->mesh->node->store, j->own ? BYTES_NONE : bytes_str(j->name), j->index, j->to, &j->proof,
-                          &j->err);
-    (void)err_complete(&j->err, rc);
-}
-
 static void on_proven(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
@@ -135,7 +128,7 @@ static void on_proof_get(struct mesh *m, struct incoming *in)
     uint32_t author = gossip_number(m->gossip, g->author);
     struct mesh_job *j = NULL;
     if (author != GOSSIP_NONE)
-        j = mesh_job_new(m, author, prove_run, on_proven);
+        j = mesh_job_new(m, author, search_prove_run, on_proven);
     if (j == NULL) {
         incoming_answer_error(m, in->request, author == GOSSIP_NONE ? ERR_NOT_FOUND : ERR_BUSY);
         return;
