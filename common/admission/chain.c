@@ -105,9 +105,8 @@ static int check_operation(const struct judged *j)
         return err_set(j->err, ERR_CHAIN, "the envelope is for operation %s, not %s", j->envelope->operation,
                        operation);
 
-    for (size_t i = 0; i < j->policy->operation_count; i++)
-        if (str_equal(j->policy->operations[i], operation))
-            return 0;
+    if (name_list_has(j->policy->operations, j->policy->operation_count, operation))
+        return 0;
     return err_set(j->err, ERR_CHAIN, "policy %s does not list operation %s", j->policy->name, operation);
 }
 

@@ -1,5 +1,6 @@
 /* measurement_pin: extracts measurements from claims, using each format's table of claims. */
 #include "common/admission/measurement_pin.h"
+#include "common/base/word_list.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include <jansson.h>
@@ -116,13 +117,7 @@ void measurement_pin_registers(const struct measurement_pin *pin, const char *fo
 
 static bool is_suggested(const struct claim_rule *rule, const char *index)
 {
-    if (rule->words == NULL)
-        return true;
-
-    for (size_t i = 0; rule->words[i] != NULL; i++)
-        if (str_equal(rule->words[i], index))
-            return true;
-    return false;
+    return rule->words == NULL || word_list_includes(rule->words, index);
 }
 
 static int add_rule(struct measurement_pin *pin, const char *format, const struct claim_rule *rule,

@@ -83,12 +83,8 @@ int needs_parse(struct needs *n, const char *key_equals_value, struct err *err)
 
 bool needs_allow(const struct needs *n, const struct roster_node *node)
 {
-    bool listed = n->region_count == 0;
-    for (size_t i = 0; i < n->region_count; i++)
-        listed = listed || str_equal(n->regions[i], node->region);
-    for (size_t i = 0; i < n->avoid_region_count; i++)
-        listed = listed && !str_equal(n->avoid_regions[i], node->region);
-    return listed;
+    const bool is_listed = n->region_count == 0 || name_list_has(n->regions, n->region_count, node->region);
+    return is_listed && !name_list_has(n->avoid_regions, n->avoid_region_count, node->region);
 }
 
 bool needs_are_none(const struct needs *n)

@@ -41,14 +41,6 @@ int rules_in_service(const struct document *status, const char *stage, const cha
 
 /* ---- one member */
 
-static bool is_allowed(name_text *names, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (str_equal(names[i], name))
-            return true;
-    return count == 0;
-}
-
 int rules_filters(const struct policy_stage *p, const struct roster_node *n, struct err *err)
 {
     const struct {
@@ -62,7 +54,7 @@ int rules_filters(const struct policy_stage *p, const struct roster_node *n, str
         {"vendor", p->vendors, p->vendor_count, n->vendor},
     };
     for (size_t i = 0; i < COUNT_OF(rows); i++)
-        if (!is_allowed(rows[i].names, rows[i].count, rows[i].has))
+        if (rows[i].count > 0 && !name_list_has(rows[i].names, rows[i].count, rows[i].has))
             return err_set(err, ERR_CHAIN, "stage %s: node %s: the policy does not allow %s %s", p->name, n->name,
                            rows[i].word, rows[i].has);
 

@@ -101,10 +101,7 @@ static int look_up(const struct successor_request *r, struct candidate *c, struc
 static int check_operator(const struct candidate *c, struct err *err)
 {
     const struct policy_repair *repair = &c->w->policy->policy.repair;
-    for (size_t i = 0; i < repair->operator_count; i++)
-        if (str_equal(repair->operators[i], c->node->operator_))
-            return 0;
-    if (repair->operator_count == 0)
+    if (repair->operator_count == 0 || name_list_has(repair->operators, repair->operator_count, c->node->operator_))
         return 0;
     return err_set(err, ERR_CHAIN, "node %s has the operator %s, which repair_operators in policy %s does not list",
                    c->node->name, c->node->operator_, c->w->policy->name);

@@ -12,4 +12,12 @@ static inline bool word_list_has(const char *const *words, size_t count, const c
     return false;
 }
 
+/* The list ends with NULL. */
+static inline bool word_list_includes(const char *const *words, const char *word)
+{
+    while (*words != NULL && strcmp(*words, word) != 0)
+        words++;
+    return *words != NULL;
+}
+
 #endif

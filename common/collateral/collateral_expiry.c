@@ -2,6 +2,7 @@
 #include "common/collateral/collateral_expiry.h"
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "common/collateral/collateral_builds.h"
 #include "common/factors/evidence.h"
 #include <string.h>
@@ -63,10 +64,7 @@ struct usage {
 
 static void note_missing(struct usage *v, const char *format)
 {
-    for (size_t i = 0; i < v->missing_count; i++)
-        if (str_equal(v->missing[i], format))
-            return;
-    if (v->missing_count < FORMATS_MAX)
+    if (v->missing_count < FORMATS_MAX && !word_list_has(v->missing, v->missing_count, format))
         v->missing[v->missing_count++] = format;
 }
 

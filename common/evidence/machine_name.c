@@ -2,6 +2,7 @@
 #include "common/evidence/machine_name.h"
 #include "common/base/mutant.h"
 #include "common/base/value_text.h"
+#include "common/base/word_list.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -16,10 +17,7 @@ const char *const machine_name_cloud_roots[] = {
 
 bool machine_name_is_cloud_root(struct bytes fingerprint)
 {
-    for (const char *const *root = machine_name_cloud_roots; *root != NULL; root++)
-        if (str_equal(*root, hex_text(BYTES(fingerprint.p, HASH_LEN)).text))
-            return true;
-    return false;
+    return word_list_includes(machine_name_cloud_roots, hex_text(BYTES(fingerprint.p, HASH_LEN)).text);
 }
 
 /* The issuer chooses only the label. With the digits, a host name can be used again, and is never a workload's name. */

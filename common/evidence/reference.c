@@ -39,13 +39,11 @@ static int add_names(const struct reference *want, struct anchors *to)
         return 0;
 
     for (size_t i = 0; i < t->lists->count; i++) {
-        size_t at = 0;
-        while (at < to->name_count && !str_equal(to->names[at], t->lists->texts[i]))
-            at++;
-        if (at == TRUSTED_MAX)
+        if (word_list_has(to->names, to->name_count, t->lists->texts[i]))
+            continue;
+        if (to->name_count == TRUSTED_MAX)
             return ERR_FULL;
-        if (at == to->name_count)
-            to->names[to->name_count++] = t->lists->texts[i];
+        to->names[to->name_count++] = t->lists->texts[i];
     }
     return 0;
 }

@@ -84,18 +84,12 @@ bool approver_is_requester(const struct approver_set *set, const struct approver
     if (device[0] == '\0' && lists_devices(set))
         return true;
 
-    for (size_t i = 0; i < who->device_count; i++)
-        if (str_equal(who->devices[i], device))
-            return true;
-    return false;
+    return name_list_has(who->devices, who->device_count, device);
 }
 
 static bool has_approved(const struct appraise_facts *facts, const struct approver *who)
 {
-    for (size_t i = 0; i < facts->approver_count; i++)
-        if (str_equal(facts->approvers[i], who->key.name))
-            return true;
-    return facts->all_approve;
+    return facts->all_approve || name_list_has(facts->approvers, facts->approver_count, who->key.name);
 }
 
 static int evaluate_approvals(const void *terms, const struct appraise_facts *facts, struct explanation *ret)

@@ -2,6 +2,7 @@
 #include "common/factors/solver_space.h"
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "common/evidence/reference_compare.h"
 #include "common/evidence/token_rules.h"
 #include "common/factors/device.h"
@@ -255,9 +256,8 @@ struct affixes {
 
 static void add_affix(struct solver_space *a, struct affixes *to, const char *text)
 {
-    for (size_t i = 0; i < to->count; i++)
-        if (str_equal(to->at[i], text))
-            return;
+    if (word_list_has(to->at, to->count, text))
+        return;
     if (to->count < AFFIXES_MAX)
         to->at[to->count++] = text;
     else

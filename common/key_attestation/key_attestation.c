@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/value_text.h"
+#include "common/base/word_list.h"
 #include "common/documents/roster_keys.h"
 #include "common/key_attestation/vendor.h"
 #include <inttypes.h>
@@ -48,8 +49,7 @@ static int read_statement(const struct vendor *v, struct bundle *b, struct bundl
     (void)snprintf(s->device, sizeof(s->device), "%" PRIu64, claims.serial);
     memcpy(s->root, claims.issuers.root, HASH_LEN);
 
-    for (const char *const *pin = v->roots; *pin != NULL; pin++)
-        s->is_vendor_root |= str_equal(*pin, hex_text(BYTES_OF(s->root)).text);
+    s->is_vendor_root = word_list_includes(v->roots, hex_text(BYTES_OF(s->root)).text);
     return 0;
 }
 

@@ -104,9 +104,8 @@ int read_names(struct reader *r, const char *key, char *const *texts, size_t cou
         (void)snprintf(entry, sizeof(entry), "%s[%zu]", key, i);
         TRY(read_name(r, entry, texts[i], names[i]));
 
-        for (size_t j = 0; j < i; j++)
-            if (str_equal(names[j], names[i]))
-                return read_fail(r, ERR_FORMAT, entry, "%s is listed twice; keep one", names[i]);
+        if (name_list_has(names, i, names[i]))
+            return read_fail(r, ERR_FORMAT, entry, "%s is listed twice; keep one", names[i]);
     }
 
     *ret_names = names;

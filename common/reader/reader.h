@@ -16,6 +16,13 @@
 #define SCALAR_MAX 512u /* bytes of an ordinary value */
 
 typedef char name_text[NAME_MAX_LEN + 1];
+static inline bool name_list_has(const name_text *names, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (str_equal(names[i], name))
+            return true;
+    return false;
+}
 
 struct reader {
     struct bytes text;

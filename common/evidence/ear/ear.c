@@ -2,16 +2,10 @@
  *
  * Only configured keys are used, and the algorithm must match the key. The headers jwk, jku and x5c are ignored.
  * Sources: draft-ietf-rats-ear, draft-ietf-rats-ar4si, and transform_claims in Trustee's EAR broker. */
+#include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "common/evidence/kit/jws.h"
 #include <string.h>
-
-static bool is_one_of(const char *text, const char *const *texts)
-{
-    while (*texts != NULL && !str_equal(text, *texts))
-        texts++;
-    return *texts != NULL;
-}
 
 /* Both the status and every entry of the trustworthiness vector must agree. Entries from -32 to 31 are affirming or
  * make no claim. */
@@ -37,7 +31,7 @@ static int check_result(struct verification *q, const json_t *payload)
     const json_t *verifier = json_object_get(payload, "ear.verifier-id");
     json_t *submods = json_object_get(payload, "submods");
 
-    TRY(REQUIRE(q, FORMAT, is_one_of(jose_text(payload, "eat_profile"), profiles),
+    TRY(REQUIRE(q, FORMAT, word_list_includes(profiles, jose_text(payload, "eat_profile")),
                 "its eat_profile is missing or unknown"));
     TRY(REQUIRE(q, FORMAT,
                 json_is_string(json_object_get(verifier, "developer")) &&
@@ -110,7 +104,7 @@ static int verify(struct verification *q)
     describe(q, &t);
 
     const char *alg = jose_text(t.header, "alg");
-    TRY(REQUIRE(q, ALGORITHM, is_one_of(alg, LIST_OF("ES256", "ES384", "ES512", "EdDSA")),
+    TRY(REQUIRE(q, ALGORITHM, word_list_includes(LIST_OF("ES256", "ES384", "ES512", "EdDSA"), alg),
                 "alg '%.16s' is not one of ES256, ES384, ES512, EdDSA", alg));
     TRY(REQUIRE(q, FORMAT, json_object_get(t.header, "crit") == NULL, "it has critical headers"));
 

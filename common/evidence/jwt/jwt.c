@@ -6,6 +6,7 @@
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "common/evidence/issuer_keys.h"
 #include "common/evidence/issuer_signers.h"
@@ -157,9 +158,8 @@ static bool is_for_issuer(const struct anchors *a, const char *name, const struc
             continue;
 
         const struct value_list *issuers = want->terms[ISSUER_RULE].lists;
-        for (size_t j = 0; j < issuers->count; j++)
-            if (str_equal(issuers->texts[j], jose_text(t->payload, "iss")))
-                return true;
+        if (word_list_has(issuers->texts, issuers->count, jose_text(t->payload, "iss")))
+            return true;
     }
     return false;
 }

@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/value_text.h"
+#include "common/base/word_list.h"
 #include "common/evidence/kit/signature_cache.h"
 #include <openssl/pem.h>
 #include <string.h>
@@ -25,9 +26,7 @@ static bool is_trusted(const struct verification *q, const char *const *pins, co
     if (is_test_root(x))
         return x509_takes_test_roots();
 
-    bool found = false;
-    for (; *pins != NULL; pins++)
-        found |= str_equal(*pins, hex_text(BYTES(ret_hash, HASH_LEN)).text);
+    bool found = word_list_includes(pins, hex_text(BYTES(ret_hash, HASH_LEN)).text);
     for (size_t i = 0; i < q->anchors->root_count; i++)
         found |= bytes_equal(q->anchors->roots[i], BYTES(ret_hash, HASH_LEN));
     return found;
