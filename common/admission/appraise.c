@@ -47,9 +47,7 @@ static int walk_children(const struct factor *f, const struct appraise_facts *fa
         }
     }
 
-    size_t need = f->kind == FACTOR_AT_LEAST ? f->at_least : f->child_count;
-    if (f->kind == FACTOR_ANY)
-        need = 1;
+    const size_t need = factors_need(f);
 
     /* An empty group, or one that needs no child, is never met, because it would admit everybody. */
     bool is_met = f->child_count > 0 && need > 0 && met >= need;

@@ -1,6 +1,7 @@
 /* chain_explain: writes one line for the needs, one for each template, and one for the choice. */
 #include "common/admission/chain_explain.h"
 #include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 
 static void list_regions(const char *label, const name_text *names, size_t count, struct buf *out)
 {
@@ -64,8 +65,7 @@ static const char *reason(const struct chain_candidate *all, size_t count, const
         size_t i = 0;
         while (i < COST_COUNT && c->cost[i] == chosen->cost[i])
             i++;
-        if (i > closest)
-            closest = i;
+        closest = max_u64(closest, i);
         result = reasons[closest];
     }
     return result;

@@ -57,11 +57,9 @@ int guest_check_policy(const struct document *policy, struct err *err)
     for (size_t i = 0; i < policy->policy.stage_count; i++) {
         const struct policy_stage *stage = &policy->policy.stages[i];
         const char *why = why_closed_to_guests(&stage->factors, comes_first(&policy->policy, stage));
-        if (why == NULL)
-            continue;
-        (void)err_set(err, ERR_DEVICE, "stage %s %s", stage->name, why);
-        (void)err_wrap(err, ERR_DEVICE, "policy %s does not accept self-signed certificates", policy->name);
-        return ERR_DEVICE;
+        if (why != NULL)
+            return err_set(err, ERR_DEVICE, "policy %s does not accept self-signed certificates: stage %s %s",
+                           policy->name, stage->name, why);
     }
     return 0;
 }

@@ -136,8 +136,7 @@ static bool can_complete(struct search *s, size_t first)
             enough = enough && count_distinct(s->chosen + before, count - before, t) >=
                                    rules_min_distinct(&s->pool->template->stages[stage], t);
         if (!enough) {
-            if (stage > s->deepest)
-                s->deepest = stage;
+            s->deepest = max_u64(s->deepest, stage);
             return false;
         }
     }
@@ -170,8 +169,7 @@ static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
     if (own == from->need)
         return stage + 1 == s->pool->stage_count || (can_complete(s, stage + 1) && descend(s, stage + 1, 0, 0));
 
-    if (stage > s->deepest)
-        s->deepest = stage;
+    s->deepest = max_u64(s->deepest, stage);
     for (unsigned i = next; i + from->need - own <= candidates->count; i++) {
         s->steps++;
         if (s->steps > MEMBER_SET_STEPS_MAX)

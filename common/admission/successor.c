@@ -1,5 +1,6 @@
 /* successor: applies the policy's rules to the node that is to take over a slot. */
 #include "common/admission/successor.h"
+#include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
@@ -85,9 +86,7 @@ static int look_up(const struct successor_request *r, struct candidate *c, struc
         return err_set(err, ERR_POLICY, "stage %s: the policy no longer has these stages; the owner must reseal",
                        stage->name);
 
-    for (size_t i = 0; i < stage->count; i++)
-        if (stage->members[i].slot == r->slot)
-            c->holder = &stage->members[i];
+    c->holder = holders_in_slot(stage, r->slot);
     if (c->holder == NULL)
         return err_set(err, ERR_CHAIN, "stage %s has no slot %u", stage->name, r->slot);
 

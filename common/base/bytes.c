@@ -136,9 +136,7 @@ void u64be_put(uint64_t v, uint8_t ret[8])
 
 void buf_u64be(struct buf *b, uint64_t v)
 {
-    uint8_t out[8];
-    u64be_put(v, out);
-    buf_put(b, BYTES_OF(out));
+    put_be(b, v, 8);
 }
 
 void buf_printf(struct buf *b, const char *format, ...)

@@ -97,13 +97,12 @@ void collateral_missing_prune(struct collateral_missing *m, const struct collate
 
 const struct collateral_item *collateral_missing_find(const struct collateral_missing *m, struct bytes name)
 {
-    if (!bytes_start_with(name, COLLATERAL_MISSING_NAME))
+    if (!bytes_take_prefix(&name, COLLATERAL_MISSING_NAME))
         return NULL;
 
-    const size_t head_len = strlen(COLLATERAL_MISSING_NAME);
     char digits[8];
     uint64_t index;
-    WORDS_COPY_BYTES(digits, BYTES(name.p + head_len, name.len - head_len));
+    WORDS_COPY_BYTES(digits, name);
     if (text_u64(digits, "", 0, COLLATERAL_MISSING_MAX - 1, &index, NULL) != 0)
         return NULL;
     return m->at[index].item;

@@ -1,6 +1,7 @@
 /* policy_owners: searches a policy's list of owners, and verifies who has signed for them. */
 #include "common/documents/policy_owners.h"
 #include "common/base/mutant.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/team.h"
 #include <string.h>
 
@@ -11,10 +12,7 @@ static size_t owner_count(const struct document *d)
 
 const struct note_key *policy_owners_find(const struct document *policy, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < owner_count(policy); i++)
-        if (memcmp(policy->policy.owners[i].public, key, ED25519_PUBLIC_LEN) == 0)
-            return &policy->policy.owners[i];
-    return NULL;
+    return owner_count(policy) > 0 ? note_keys_find(policy->policy.owners, owner_count(policy), key) : NULL;
 }
 
 bool policy_owners_first_key_has_signed(const struct document *policy, const uint8_t key[ED25519_PUBLIC_LEN])

@@ -73,8 +73,7 @@ static bool is_address(const char *text)
     if (colon == NULL || strlen(text) >= ADDRESS_LEN || text_u64(colon + 1, "port", 1, 65535, &port, NULL) != 0)
         return false;
     size_t len = (size_t)(colon - text);
-    memcpy(host, text, len);
-    host[len] = '\0';
+    WORDS_COPY_BYTES(host, BYTES(text, len));
     if (host[0] == '[' && len > 2 && host[len - 1] == ']') {
         struct in6_addr six;
         host[len - 1] = '\0';

@@ -29,8 +29,7 @@ bool secret_kind_read_value(struct bytes value, char ret_name[SECRET_NAME_MAX + 
     if (cursor_line(&c, &name) != 0 || name.len > SECRET_NAME_MAX || c.left.len != 2 * SECRET_KIND_KEY_LEN + 1)
         return false;
 
-    memcpy(ret_name, name.p, name.len);
-    ret_name[name.len] = '\0';
+    words_copy_bytes(ret_name, SECRET_NAME_MAX + 1, name);
     return strlen(ret_name) == name.len && secret_name_is_valid(ret_name) && secret_kind_id_in(ret_name) != NULL;
 }
 

@@ -61,8 +61,7 @@ bool succession_binds(const struct root *then, const struct root *now, enum docu
     const struct role_keys *a = &then->role[role], *b = &now->role[role];
     size_t stayed = 0;
     for (size_t i = 0; i < a->count; i++)
-        for (size_t k = 0; k < b->count; k++)
-            stayed += memcmp(a->keys[i].public, b->keys[k].public, ED25519_PUBLIC_LEN) == 0;
+        stayed += role_keys_include(b, a->keys[i].public);
     return type == DOCUMENT_ROOT || stayed >= b->threshold;
 }
 

@@ -136,13 +136,12 @@ static int take_field(struct cursor *c, const char *key, char ret[FIELD_SIZE], s
 {
     struct cursor next = *c;
     struct bytes line;
-    size_t skip = strlen(key) + 2;
-    bool has_value = cursor_line(&next, &line) == 0 && line.len > skip && line.len - skip < FIELD_SIZE;
-    if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + skip - 2, ": ", 2) != 0)
+    const bool has_key =
+        cursor_line(&next, &line) == 0 && bytes_take_prefix(&line, key) && bytes_take_prefix(&line, ": ");
+    if (!has_key || line.len == 0 || line.len >= FIELD_SIZE)
         return err_set(err, ERR_FORMAT, "the line `%s: ...` is missing, too long or out of order", key);
 
-    memcpy(ret, line.p + skip, line.len - skip);
-    ret[line.len - skip] = '\0';
+    words_copy_bytes(ret, FIELD_SIZE, line);
     *c = next;
     return 0;
 }

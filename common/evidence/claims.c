@@ -43,6 +43,13 @@ json_t *claims_at(const struct claims *c, const char *path)
     return at;
 }
 
+json_t *claims_member(json_t *object, const char *name, json_t *(*make)(void))
+{
+    if (json_object_get(object, name) == NULL)
+        (void)json_object_set_new(object, name, make());
+    return json_object_get(object, name);
+}
+
 const char *claims_text(const struct claims *c, const char *path)
 {
     return json_string_value(claims_at(c, path));

@@ -59,6 +59,8 @@ struct claims {
 void claims_done(struct claims *c);                                 /* accepts a zeroed struct */
 struct json_t *claims_at(const struct claims *c, const char *path); /* such as "body.mrtd"; NULL if absent */
 const char *claims_text(const struct claims *c, const char *path);  /* NULL unless it is a string */
+/* Returns the member, which is added with `make` if it is absent. NULL if memory runs out. */
+struct json_t *claims_member(struct json_t *object, const char *name, struct json_t *(*make)(void));
 /* Compares in constant time. Returns ERR_BIND if the report data differs, or is absent, short or all zeros. */
 MUST_CHECK int claims_check_nonce(const struct claims *c, struct bytes nonce);
 

@@ -36,12 +36,11 @@ void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
 static int take_value(struct cursor *c, const char *key, struct bytes *ret, struct err *err)
 {
     struct bytes line;
-    size_t key_len = strlen(key);
-    bool has_value = cursor_line(c, &line) == 0 && line.len > key_len + 2;
-    if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + key_len, ": ", 2) != 0)
+    const bool has_key = cursor_line(c, &line) == 0 && bytes_take_prefix(&line, key) && bytes_take_prefix(&line, ": ");
+    if (!has_key || line.len == 0)
         return err_set(err, ERR_FORMAT, "expected the line `%s: VALUE`", key);
 
-    *ret = BYTES(line.p + key_len + 2, line.len - key_len - 2);
+    *ret = line;
     return 0;
 }
 
@@ -52,8 +51,7 @@ static int take_text(struct cursor *c, const char *key, char *ret, size_t size, 
     if (value.len >= size)
         return err_set(err, ERR_FORMAT, "%s: longer than %zu characters", key, size - 1);
 
-    memcpy(ret, value.p, value.len);
-    ret[value.len] = '\0';
+    words_copy_bytes(ret, size, value);
     return 0;
 }
 

@@ -54,16 +54,9 @@ bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_na
     return false;
 }
 
-static json_t *member(json_t *object, const char *name)
-{
-    if (json_object_get(object, name) == NULL)
-        (void)json_object_set_new(object, name, json_object());
-    return json_object_get(object, name);
-}
-
 int issuer_signers_record(const struct issuer_signers *s, size_t signer, struct claims *to)
 {
-    json_t *recorded = member(member(to->fields, CLAIM), s->name);
+    json_t *recorded = claims_member(claims_member(to->fields, CLAIM, json_object), s->name, json_object);
     return json_object_set_new(recorded, hex_text(BYTES_OF(s->signers[signer].public)).text,
                                json_string(s->signers[signer].name)) == 0
                ? 0

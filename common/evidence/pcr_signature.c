@@ -2,6 +2,7 @@
  *
  * The signed digest covers the PCR's index and bank, so the members `pcrs` and `pkfp` need not be trusted or read. */
 #include "common/evidence/pcr_signature.h"
+#include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/key.h"
 #include <jansson.h>
 #include <string.h>
@@ -39,11 +40,6 @@ void pcr_signature_digest(const uint8_t pcr[HASH_LEN], uint8_t ret[HASH_LEN])
 
 /* ---- the file */
 
-static struct bytes text_of(const json_t *entry, const char *key)
-{
-    return bytes_str(json_string_value(json_object_get(entry, key)));
-}
-
 /* The caller releases *ret, also after an error. A PE section may be padded with zeros. */
 static int parse(struct bytes file, json_t **ret, struct err *err)
 {
@@ -71,7 +67,7 @@ static int parse(struct bytes file, json_t **ret, struct err *err)
 
 static int read_digest(const json_t *entries, size_t index, uint8_t ret[HASH_LEN], struct err *err)
 {
-    if (hex_decode(text_of(json_array_get(entries, index), "pol"), ret, HASH_LEN) != 0)
+    if (hex_decode(bytes_str(jose_text(json_array_get(entries, index), "pol")), ret, HASH_LEN) != 0)
         return err_set(err, ERR_FORMAT, "entry %zu of the PCR signature file has no valid `pol`", index + 1);
     return 0;
 }
@@ -95,7 +91,7 @@ static bool is_signed(const json_t *entry, const uint8_t digest[HASH_LEN], const
 {
     uint8_t signature[SIGNATURE_MAX];
     size_t len = 0;
-    if (base64_decode(text_of(entry, "sig"), signature, sizeof(signature), &len) != 0)
+    if (base64_decode(bytes_str(jose_text(entry, "sig")), signature, sizeof(signature), &len) != 0)
         return false;
 
     for (size_t i = 0; i < key_count; i++) {

@@ -227,21 +227,14 @@ static const char *pick(const struct token_rule *rule, const struct reference *c
     return rule->patterns.at[best];
 }
 
-static json_t *member(json_t *object, const char *name, json_t *(*make)(void))
-{
-    if (json_object_get(object, name) == NULL)
-        (void)json_object_set_new(object, name, make());
-    return json_object_get(object, name);
-}
-
 int token_rules_example(const struct reference *want, const struct reference *const *others, size_t other_count,
                         struct claims *to)
 {
     for (size_t i = 0; i < want->token->count; i++) {
         const struct token_rule *rule = &want->token->at[i];
-        json_t *at = member(to->fields, TOKEN_CLAIMS, json_object);
+        json_t *at = claims_member(to->fields, TOKEN_CLAIMS, json_object);
         for (size_t depth = 0; depth < rule->path.count; depth++)
-            at = member(at, rule->path.at[depth], depth + 1 < rule->path.count ? json_object : json_array);
+            at = claims_member(at, rule->path.at[depth], depth + 1 < rule->path.count ? json_object : json_array);
 
         if (!json_is_string(at) && json_array_append_new(at, json_string(pick(rule, others, other_count))) != 0)
             return ERR_NOMEM;

@@ -5,6 +5,8 @@
  *
  *   {"sha256": [{"phase": "enter-initrd", "pcr": 11, "hash": "HEX"}]} */
 #include "common/base/prefix.h"
+#include "common/base/split.h"
+#include "common/evidence/kit/jose.h"
 #include "common/evidence/uki.h"
 #include <jansson.h>
 #include <string.h>
@@ -36,13 +38,9 @@ static int add(struct output *o, struct bytes phase, struct bytes hex, struct er
 
 static int read_text(struct output *o, struct bytes text, struct err *err)
 {
-    struct cursor c = {text};
-    struct bytes phase = BYTES_NONE, line;
-    while (c.left.len > 0) {
-        if (cursor_line(&c, &line) != 0) {
-            line = c.left;
-            c.left = BYTES_NONE;
-        }
+    struct bytes phase = BYTES_NONE;
+    while (text.len > 0) {
+        struct bytes line = bytes_take_until(&text, '\n');
         if (line.len > 0 && line.p[line.len - 1] == '\r')
             line.len--;
 
@@ -57,11 +55,6 @@ static int read_text(struct output *o, struct bytes text, struct err *err)
     return 0;
 }
 
-static struct bytes member(const json_t *object, const char *key)
-{
-    return bytes_str(json_string_value(json_object_get(object, key)));
-}
-
 static int read_json(struct output *o, json_t *json, struct err *err)
 {
     const json_t *list = json_object_get(json, o->bank);
@@ -72,7 +65,7 @@ static int read_json(struct output *o, json_t *json, struct err *err)
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *one = json_array_get(list, i);
         bool is_pcr11 = json_integer_value(json_object_get(one, "pcr")) == BOOT_PHASES_PCR;
-        TRY(add(o, member(one, "phase"), is_pcr11 ? member(one, "hash") : BYTES_NONE, err));
+        TRY(add(o, bytes_str(jose_text(one, "phase")), bytes_str(is_pcr11 ? jose_text(one, "hash") : ""), err));
     }
     return 0;
 }
@@ -109,14 +102,11 @@ int uki_read_measure(struct bytes text, unsigned needed_in, struct boot_values *
     if (text.len == 0 || text.len > MEASURE_MAX)
         return ERR_NOT_FOUND;
 
-    json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
-    int rc;
+    json_auto_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
     if (json != NULL)
-        rc = read_json(&o, json, err);
+        TRY(read_json(&o, json, err));
     else
-        rc = read_text(&o, text, err);
-    json_decref(json);
-    TRY(rc);
+        TRY(read_text(&o, text, err));
 
     if (!o.is_recognised)
         return ERR_NOT_FOUND;

@@ -29,8 +29,7 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
     char host[INET6_ADDRSTRLEN], again[INET6_ADDRSTRLEN];
     if (slash == NULL || (size_t)(slash - text) >= sizeof(host))
         return false;
-    memcpy(host, text, (size_t)(slash - text));
-    host[slash - text] = '\0';
+    WORDS_COPY_BYTES(host, BYTES(text, (size_t)(slash - text)));
 
     bool is_ipv4 = strchr(host, ':') == NULL;
     int family = is_ipv4 ? AF_INET : AF_INET6;

@@ -28,13 +28,12 @@ static struct bundle_item *find_signer(struct bundle *b, struct bytes xml)
 
 static bool read_serial(const X509 *device, uint64_t *ret)
 {
-    const size_t head = strlen(DEVICE_PREFIX);
     struct bytes name = x509_name(device);
     char digits[24] = "";
-    if (!bytes_start_with(name, DEVICE_PREFIX) || name.len - head > sizeof(digits) || name.p[name.len - 1] != ')')
+    if (!bytes_take_prefix(&name, DEVICE_PREFIX) || name.len > sizeof(digits) || !bytes_end_with(name, bytes_str(")")))
         return false;
 
-    memcpy(digits, name.p + head, name.len - head - 1);
+    memcpy(digits, name.p, name.len - 1);
     return text_u64(digits + strspn(digits, "0"), "serial", 1, UINT64_MAX, ret, NULL) == 0;
 }
 

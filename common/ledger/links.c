@@ -10,6 +10,7 @@
  * parses, to show that the protocol's other two locks hold without this one. */
 #include "common/ledger/links.h"
 #include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
@@ -170,10 +171,8 @@ int link_check(const struct links_expect *x, const struct msg_link *link, uint64
 static void note_versions(const struct msg_link_body *b, struct links_seen *s)
 {
     s->at[s->count].roster_version = b->roster_version;
-    if (b->roster_version > s->roster_version)
-        s->roster_version = b->roster_version;
-    if (b->status_version > s->status_version)
-        s->status_version = b->status_version;
+    s->roster_version = max_u64(s->roster_version, b->roster_version);
+    s->status_version = max_u64(s->status_version, b->status_version);
 }
 
 static void prevhash_of(const struct links_seen *s, size_t count, uint8_t ret[HASH_LEN])

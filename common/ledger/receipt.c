@@ -1,6 +1,7 @@
 /* receipt: writes and checks C2SP tlog-proofs. */
 #include "common/ledger/receipt.h"
 #include "common/base/decimal.h"
+#include "common/base/prefix.h"
 #include "common/ledger/lines.h"
 #include <inttypes.h>
 #include <string.h>
@@ -15,15 +16,6 @@ void receipt_make(uint64_t index, const uint8_t (*proof)[HASH_LEN], unsigned cou
     buf_printf(ret, HEADER "\n" INDEX "%" PRIu64 "\n", index);
     line_put_proof(proof, count, ret);
     buf_put(ret, checkpoint);
-}
-
-static bool take_word(struct bytes *line, const char *word)
-{
-    const size_t len = strlen(word);
-    if (line->len < len || memcmp(line->p, word, len) != 0)
-        return false;
-    *line = BYTES(line->p + len, line->len - len);
-    return true;
 }
 
 static bool is_base64(struct bytes text)
@@ -48,13 +40,13 @@ static int parse(struct bytes receipt, bool is_ours, struct receipt *ret, struct
     if (cursor_line(&c, &line) != 0 || !bytes_is(line, HEADER))
         return err_set(err, ERR_FORMAT, "receipt: the first line is not " HEADER);
     int rc = cursor_line(&c, &line);
-    if (rc == 0 && !is_ours && take_word(&line, EXTRA)) {
+    if (rc == 0 && !is_ours && bytes_take_prefix(&line, EXTRA)) {
         if (!is_base64(line))
             return err_set(err, ERR_FORMAT, "receipt: the line `extra` is not base64");
         ret->extra = line;
         rc = cursor_line(&c, &line);
     }
-    if (rc != 0 || !take_word(&line, INDEX) || decimal_parse(line, &ret->index) != 0)
+    if (rc != 0 || !bytes_take_prefix(&line, INDEX) || decimal_parse(line, &ret->index) != 0)
         return err_set(err, ERR_FORMAT, "receipt: the %s line is not an index",
                        ret->extra.p != NULL ? "third" : "second");
     if (line_proof(&c, ret->proof, &ret->count, err) != 0)

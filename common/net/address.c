@@ -27,8 +27,7 @@ int address_parse(const char *text, struct sockaddr_storage *ret)
     uint16_t port;
     if (end == NULL || (v6 && end[1] != ':') || (size_t)(end - start) >= sizeof(host))
         return ERR_FORMAT;
-    memcpy(host, start, (size_t)(end - start));
-    host[end - start] = '\0';
+    WORDS_COPY_BYTES(host, BYTES(start, (size_t)(end - start)));
     TRY(parse_port(end + (v6 ? 2 : 1), &port));
     struct sockaddr_storage out = {0};
     struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(port)};

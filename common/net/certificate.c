@@ -47,10 +47,8 @@ void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1])
     }
 
     ret[0] = '\0';
-    if (count == 1 && uri.len > 0 && uri.len <= CERTIFICATE_URI_MAX && memchr(uri.p, '\0', uri.len) == NULL) {
-        memcpy(ret, uri.p, uri.len);
-        ret[uri.len] = '\0';
-    }
+    if (count == 1 && uri.len > 0 && uri.len <= CERTIFICATE_URI_MAX && memchr(uri.p, '\0', uri.len) == NULL)
+        words_copy_bytes(ret, CERTIFICATE_URI_MAX + 1, uri);
     GENERAL_NAMES_free(names);
 }
 

@@ -232,8 +232,7 @@ static bool push_address(GENERAL_NAMES *names, const char *address)
     size_t len = end != NULL ? (size_t)(end - start) : strlen(address);
     if (len == 0 || len >= sizeof(host))
         return false;
-    memcpy(host, start, len);
-    host[len] = '\0';
+    WORDS_COPY_BYTES(host, BYTES(start, len));
     if (inet_pton(AF_INET, host, ip) == 1)
         return push_name(names, GEN_IPADD, ip, 4);
     if (inet_pton(AF_INET6, host, ip) == 1)

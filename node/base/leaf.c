@@ -128,8 +128,7 @@ static size_t collect_anchors(const struct node *n, struct bytes *anchors)
 
 static void retry_later(struct leaf *l)
 {
-    const struct clock *c = &l->node->clock;
-    l->retry_ms = c->monotonic_ms(c->arg) + RETRY_MS;
+    l->retry_ms = clock_monotonic_ms(&l->node->clock) + RETRY_MS;
 }
 
 static bool make_context(struct leaf *l)
@@ -201,9 +200,7 @@ static void host_of(const char *listen, char ret[64])
     const char *from = listen[0] == '[' ? listen + 1 : listen;
     const char *to = listen[0] == '[' ? strchr(from, ']') : strrchr(from, ':');
     size_t len = to != NULL ? (size_t)(to - from) : strlen(from);
-    len = len < 63 ? len : 63;
-    memcpy(ret, from, len);
-    ret[len] = '\0';
+    words_copy_bytes(ret, 64, BYTES(from, len));
 }
 
 static int ask_for_leaf(struct leaf *l, struct bytes spki, const char *host, uint64_t from_ms, uint64_t to_ms,

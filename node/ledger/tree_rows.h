@@ -11,7 +11,7 @@
 #define TREE_NODE_KEY_LEN 9u
 
 void tree_node_key(unsigned level, uint64_t index, uint8_t ret[TREE_NODE_KEY_LEN]);
-uint64_t tree_index(struct bytes key); /* the inverse of tree_key; UINT64_MAX if the key is malformed */
+uint64_t tree_index(struct bytes key); /* the inverse of STORE_NUMBER; UINT64_MAX if the key is malformed */
 
 /* Errors: ERR_INTEGRITY if the row is missing, ERR_STORAGE. */
 MUST_CHECK int tree_entry(struct store_txn *txn, uint64_t index, struct bytes *ret_view);

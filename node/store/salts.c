@@ -36,6 +36,7 @@ int salts_put_details(struct store_txn *t, uint64_t index, const uint8_t *salt, 
     return salts_put_row(t, index, buf_view(&row), err);
 }
 
+/* Splits a row of STORE_SALTS. Either part may be empty. */
 static void salts_split(struct bytes row, struct bytes *ret_salt, struct bytes *ret_details)
 {
     *ret_salt = row;

@@ -46,9 +46,7 @@ void field_printf(struct verification *q, json_t *to, const char *key, const cha
 
 void field_unknown(struct verification *q, const char *format, ...)
 {
-    json_t *all = json_object_get(q->claims.fields, "unknown");
-    if (all == NULL)
-        all = field_set(q, q->claims.fields, "unknown", json_array());
+    json_t *all = claims_member(q->claims.fields, "unknown", json_array);
 
     va_list ap;
     va_start(ap, format);

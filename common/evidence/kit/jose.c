@@ -52,12 +52,7 @@ struct bytes jose_base64url(struct verification *q, struct bytes text)
         return BYTES_NONE;
     }
 
-    uint8_t *data = verification_alloc(q, decoded.len);
-    if (data == NULL)
-        return BYTES_NONE;
-    if (decoded.len > 0)
-        memcpy(data, decoded.p, decoded.len);
-    return BYTES(data, decoded.len);
+    return verification_take_buf(q, &decoded);
 }
 
 struct bytes jose_hex(struct verification *q, const char *text)

@@ -21,11 +21,7 @@ static bool is_named(const X509 *ask, bool is_vlek, const char *product)
 static bool read_product(const X509 *root, struct snp_new_chain *ret)
 {
     struct bytes name = x509_name(root);
-    if (!bytes_start_with(name, "ARK-"))
-        return false;
-
-    name = field_at(name, 4, name.len - 4);
-    if (name.len == 0 || name.len >= sizeof(ret->name))
+    if (!bytes_take_prefix(&name, "ARK-") || name.len == 0 || name.len >= sizeof(ret->name))
         return false;
     for (size_t i = 0; i < name.len; i++)
         if (name.p[i] > 'z' || !isalnum(name.p[i]))

@@ -20,6 +20,12 @@
 
 /* ---- guests: who they are, and who may stay */
 
+static void room_made(struct carrier *c)
+{
+    if (c->queue != NULL)
+        mail_post(&c->on_room);
+}
+
 /* It is not counted any more, though its link takes a moment to end. */
 static void guest_leaves(struct guest *g)
 {
@@ -34,8 +40,7 @@ static void guest_leaves(struct guest *g)
     c->arriving -= g->arriving;
     c->leaving -= g->leaving;
     g->arriving = g->leaving = 0;
-    if (c->queue != NULL)
-        mail_post(&c->on_room);
+    room_made(c);
 }
 
 void guest_end(struct guest *g, int code, const char *why)
@@ -123,12 +128,6 @@ static void guest_unqueue(struct guest *g)
     if (c->queue_last == &g->queued_next)
         c->queue_last = at;
     g->queued = false;
-}
-
-static void room_made(struct carrier *c)
-{
-    if (c->queue != NULL)
-        mail_post(&c->on_room);
 }
 
 /* Everybody who waited tries again once, in the order in which they came. */
