@@ -70,9 +70,8 @@ int text_base64(const char *text, const char *field, size_t max, struct buf *ret
 
 int text_base64_exact(const char *text, const char *field, uint8_t *ret, size_t len, struct err *err)
 {
-    CLEANUP(buf_done) struct buf raw = {0};
-    TRY(text_base64(text, field, strlen(text != NULL ? text : "") + 4, &raw, err));
-
+    CLEANUP(buf_done) struct buf raw;
+    TRY(text_base64(text, field, bytes_str(text).len + 4, &raw, err));
     if (raw.len != len || len == 0)
         return err_set(err, ERR_FORMAT, "%s: has %zu bytes, must have %zu", field, raw.len, len);
     memcpy(ret, raw.p, len);

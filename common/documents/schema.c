@@ -2,6 +2,7 @@
 #include "common/documents/schema.h"
 #include "common/base/clock.h"
 #include "common/base/value_text.h"
+#include "common/crypto/openssl_cleanup.h"
 #include "common/documents/parts.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -73,16 +74,14 @@ static int parse_certificate(struct reader *r, const char *key, const char *text
 
 int read_certificate(struct reader *r, const char *key, const char *text, struct certificate *ret)
 {
-    X509 *x = NULL;
-    TRY(parse_certificate(r, key, text, ret, &x));
-    X509_free(x);
-    return 0;
+    CLEANUP_POINTER(X509_free) X509 *x = NULL;
+    return parse_certificate(r, key, text, ret, &x);
 }
 
 int read_identity(struct reader *r, const char *key, const char *text, const char *name, struct certificate *ret,
                   uint8_t ret_key[HASH_LEN])
 {
-    X509 *x = NULL;
+    CLEANUP_POINTER(X509_free) X509 *x = NULL;
     TRY(parse_certificate(r, key, text, ret, &x));
     if (r->skips_certificates) {
         sha256(BYTES(ret->der, ret->len), ret_key);
@@ -90,7 +89,6 @@ int read_identity(struct reader *r, const char *key, const char *text, const cha
     }
     bool own = X509_self_signed(x, 1) == 1 && X509_pubkey_digest(x, EVP_sha256(), ret_key, NULL) == 1;
     bool named = is_named(x, name);
-    X509_free(x);
     ERR_clear_error();
     if (!own)
         return read_fail(r, ERR_FORMAT, key, "the certificate is not signed by its own key");

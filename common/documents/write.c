@@ -18,9 +18,8 @@ int document_write(const struct document *d, struct buf *ret_text, struct err *e
         return err_set(err, ERR_TOO_LONG, "a %s of more than %zu bytes, or out of memory", document_type_name(d->type),
                        ret_text->max);
     }
-    struct document *again = NULL;
+    CLEANUP_POINTER(document_unref) struct document *again = NULL;
     int rc = document_parse(buf_view(ret_text), document_type_name(d->type), &again, err);
-    document_unref(again);
     if (rc != 0)
         buf_done(ret_text);
     return rc;

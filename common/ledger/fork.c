@@ -1,5 +1,6 @@
 /* fork: makes and judges the proof that a node showed two logs. */
 #include "common/ledger/fork.h"
+#include "common/base/cleanup.h"
 #include "common/base/yaml.h"
 #include <string.h>
 
@@ -87,7 +88,6 @@ int fork_author(struct bytes fork, char ret_name[], size_t ret_len, struct err *
 {
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(unpack(fork, &m, err));
-
     if (!name_ok(m->fork.author) || m->fork.author.len >= ret_len)
         return err_set(err, ERR_FORMAT, "fork: its author is not a name");
     words_copy_bytes(ret_name, ret_len, m->fork.author);

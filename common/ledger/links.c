@@ -127,8 +127,7 @@ static int check_proof(const struct links_expect *x, const struct msg_link *link
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(as_link(entry_parse(link->entry, &m, err), err));
     seen->entry_index = m->entry.index;
-    int rc = check_entry(x, &m->entry, seen->hash, answer, err);
-    TRY(rc);
+    TRY(check_entry(x, &m->entry, seen->hash, answer, err));
     return check_receipt(x, link, from, audit, seen, err);
 }
 

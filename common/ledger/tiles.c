@@ -182,9 +182,9 @@ static int write_bundle(const char *folder, const struct tiles_source *source, u
 {
     char name[TILES_PATH_MAX];
     tiles_path(ENTRIES, index, width, name);
-
     CLEANUP(buf_done) struct buf data;
     buf_init(&data, BUNDLE_MAX);
+
     for (unsigned i = 0; i < width; i++) {
         struct bytes entry;
         int rc = source->entry(source->arg, index * TILE_HASHES + i, &entry);
@@ -195,10 +195,7 @@ static int write_bundle(const char *folder, const struct tiles_source *source, u
         buf_u16be(&data, (uint16_t)entry.len);
         buf_put(&data, entry);
     }
-
-    if (!buf_ok(&data))
-        return err_set(err, ERR_NOMEM, "%s", name);
-    return put_tile(folder, name, buf_view(&data), err);
+    return buf_ok(&data) ? put_tile(folder, name, buf_view(&data), err) : err_set(err, ERR_NOMEM, "%s", name);
 }
 
 static bool has_bundle(const char *folder, uint64_t index)
@@ -273,8 +270,7 @@ static int open_tile(struct check *c, unsigned level, uint64_t index)
     unsigned width = width_of(c->size, level, index);
     if (c->tile[level].is_open && c->tile[level].index == index)
         return 0;
-    if (c->tile[level].is_open)
-        buf_done(&c->tile[level].hashes);
+    buf_done(&c->tile[level].hashes);
     c->tile[level].is_open = false;
     tiles_path((int)level, index, width, name);
     TRY(get_file(c->folder, name, TILE_LEN, &c->tile[level].hashes, c->err));
@@ -351,7 +347,7 @@ static int check_bundle(struct check *c, uint64_t index)
     struct merkle_range *range = &c->at.range;
     unsigned width = width_of(c->size, 0, index);
     char name[TILES_PATH_MAX];
-    struct buf data;
+    CLEANUP(buf_done) struct buf data = {0};
     tiles_path(ENTRIES, index, width, name);
     note_files(c, index, c->at.files);
     TRY(get_file(c->folder, name, BUNDLE_MAX, &data, c->err));
@@ -360,11 +356,8 @@ static int check_bundle(struct check *c, uint64_t index)
         uint16_t len = 0;
         uint8_t leaf[HASH_LEN];
         struct bytes entry;
-        if (cursor_u16be(&cursor, &len) != 0 || cursor_take(&cursor, len, &entry) != 0) {
-            c->rc =
-                err_set(c->err, ERR_INTEGRITY, "%s/%s is truncated in entry %" PRIu64, c->folder, name, range->size);
-            break;
-        }
+        if (cursor_u16be(&cursor, &len) != 0 || cursor_take(&cursor, len, &entry) != 0)
+            return err_set(c->err, ERR_INTEGRITY, "%s/%s is truncated in entry %" PRIu64, c->folder, name, range->size);
         follow_order(c, entry);
         merkle_leaf(entry, leaf);
         merkle_range_append(range, leaf, compare_node, c);
@@ -375,7 +368,6 @@ static int check_bundle(struct check *c, uint64_t index)
     }
     if (c->rc == 0 && cursor.left.len != 0)
         c->rc = err_set(c->err, ERR_INTEGRITY, "%s/%s has extra data after its entries", c->folder, name);
-    buf_done(&data);
     return c->rc;
 }
 
@@ -461,17 +453,14 @@ static int check_entries(struct check *c)
 
 static int check_folder(struct check c, const struct note_key *log_key)
 {
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     *c.report = (struct tiles_report){.is_difference = false};
     TRY(get_file(c.folder, CHECKPOINT, CHECKPOINT_ANY_MAX, &note, c.err));
-    int rc = checkpoint_open_any(buf_view(&note), log_key, log_key->name, &c.report->checkpoint, c.err);
-    buf_done(&note);
-    TRY(rc);
+    TRY(checkpoint_open_any(buf_view(&note), log_key, log_key->name, &c.report->checkpoint, c.err));
     c.size = c.report->checkpoint.size;
-    rc = check_entries(&c);
+    const int rc = check_entries(&c);
     for (unsigned level = 0; level < TILE_LEVELS; level++)
-        if (c.tile[level].is_open)
-            buf_done(&c.tile[level].hashes);
+        buf_done(&c.tile[level].hashes);
     return rc;
 }
 

@@ -54,11 +54,10 @@ void certificate_uri_of(const void *x509, char ret[CERTIFICATE_URI_MAX + 1])
 
 void certificate_uri(struct bytes der, char ret[CERTIFICATE_URI_MAX + 1])
 {
-    X509 *x = identity_cert(der);
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
     ret[0] = '\0';
     if (x != NULL)
         certificate_uri_of(x, ret);
-    X509_free(x);
 }
 
 bool certificate_needs_inventory_of(const void *x509)

@@ -1,6 +1,7 @@
 /* config: reads and checks the node's configuration file. */
 #include "node/base/config.h"
 #include "common/base/cleanup.h"
+#include "common/base/file.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
 #include <limits.h>
@@ -115,12 +116,8 @@ static char *resolve(const char *file, const char *path)
     char *slash = strrchr(real, '/');
     if (slash != NULL)
         *slash = '\0';
-    CLEANUP(buf_done) struct buf b;
-    buf_init(&b, PATH_MAX);
-    buf_printf(&b, "%s/%s", real, path);
-    char *text = buf_cstr(&b);
-    char *copy = text != NULL ? strdup(text) : NULL;
-    return copy;
+    char joined[PATH_MAX + 1];
+    return file_join(real, path, joined, sizeof(joined), NULL) == 0 ? strdup(joined) : NULL;
 }
 
 static int read_limit(const char *text, const char *field, unsigned least, unsigned most, unsigned standard,

@@ -43,12 +43,10 @@ static bool has_its_key(const struct leaf *l)
 static int load_identity(struct leaf *l, struct err *err)
 {
     const struct node_config *c = l->node->config;
-    struct buf pem;
-    buf_init(&pem, 65536);
+    CLEANUP(buf_done) struct buf pem;
     int rc = file_read(c->identity, 65536, &pem, err);
     if (rc == 0)
         rc = identity_cert_from_pem(buf_view(&pem), &l->identity, err);
-    buf_done(&pem);
     if (rc == 0 && c->identity_key != NULL)
         rc = identity_key_load(c->identity_key, &l->identity_key, err);
     if (rc != 0)

@@ -2,6 +2,7 @@
 #include "common/evidence/kit/raw_key.h"
 #include "common/base/macros.h"
 #include "common/crypto/curve.h"
+#include "common/crypto/openssl_cleanup.h"
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
 #include <openssl/param_build.h>
@@ -88,15 +89,12 @@ size_t key_ec_len(const EVP_PKEY *key)
 static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data, struct bytes signature)
 {
     EVP_PKEY_CTX *how = NULL;
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    CLEANUP_POINTER(EVP_MD_CTX_free) EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     bool ok = ctx != NULL && EVP_DigestVerifyInit(ctx, &how, md, NULL, key) == 1;
     if (ok && is_pss) /* TPMs differ in the length of their salt */
         ok = EVP_PKEY_CTX_set_rsa_padding(how, RSA_PKCS1_PSS_PADDING) == 1 &&
              EVP_PKEY_CTX_set_rsa_pss_saltlen(how, RSA_PSS_SALTLEN_AUTO) == 1;
-    ok = ok && EVP_DigestVerify(ctx, signature.p, signature.len, data.p, data.len) == 1;
-
-    EVP_MD_CTX_free(ctx);
-    return ok;
+    return ok && EVP_DigestVerify(ctx, signature.p, signature.len, data.p, data.len) == 1;
 }
 
 bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r, struct bytes s)

@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include "common/base/value_text.h"
 #include "common/base/word_list.h"
+#include "common/crypto/openssl_cleanup.h"
 #include "common/evidence/kit/signature_cache.h"
 #include <openssl/pem.h>
 #include <string.h>
@@ -74,7 +75,7 @@ static int build_chain(struct verification *q, const struct x509_given *given, S
     TRY(find_roots(q, given->pins, all, &roots));
 
     int why = X509_V_ERR_OUT_OF_MEM;
-    X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+    CLEANUP_POINTER(X509_STORE_CTX_free) X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     if (ctx != NULL && X509_STORE_CTX_init(ctx, NULL, sk_X509_value(all, 0), all) == 1) {
         X509_STORE_CTX_set0_trusted_stack(ctx, roots);
         X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_NO_CHECK_TIME);
@@ -84,7 +85,6 @@ static int build_chain(struct verification *q, const struct x509_given *given, S
         why = X509_STORE_CTX_get_error(ctx);
     }
 
-    X509_STORE_CTX_free(ctx);
     return REQUIRE(q, CHAIN, *ret != NULL, "certificates: %s", X509_verify_cert_error_string(why));
 }
 
@@ -176,10 +176,8 @@ static X509_CRL *read_crl(struct bytes text)
         return d2i_X509_CRL(NULL, &text.p, (long)text.len);
 
     char no_password[] = "";
-    BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
-    X509_CRL *crl = in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, no_password) : NULL;
-    BIO_free(in);
-    return crl;
+    CLEANUP_POINTER(BIO_free) BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
+    return in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, no_password) : NULL;
 }
 
 static bool is_crl_signed(X509_CRL *list, struct bytes crl, const X509 *ca)
