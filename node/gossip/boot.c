@@ -19,7 +19,7 @@ void boot_ask(struct gossip *g, struct peer *p)
         .with_notes = true);
 }
 
-unsigned boot_count(const struct gossip *g, unsigned *ret_needed)
+unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed)
 {
     uint32_t mirrors[COSIGN_MIRRORS_MAX];
     size_t count = gossip_mirrors(g, ME, mirrors);
@@ -43,7 +43,7 @@ static void recover(struct gossip *g)
 
 bool boot_check(struct gossip *g)
 {
-    unsigned needed, done = boot_count(g, &needed);
+    unsigned needed, done = gossip_ready_count(g, &needed);
     const struct author *me = author_find(g, ME);
     if ((g->stage != STAGE_ASKING && g->stage != STAGE_RECOVERING) || g->sheet == NULL ||
         (done < needed && !mutant("BOOT_QUORUM")))

@@ -2,6 +2,8 @@
 #include "node/gossip/inside.h"
 #include <stdlib.h>
 
+#include "common/base/minmax.h"
+
 #define NODE_BITS 13u /* of a call's number: GOSSIP_NODES_MAX < 8192 */
 
 struct peer *peer_find(const struct gossip *g, uint32_t node)
@@ -138,8 +140,7 @@ int peers_choose(struct gossip *g)
 
 void peer_later(struct gossip *g, struct peer *p, uint64_t at_ms)
 {
-    if (at_ms < p->wake_at)
-        p->wake_at = at_ms;
+    p->wake_at = min_u64(p->wake_at, at_ms);
     wake_at(g, p->wake_at);
 }
 

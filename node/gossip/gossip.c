@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
+
 int gossip_new(const struct gossip_settings *s, struct gossip **ret)
 {
     struct gossip *g = calloc(1, sizeof(*g));
@@ -103,8 +105,7 @@ static void start_check(struct gossip *g)
 
 static void enter(struct gossip *g, uint64_t now_ms)
 {
-    if (now_ms > g->now)
-        g->now = now_ms;
+    g->now = max_u64(g->now, now_ms);
 }
 
 static uint64_t due_ms(const struct gossip *g)
@@ -272,25 +273,12 @@ void gossip_shown(struct gossip *g, uint32_t author, const struct tree_head *hea
 /* ---- requests */
 
 void gossip_on_segment(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
-                       const struct tree_head *head, uint64_t now_ms)
+                       const struct tree_head *head, bool is_spare, uint64_t now_ms)
 {
     enter(g, now_ms);
     arrival_pushed(g, &(const struct arrival){.request = request,
                                               .has_request = true,
-                                              .author = author,
-                                              .peer = peer,
-                                              .from = from,
-                                              .to = to,
-                                              .head = *head});
-}
-
-void gossip_on_spare_segment(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from,
-                             uint64_t to, const struct tree_head *head, uint64_t now_ms)
-{
-    enter(g, now_ms);
-    arrival_pushed(g, &(const struct arrival){.request = request,
-                                              .has_request = true,
-                                              .is_spare = true,
+                                              .is_spare = is_spare,
                                               .author = author,
                                               .peer = peer,
                                               .from = from,
@@ -369,12 +357,10 @@ void gossip_answered(struct gossip *g, uint64_t number, enum gossip_result resul
         return;
     }
     peer_answered(g, p);
-    if (c.type == CALL_SEGMENT)
-        push_answered(g, p, &c, result, size, cosigned, retry_after_ms);
-    else if (c.type == CALL_GET)
+    if (c.type == CALL_GET)
         pull_answered(g, p, &c, result, size, retry_after_ms);
     else
-        push_answered(g, p, &c, result, size, false, retry_after_ms);
+        push_answered(g, p, &c, result, size, cosigned, retry_after_ms);
     peer_serve(g, p);
 }
 
@@ -471,8 +457,7 @@ void gossip_author(const struct gossip *g, uint32_t author, struct gossip_author
     ret->frozen = a->frozen;
     ret->claimed = a->newest.size;
     for (unsigned i = 0; i < a->edge_count; i++)
-        if (a->edges[i].claimed > ret->claimed)
-            ret->claimed = a->edges[i].claimed;
+        ret->claimed = max_u64(ret->claimed, a->edges[i].claimed);
 }
 
 void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret)
@@ -491,11 +476,6 @@ uint64_t gossip_due_ms(const struct gossip *g)
     return g->batch.count > 0 ? g->now : due_ms(g);
 }
 
-unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed)
-{
-    return boot_count(g, ret_needed);
-}
-
 const struct tree_head *gossip_round(const struct gossip *g)
 {
     return g->round_count > 0 ? &g->rounds[g->round_count - 1].head : NULL;
@@ -507,11 +487,6 @@ bool gossip_awaits_quorum(const struct gossip *g)
     uint32_t mirrors[COSIGN_MIRRORS_MAX];
     return r != NULL && !round_is_settled(g, r) && !g->halted && g->now < r->began_ms + g->late_ms &&
            gossip_mirrors(g, ME, mirrors) > 0;
-}
-
-bool gossip_expects_quorum(const struct gossip *g, enum audit_level level)
-{
-    return round_expects_quorum(g, level);
 }
 
 const struct tree_head *gossip_confirmed(const struct gossip *g)

@@ -171,12 +171,9 @@ void gossip_connected(struct gossip *g, uint32_t peer, uint64_t now_ms); /* a se
 void gossip_shown(struct gossip *g, uint32_t author, const struct tree_head *head, uint64_t now_ms);
 
 /* A peer pushed [from, to) of author's log, under head (to <= head.size). Answered by GOSSIP_ANSWER: with a cosignature
- * only to the author itself. */
+ * only to the author itself, and never for a spare. */
 void gossip_on_segment(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
-                       const struct tree_head *head, uint64_t now_ms);
-/* The same for a segment that is stored and answered, but not cosigned. */
-void gossip_on_spare_segment(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from,
-                             uint64_t to, const struct tree_head *head, uint64_t now_ms);
+                       const struct tree_head *head, bool is_spare, uint64_t now_ms);
 void gossip_on_get(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t now_ms);
 void gossip_on_frontier(struct gossip *g, uint32_t peer, uint64_t request, const struct gossip_item *items,
                         size_t count, uint32_t after, bool with_notes, uint64_t now_ms);

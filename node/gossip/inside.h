@@ -108,7 +108,7 @@ struct author {
     uint64_t batch_at; /* no GET before: the last one brought all that was wanted */
 };
 
-enum { PEER_USED = 1, PEER_NEIGHBOUR = 2, PEER_MIRROR = 4 };
+enum { PEER_NEIGHBOUR = 2, PEER_MIRROR = 4 };
 enum call_type { CALL_NONE, CALL_SEGMENT, CALL_GET, CALL_FRONTIER, CALL_BOOT, CALL_FORK };
 struct gossip_call {
     uint64_t id;
@@ -228,8 +228,7 @@ void fork_send(struct gossip *g, struct peer *p);
 /* ---- round.c */
 void round_wake(struct gossip *g,
                 uint64_t by_ms); /* rests that would end by then end now; all who are due are sent the newest round */
-void round_check(struct gossip *g); /* begin one? confirmed? */
-bool round_expects_quorum(const struct gossip *g, enum audit_level level);
+void round_check(struct gossip *g);                                   /* begin one? confirmed? */
 bool round_is_settled(const struct gossip *g, const struct round *r); /* the next one need not wait for it */
 void round_roster(struct gossip *g, struct sheet *former);
 void rounds_free(struct gossip *g);
@@ -274,6 +273,5 @@ void boot_ask(struct gossip *g, struct peer *p);
 bool boot_answer(struct gossip *g, struct peer *p, const struct gossip_item *items, size_t count, uint32_t next);
 bool boot_check(struct gossip *g); /* enough answers? True: READY, just now */
 void boot_tick(struct gossip *g);
-unsigned boot_count(const struct gossip *g, unsigned *ret_needed);
 
 #endif

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
+
 /* ---- numbers and roles */
 
 /* This node has number 0. The others follow in the order of the registry, which several cores may share. */
@@ -156,8 +158,7 @@ int head_compare(const struct author *a, const struct tree_head *head)
 
 void wake_at(struct gossip *g, uint64_t ms)
 {
-    if (ms < g->wake_at)
-        g->wake_at = ms;
+    g->wake_at = min_u64(g->wake_at, ms);
 }
 
 uint64_t jittered(struct gossip *g, uint64_t ms)

@@ -9,6 +9,8 @@
  * side begins one of the two, just before its own batch: the answers then say who has most, and the GET goes there. */
 #include "node/gossip/inside.h"
 
+#include "common/base/minmax.h"
+
 #define AHEAD_MS (2 * GRACE_MS) /* of a batch: time for the neighbours to answer */
 #define CHOOSY_MS 1000u         /* of a batch's beginning: see best_source */
 
@@ -58,8 +60,7 @@ void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_he
 
 void pull_soon(struct gossip *g, struct author *a, uint64_t ms)
 {
-    if (g->now + ms < a->pull_at)
-        a->pull_at = g->now + ms;
+    a->pull_at = min_u64(a->pull_at, g->now + ms);
     wake_at(g, a->pull_at);
 }
 
@@ -128,8 +129,7 @@ void pull_try(struct gossip *g, struct author *a)
         (a->pulling[0] != 0 && a->pulling[1] != 0))
         return;
     if (is_second && g->now < a->second_at) {
-        a->pull_at = a->second_at;
-        wake_at(g, a->pull_at);
+        pull_soon(g, a, a->second_at - g->now);
         return;
     }
     struct peer *p = best_source(g, a, &later);
@@ -326,8 +326,7 @@ static size_t page_end(const struct gossip *g, const struct gossip_item *items, 
 static void told_by_answer(const struct gossip *g, struct peer *p)
 {
     p->changed_ms = g->now + GRACE_MS;
-    if (p->changes_at < p->changed_ms + GOSSIP_CHANGES_MS)
-        p->changes_at = p->changed_ms + GOSSIP_CHANGES_MS;
+    p->changes_at = max_u64(p->changes_at, p->changed_ms + GOSSIP_CHANGES_MS);
 }
 
 void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const struct gossip_item *items, size_t count,

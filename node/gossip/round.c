@@ -68,7 +68,7 @@ static bool can_reach_quorum(const struct gossip *g, const struct round *r, enum
     return mirror_count > 0 && able_count >= committee_quorum_for(level, mirror_count);
 }
 
-bool round_expects_quorum(const struct gossip *g, enum audit_level level)
+bool gossip_expects_quorum(const struct gossip *g, enum audit_level level)
 {
     const struct round *r = g->round_count > 0 ? &g->rounds[g->round_count - 1] : NULL;
     if (r == NULL || r->confirmed || g->halted)

@@ -45,10 +45,8 @@ static void on_segment(struct mesh *m, struct incoming *in)
 
     /* A fast token cosigns even as a spare, so that it can replace a slower mirror in the quorum. */
     uint64_t from = copies_from(m, author, s);
-    if (s->is_spare != 0 && node_log_is_slow(m->node->log))
-        gossip_on_spare_segment(m->gossip, in->peer, in->request, author, from, to, &head, mesh_now(m));
-    else
-        gossip_on_segment(m->gossip, in->peer, in->request, author, from, to, &head, mesh_now(m));
+    const bool is_spare = s->is_spare != 0 && node_log_is_slow(m->node->log);
+    gossip_on_segment(m->gossip, in->peer, in->request, author, from, to, &head, is_spare, mesh_now(m));
 }
 
 static void on_segment_get(struct mesh *m, struct incoming *in)

@@ -152,7 +152,7 @@ void own(struct one *o, uint64_t size)
 struct gossip_action push(struct one *o, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
                           struct tree_head head, enum gossip_action_type type)
 {
-    gossip_on_segment(o->g, peer, request, author, from, to, &head, o->now);
+    gossip_on_segment(o->g, peer, request, author, from, to, &head, false, o->now);
     struct gossip_action a = expect(o, type, GOSSIP_NONE);
     assert_int_equal(a.request, request);
     return a;

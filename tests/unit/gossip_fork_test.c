@@ -116,10 +116,10 @@ static void who_brings_most_pushes_out_its_own(void **state)
         push_whole(&o, 1, 100 * i - 100, 100 * i);
     for (unsigned i = 1; i < 60; i++) {
         struct tree_head h = head_of(1, i, 0);
-        gossip_on_segment(o.g, 1, i, 1, i, i, &h, o.now);
+        gossip_on_segment(o.g, 1, i, 1, i, i, &h, false, o.now);
         if (i == 4) {
             h = head_of(1, 90, 1);
-            gossip_on_segment(o.g, 2, i, 1, 90, 90, &h, o.now);
+            gossip_on_segment(o.g, 2, i, 1, 90, 90, &h, false, o.now);
         }
         h = head_of(1, 100 + i, 0);
         if (i % 2 == 0)
@@ -147,12 +147,12 @@ static void who_is_not_the_author_is_asked_rather(void **state)
         push_whole(&o, 1, 100 * i - 100, 100 * i);
     for (uint64_t size = 90; size <= 91; size++) {
         struct tree_head h = head_of(1, size, 1);
-        gossip_on_segment(o.g, 1, size, 1, size, size, &h, o.now);
+        gossip_on_segment(o.g, 1, size, 1, size, size, &h, false, o.now);
     }
     expect(&o, GOSSIP_SEARCH, 1);
     for (uint64_t size = 90; size <= 91; size++) { /* the one is under way, the other waits */
         struct tree_head h = head_of(1, size, 1);
-        gossip_on_segment(o.g, 2, size, 1, size, size, &h, o.now);
+        gossip_on_segment(o.g, 2, size, 1, size, size, &h, false, o.now);
     }
     gossip_searched(o.g, 1, o.now);
     assert_int_equal(expect(&o, GOSSIP_SEARCH, 2).head.size, 91);
@@ -210,7 +210,7 @@ static void a_fork_freezes_and_floods_first(void **state)
     claims(&o, 3, 1, head_of(1, 9, 0));
     struct tree_head h = head_of(1, 8, 0);
     struct gossip_action st = push(&o, 1, 21, 1, 7, 8, h, GOSSIP_STORE); /* under way */
-    gossip_on_segment(o.g, 2, 22, 1, 7, 8, &h, o.now);                   /* and one that waits */
+    gossip_on_segment(o.g, 2, 22, 1, 7, 8, &h, false, o.now);            /* and one that waits */
     forget_decided(&o);
     gossip_fork(o.g, 1, o.now);
     for (size_t i = 0; i < decided(&o); i++)

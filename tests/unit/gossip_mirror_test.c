@@ -98,7 +98,7 @@ static void segments_that_are_refused_without_the_store(void **state)
         {0, 0, 5, head_of(0, 5, 0), GOSSIP_KNOWN},
     };
     for (size_t i = 0; i < sizeof(row) / sizeof(*row); i++) {
-        gossip_on_segment(o.g, 1, 50 + i, row[i].author, row[i].from, row[i].to, &row[i].head, o.now);
+        gossip_on_segment(o.g, 1, 50 + i, row[i].author, row[i].from, row[i].to, &row[i].head, false, o.now);
         struct gossip_action r = expect(&o, GOSSIP_ANSWER, 1);
         assert_int_equal(r.result, row[i].result);
         assert_int_equal(r.request, 50 + i);
@@ -117,8 +117,8 @@ static void one_store_per_author_in_order(void **state)
     make_ready(&o, 4);
     struct tree_head h1 = head_of(1, 5, 0), h2 = head_of(1, 9, 0), h3 = head_of(2, 4, 0);
     struct gossip_action s = push(&o, 1, 1, 1, 0, 5, h1, GOSSIP_STORE);
-    gossip_on_segment(o.g, 2, 2, 1, 0, 5, &h1, o.now); /* the same, by another */
-    gossip_on_segment(o.g, 1, 3, 1, 5, 9, &h2, o.now); /* the next */
+    gossip_on_segment(o.g, 2, 2, 1, 0, 5, &h1, false, o.now); /* the same, by another */
+    gossip_on_segment(o.g, 1, 3, 1, 5, 9, &h2, false, o.now); /* the next */
     assert_int_equal(decided(&o), 0);
     struct gossip_action other = push(&o, 2, 4, 2, 0, 4, h3, GOSSIP_STORE); /* another author need not wait */
     gossip_stored(o.g, s.job, GOSSIP_STORED, 5, &h1, o.now);
@@ -152,7 +152,7 @@ static void too_many_segments_are_answered_busy(void **state)
     struct tree_head h = head_of(1, 5, 0);
     struct gossip_action s = push(&o, 1, 0, 1, 0, 5, h, GOSSIP_STORE);
     for (unsigned i = 1; i < GOSSIP_STORES_MAX; i++)
-        gossip_on_segment(o.g, 1, i, 1, 0, 5, &h, o.now);
+        gossip_on_segment(o.g, 1, i, 1, 0, 5, &h, false, o.now);
     assert_int_equal(decided(&o), 0);
     struct gossip_action r = push(&o, 1, GOSSIP_STORES_MAX, 1, 0, 5, h, GOSSIP_ANSWER);
     assert_int_equal(r.result, GOSSIP_BUSY);

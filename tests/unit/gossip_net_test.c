@@ -260,7 +260,8 @@ static void deliver(struct net *n, struct event *e)
     case W_SEGMENT:
         to = a->from + NET_SEGMENT < e->limit ? a->from + NET_SEGMENT : e->limit;
         to = to < a->head.size ? to : a->head.size;
-        gossip_on_segment(x->g, local(x, e->from), a->request, local(x, a->author), a->from, to, &a->head, n->now);
+        gossip_on_segment(x->g, local(x, e->from), a->request, local(x, a->author), a->from, to, &a->head, false,
+                          n->now);
         break;
     case W_GET:
         gossip_on_get(x->g, local(x, e->from), a->request, local(x, a->author), a->from, n->now);

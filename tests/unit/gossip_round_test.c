@@ -579,7 +579,7 @@ static void a_node_that_left_is_not_called(void **state)
     assert_int_equal(gossip_count(o.g), 7);
     assert_string_equal(gossip_name(o.g, 5), "n5");
     struct tree_head h = head_of(5, 2, 0); /* and its log is nobody's here any more */
-    gossip_on_segment(o.g, 5, 77, 5, 0, 2, &h, o.now);
+    gossip_on_segment(o.g, 5, 77, 5, 0, 2, &h, false, o.now);
     assert_int_equal(expect(&o, GOSSIP_ANSWER, 5).result, GOSSIP_UNKNOWN);
     done(&o);
 }

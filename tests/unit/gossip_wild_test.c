@@ -139,7 +139,7 @@ static void wild_request(struct wild *w)
                            wild(w, 3) == 0, w->now);
         break;
     default:
-        gossip_on_segment(w->g, peer, w->requests++, author, from, from + wild(w, 10), &item.head, w->now);
+        gossip_on_segment(w->g, peer, w->requests++, author, from, from + wild(w, 10), &item.head, false, w->now);
     }
 }
 

@@ -565,7 +565,7 @@ static void on_request(struct world *w, struct node *n, struct msg *m)
             n->disk.holds[m->author].cosigned = m->head;
             oracle_cosigned(w, n, m->author, m->head);
         }
-        gossip_on_segment(n->g, peer, r->id, author, m->begin, m->end, &head, now);
+        gossip_on_segment(n->g, peer, r->id, author, m->begin, m->end, &head, false, now);
     } else if (m->type == MSG_GET) {
         gossip_on_get(n->g, peer, r->id, author, m->begin, now);
     } else if (m->type == MSG_FRONTIER) {
