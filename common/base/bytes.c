@@ -206,6 +206,14 @@ int cursor_take(struct cursor *c, size_t len, struct bytes *ret_view)
     return 0;
 }
 
+int cursor_copy(struct cursor *c, void *ret, size_t len)
+{
+    struct bytes view;
+    TRY(cursor_take(c, len, &view));
+    memcpy(ret, view.p, len);
+    return 0;
+}
+
 static int take_be(struct cursor *c, size_t len, uint64_t *ret_v)
 {
     struct bytes view;

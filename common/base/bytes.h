@@ -70,6 +70,7 @@ struct cursor {
 };
 
 MUST_CHECK int cursor_take(struct cursor *c, size_t len, struct bytes *ret_view);
+MUST_CHECK int cursor_copy(struct cursor *c, void *ret, size_t len);
 MUST_CHECK int cursor_u8(struct cursor *c, uint8_t *ret_v);
 MUST_CHECK int cursor_u16be(struct cursor *c, uint16_t *ret_v);
 MUST_CHECK int cursor_u32be(struct cursor *c, uint32_t *ret_v);

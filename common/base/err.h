@@ -126,6 +126,14 @@ static inline int err_plain(struct err *err, int code)
     return err_set(err, code, "%s", err_advice_text(code));
 }
 
+/* Gives an error another code, and keeps its words. */
+static inline int err_recode(struct err *err, int code)
+{
+    if (err != NULL)
+        err->code = code;
+    return code;
+}
+
 /* The same, unless the code is 0 or `err` already has an error. `err` is not NULL. */
 static inline int err_complete(struct err *err, int code)
 {

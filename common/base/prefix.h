@@ -39,6 +39,15 @@ static inline const uint8_t *bytes_find(struct bytes text, const char *part)
     return text.len > 0 ? memmem(text.p, text.len, part, strlen(part)) : NULL;
 }
 
+/* Returns whether the text has only ASCII characters from the space to the tilde. */
+static inline bool bytes_is_printable(struct bytes text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if (text.p[i] < ' ' || text.p[i] > '~')
+            return false;
+    return true;
+}
+
 static inline bool bytes_contain(struct bytes text, const char *part)
 {
     return bytes_find(text, part) != NULL;

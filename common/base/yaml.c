@@ -67,9 +67,7 @@ int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t 
     buf_done(&plain);
     if (rc != ERR_FORMAT && rc != ERR_TOO_LONG)
         return rc;
-    if (err != NULL)
-        err->code = ERR_CONFIG;
-    return ERR_CONFIG;
+    return err_recode(err, ERR_CONFIG);
 }
 
 void yaml_release(const cyaml_schema_value_t *schema, void *data)

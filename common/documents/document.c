@@ -38,9 +38,7 @@ const struct schema *schema_find(enum document_type type)
 static int refuse_first_line(struct bytes text, struct err *err)
 {
     (void)diagnose_text(text, err);
-    if (err != NULL)
-        err->code = ERR_FORMAT;
-    return ERR_FORMAT;
+    return err_recode(err, ERR_FORMAT);
 }
 
 /* The first line decides: "enfilade: TYPE/v1". Returns TYPE, or nothing if the line has another form. */

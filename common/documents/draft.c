@@ -218,14 +218,6 @@ static void put_string(struct buf *out, const char *value)
     buf_str(out, "\"");
 }
 
-static bool is_ascii_line(struct bytes value)
-{
-    for (size_t i = 0; i < value.len; i++)
-        if (value.p[i] < ' ' || value.p[i] > '~')
-            return false;
-    return true;
-}
-
 /* Names the character if it is typed in the value's first line, and not written as an escape. */
 static int refuse_value(const struct writer *w, const yaml_node_t *n)
 {
@@ -271,7 +263,7 @@ static int put_scalar(const struct writer *w, const yaml_node_t *n, struct bytes
 
     if (bytes_is(key, "text"))
         return put_text(w, n);
-    if (!is_ascii_line(scalar_of(n)))
+    if (!bytes_is_printable(scalar_of(n)))
         return refuse_value(w, n);
     if (convert_time(value, time))
         buf_str(&w->out->text, time);
@@ -330,7 +322,7 @@ static int put_pair(struct writer *w, const yaml_node_t *key, const yaml_node_t 
 {
     if (scalar_of(key).len == 0)
         return fail(w->err, key->start_mark, "a key must be a plain word");
-    if (!is_ascii_line(scalar_of(key)))
+    if (!bytes_is_printable(scalar_of(key)))
         return refuse_value(w, key);
 
     TRY(begin_line(w, depth, key->start_mark));

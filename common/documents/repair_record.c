@@ -293,14 +293,6 @@ static int take_number(struct cursor *c, unsigned min, unsigned max, unsigned *r
     return value >= min && value <= max ? 0 : ERR_FORMAT;
 }
 
-static int take_array(struct cursor *c, uint8_t *ret, size_t len)
-{
-    struct bytes view;
-    TRY(cursor_take(c, len, &view));
-    memcpy(ret, view.p, len);
-    return 0;
-}
-
 static int take_field(struct cursor *c, size_t max, struct bytes *ret)
 {
     uint16_t len = 0;
@@ -337,7 +329,7 @@ static int read_entry(struct repair_proof *p)
 static int take_proof(struct cursor *c, struct repair_proof *p)
 {
     TRY(take_name(c, p->node));
-    TRY(take_array(c, p->log_key, sizeof(p->log_key)));
+    TRY(cursor_copy(c, p->log_key, sizeof(p->log_key)));
     TRY(take_number(c, 0, REPAIR_BATCH_MAX - 1, &p->index));
     TRY(take_field(c, (size_t)REPAIR_PATH_MAX * HASH_LEN, &p->path));
     TRY(take_field(c, REPAIR_ENTRY_MAX, &p->entry));
@@ -349,16 +341,16 @@ static int take_share(struct cursor *c, struct repair_record *r)
 {
     struct envelope_member *m = &r->member;
     unsigned profile = 0;
-    TRY(take_array(c, r->policy_hash, HASH_LEN));
+    TRY(cursor_copy(c, r->policy_hash, HASH_LEN));
     TRY(take_name(c, r->replaced));
     TRY(take_name(c, m->node));
     TRY(take_number(c, DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &profile));
     m->profile = profile;
 
     TRY(take_number(c, 0, SLOT_MAX, &m->commitment_slot));
-    TRY(take_array(c, m->seal, sizeof(m->seal)));
-    TRY(take_array(c, m->point, sizeof(m->point)));
-    TRY(take_array(c, m->sealed, sizeof(m->sealed)));
+    TRY(cursor_copy(c, m->seal, sizeof(m->seal)));
+    TRY(cursor_copy(c, m->point, sizeof(m->point)));
+    TRY(cursor_copy(c, m->sealed, sizeof(m->sealed)));
     TRY(take_field(c, REPAIR_MLKEM_CIPHERTEXT_MAX, &m->mlkem_ciphertext));
     return m->mlkem_ciphertext.len == 0 || m->mlkem_ciphertext.len == REPAIR_MLKEM_CIPHERTEXT_MAX ? 0 : ERR_FORMAT;
 }
@@ -371,7 +363,7 @@ static int take_record(struct cursor *c, struct document *d, struct repair_recor
     r->kind = (enum repair_kind)kind;
     TRY(take_number(c, 0, (unsigned)d->envelope.stage_count - 1, &r->stage));
     TRY(take_number(c, 1, SLOT_MAX, &r->member.slot));
-    TRY(take_array(c, r->member.commitment, HASH_LEN));
+    TRY(cursor_copy(c, r->member.commitment, HASH_LEN));
     if (r->kind == REPAIR_SHARE)
         TRY(take_share(c, r));
 

@@ -209,12 +209,13 @@ static int read_attestation(struct reader *r, struct bytes value, struct roster 
     return read_hex(r, key, left, node->attestation.hash, HASH_LEN);
 }
 
-static int read_attestations(struct reader *r, struct roster *roster)
+static int read_lines(struct reader *r, const char *head,
+                      int (*read)(struct reader *r, struct bytes value, struct roster *roster), struct roster *roster)
 {
     struct bytes value;
     reader_at(r, "%s", "");
-    for (struct cursor c = {r->text}; roster->count > 0 && cursor_find_line(&c, ROSTER_ATTESTATION_LINE, &value);)
-        TRY(read_attestation(r, value, roster));
+    for (struct cursor c = {r->text}; cursor_find_line(&c, head, &value);)
+        TRY(read(r, value, roster));
     return 0;
 }
 
@@ -231,9 +232,10 @@ static int read_roster(struct reader *r, const void *raw_, struct document *d)
         TRY(read_node(r, &raw->nodes[i], d->network, &roster->nodes[i]));
     }
     roster->count = raw->nodes_count;
-    TRY(read_attestations(r, roster));
-    TRY(roster_keys_read(r, roster));
-    TRY(roster_mlkem_read(r, roster));
+    if (roster->count > 0)
+        TRY(read_lines(r, ROSTER_ATTESTATION_LINE, read_attestation, roster));
+    TRY(read_lines(r, ROSTER_NEXT_KEYS_LINE, roster_keys_read, roster));
+    TRY(read_lines(r, ROSTER_MLKEM_LINE, roster_mlkem_read, roster));
     TRY(former_nodes_read(r, roster));
     TRY(roster_successors_read(r, roster));
     return check_distinct(r, roster);

@@ -1,7 +1,6 @@
 /* roster_keys: compares, reads and writes the key sets of a roster's nodes. */
 #include "common/documents/roster_keys.h"
 #include "common/base/prefix.h"
-#include "common/base/split.h"
 #include "common/documents/schema.h"
 #include <string.h>
 
@@ -68,7 +67,7 @@ bool roster_keys_has_point(const struct roster_node *node, const uint8_t point[E
 }
 
 /* "NODE KEM SEAL PEER" */
-static int read_line(struct reader *r, struct bytes value, struct roster *roster)
+int roster_keys_read(struct reader *r, struct bytes value, struct roster *roster)
 {
     char words[WORDS_MAX], *left = words;
     WORDS_COPY_BYTES(words, value);
@@ -81,15 +80,6 @@ static int read_line(struct reader *r, struct bytes value, struct roster *roster
     TRY(read_point(r, KEY, kem, node->next.kem));
     TRY(read_point(r, KEY, seal, node->next.seal));
     return read_point(r, KEY, left, node->next.peer);
-}
-
-int roster_keys_read(struct reader *r, struct roster *roster)
-{
-    struct bytes value;
-    reader_at(r, "%s", "");
-    for (struct cursor c = {r->text}; cursor_find_line(&c, ROSTER_NEXT_KEYS_LINE, &value);)
-        TRY(read_line(r, value, roster));
-    return 0;
 }
 
 void roster_keys_write(const struct roster_node *node, struct buf *out)

@@ -31,7 +31,7 @@ bool roster_keys_has_point(const struct roster_node *node, const uint8_t point[E
 
 /* The roster's parser and writer call the following functions. */
 struct reader;
-MUST_CHECK int roster_keys_read(struct reader *r, struct roster *roster);
+MUST_CHECK int roster_keys_read(struct reader *r, struct bytes value, struct roster *roster);
 void roster_keys_write(const struct roster_node *node, struct buf *out);
 
 #endif

@@ -1,14 +1,13 @@
 /* roster_mlkem: reads and writes the roster's lines for ML-KEM keys. */
 #include "common/documents/roster_mlkem.h"
 #include "common/base/prefix.h"
-#include "common/base/split.h"
 #include "common/crypto/mlkem.h"
 #include <string.h>
 
 #define KEY "mlkem"
 
 /* "NODE BASE64" */
-static int read_line(struct reader *r, struct bytes value, const struct roster *roster)
+int roster_mlkem_read(struct reader *r, struct bytes value, struct roster *roster)
 {
     const uint8_t *space = memchr(value.p, ' ', value.len);
     size_t name_len = space != NULL ? (size_t)(space - value.p) : 0;
@@ -28,15 +27,6 @@ static int read_line(struct reader *r, struct bytes value, const struct roster *
             return read_fail(r, ERR_FORMAT, KEY, "%s and %s have the same key", roster->nodes[i].name, node->name);
 
     node->mlkem = BYTES(key, len);
-    return 0;
-}
-
-int roster_mlkem_read(struct reader *r, struct roster *roster)
-{
-    struct bytes value;
-    reader_at(r, "%s", "");
-    for (struct cursor c = {r->text}; cursor_find_line(&c, ROSTER_MLKEM_LINE, &value);)
-        TRY(read_line(r, value, roster));
     return 0;
 }
 

@@ -9,8 +9,8 @@
 
 #include "common/documents/schema.h"
 
-/* Call it after the nodes have been read. Errors: those of reader.h. */
-MUST_CHECK int roster_mlkem_read(struct reader *r, struct roster *roster);
+/* Reads the value of one line, after the nodes have been read. Errors: those of reader.h. */
+MUST_CHECK int roster_mlkem_read(struct reader *r, struct bytes value, struct roster *roster);
 void roster_mlkem_write(const struct roster_node *node, struct buf *out); /* nothing for a node without a key */
 
 #endif

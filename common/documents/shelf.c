@@ -269,28 +269,29 @@ bool shelf_is_of_secret(const struct document *envelope, const uint8_t owner[ED2
            memcmp(envelope->envelope.owner, owner, ED25519_PUBLIC_LEN) == 0;
 }
 
-struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],
-                                     const uint8_t id[ENVELOPE_ID_LEN])
+/* `generation` is NULL for any. */
+static struct document *find_newest(const struct shelf *s, const uint8_t *owner, const uint8_t *id,
+                                    const uint64_t *generation)
 {
     struct document *best = NULL;
     for (size_t i = 0; i < s->envelopes.count; i++) {
         struct document *d = s->envelopes.at[i];
-        if (shelf_is_of_secret(d, owner, id) && is_newer(d, best))
+        if ((generation == NULL || d->version == *generation) && shelf_is_of_secret(d, owner, id) && is_newer(d, best))
             best = d;
     }
     return best;
 }
 
+struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],
+                                     const uint8_t id[ENVELOPE_ID_LEN])
+{
+    return find_newest(s, owner, id, NULL);
+}
+
 struct document *shelf_find_generation(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],
                                        const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation)
 {
-    struct document *best = NULL;
-    for (size_t i = 0; i < s->envelopes.count; i++) {
-        struct document *d = s->envelopes.at[i];
-        if (d->version == generation && shelf_is_of_secret(d, owner, id) && is_newer(d, best))
-            best = d;
-    }
-    return best;
+    return find_newest(s, owner, id, &generation);
 }
 
 void shelf_drop_superseded(struct shelf *s, const struct document *envelope)

@@ -1,6 +1,7 @@
 /* approvals: requires approvals from a number of people in a set. */
 #include "common/factors/approvals.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/factors/leaves.h"
 #include <string.h>
 
@@ -27,10 +28,7 @@ static const cyaml_schema_field_t approvals_fields[] = {
 
 bool approvals_text_ok(struct bytes text)
 {
-    for (size_t i = 0; i < text.len; i++)
-        if (text.p[i] < ' ' || text.p[i] > '~')
-            return false;
-    return text.len <= APPROVALS_TEXT_MAX;
+    return text.len <= APPROVALS_TEXT_MAX && bytes_is_printable(text);
 }
 
 static int read_approvals(struct reader *r, const void *raw, void *ret_terms)

@@ -23,9 +23,7 @@ static int as_link(int rc, struct err *err)
 {
     if (rc != ERR_FORMAT && rc != ERR_TOO_LONG)
         return rc;
-    if (err != NULL)
-        err->code = ERR_LINK;
-    return ERR_LINK;
+    return err_recode(err, ERR_LINK);
 }
 
 static bool is_hash(struct bytes view, const uint8_t hash[HASH_LEN])

@@ -10,6 +10,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
 #include "common/base/value_text.h"
 #include "common/net/alpn.h"
 #include "common/net/certificate.h"
@@ -187,9 +188,7 @@ static int explain(struct tls *t, struct err *err)
     if (t->context->server || !is_outage(code))
         return rc;
 
-    if (err != NULL)
-        err->code = ERR_UNAVAILABLE;
-    return ERR_UNAVAILABLE;
+    return err_recode(err, ERR_UNAVAILABLE);
 }
 
 /* SSL_get_error needs an empty queue. To look is much cheaper than to clear. */
@@ -661,12 +660,9 @@ static void copy_subject(X509 *leaf, char ret[65])
     ret[0] = '\0';
     if (len <= 0 || len > 64)
         return;
-    const uint8_t *p = ASN1_STRING_get0_data(cn);
-    for (int i = 0; i < len; i++)
-        if (p[i] < 0x20 || p[i] > 0x7e)
-            return;
-    memcpy(ret, p, (size_t)len);
-    ret[len] = '\0';
+    const struct bytes text = BYTES(ASN1_STRING_get0_data(cn), (size_t)len);
+    if (bytes_is_printable(text))
+        words_copy_bytes(ret, 65, text);
 }
 
 bool tls_is_issued_by(struct tls *t, struct bytes anchor)

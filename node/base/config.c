@@ -336,9 +336,7 @@ int node_config_load(const char *path, struct node_config **ret, struct err *err
     buf_done(&text);
     if (rc != 0) {
         node_config_free(c);
-        if (err != NULL)
-            err->code = rc;
-        return rc;
+        return err_recode(err, rc);
     }
     *ret = c;
     return 0;

@@ -107,34 +107,26 @@ static bool is_same_secret(const struct envelope_record *a, const struct envelop
     return memcmp(a->id, b->id, ENVELOPE_ID_LEN) == 0 && memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN) == 0;
 }
 
-static int take(struct cursor *c, void *ret, size_t len)
-{
-    struct bytes part;
-    TRY(cursor_take(c, len, &part));
-    memcpy(ret, part.p, len);
-    return 0;
-}
-
 static int record_read(struct bytes key, struct bytes value, struct envelope_record *ret)
 {
     struct cursor k = {BYTES(key.p + strlen(RECORD_PREFIX), key.len - strlen(RECORD_PREFIX))}, v = {value};
 
     /* The key. */
-    TRY(take(&k, ret->id, ENVELOPE_ID_LEN));
-    TRY(take(&k, ret->owner, ED25519_PUBLIC_LEN));
+    TRY(cursor_copy(&k, ret->id, ENVELOPE_ID_LEN));
+    TRY(cursor_copy(&k, ret->owner, ED25519_PUBLIC_LEN));
     TRY(cursor_u64be(&k, &ret->generation));
     TRY(cursor_u64be(&k, &ret->issued_ms));
     ret->generation = ~ret->generation;
     ret->issued_ms = ~ret->issued_ms;
 
     /* The value. */
-    TRY(take(&v, ret->hash, HASH_LEN));
+    TRY(cursor_copy(&v, ret->hash, HASH_LEN));
     TRY(cursor_u64be(&v, &ret->expires_ms));
-    TRY(take(&v, ret->layout, HASH_LEN));
+    TRY(cursor_copy(&v, ret->layout, HASH_LEN));
     if (v.left.len >= sizeof(ret->operation))
         return ERR_FORMAT;
     ret->operation[v.left.len] = '\0';
-    return take(&v, ret->operation, v.left.len);
+    return cursor_copy(&v, ret->operation, v.left.len);
 }
 
 struct scan {

@@ -53,7 +53,6 @@ int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_L
                        struct stored_state *ret)
 {
     struct cursor c;
-    struct bytes hash;
     *ret = (struct stored_state){.deleted_below = 0};
 
     int rc = store_get(t, STORE_DOCUMENTS, STATE_KEY(owner, id), &c.left);
@@ -62,8 +61,7 @@ int record_store_state(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_L
     if (c.left.len != sizeof(struct state_value))
         return ERR_STORAGE;
 
-    TRY(cursor_take(&c, HASH_LEN, &hash));
-    memcpy(ret->hash, hash.p, HASH_LEN);
+    TRY(cursor_copy(&c, ret->hash, HASH_LEN));
     for (size_t i = 0; i < STATE_NUMBERS; i++)
         TRY(cursor_u64be(&c, state_number(ret, i)));
     return 0;

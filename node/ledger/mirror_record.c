@@ -39,11 +39,8 @@ static int take_range(struct cursor *c, struct merkle_range *ret)
 {
     merkle_range_init(ret);
     TRY(cursor_u64be(c, &ret->size));
-    for (unsigned n = (unsigned)__builtin_popcountll(ret->size); ret->count < n; ret->count++) {
-        struct bytes hash;
-        TRY(cursor_take(c, HASH_LEN, &hash));
-        memcpy(ret->hash[ret->count], hash.p, HASH_LEN);
-    }
+    for (unsigned n = (unsigned)__builtin_popcountll(ret->size); ret->count < n; ret->count++)
+        TRY(cursor_copy(c, ret->hash[ret->count], HASH_LEN));
     return 0;
 }
 

@@ -24,11 +24,8 @@ int carrier_address(const char *address, struct address *ret, struct err *err)
     if (strlen(address) >= ADDRESS_MAX)
         return err_set(err, ERR_CONFIG, "%.*s: longer than an address in a roster", (int)ADDRESS_MAX, address);
 
-    int rc = address_read(address, ret, err);
-    if (rc == 0)
+    if (address_read(address, ret, err) == 0)
         return 0;
 
-    if (err != NULL)
-        err->code = ERR_CONFIG;
-    return ERR_CONFIG;
+    return err_recode(err, ERR_CONFIG);
 }
