@@ -88,26 +88,18 @@ int file_read(const char *path, size_t max, struct buf *ret_buf, struct err *err
     return rc;
 }
 
-static bool sync_folder(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    char folder[4096];
-    if (slash == NULL)
-        (void)snprintf(folder, sizeof(folder), ".");
-    else
-        (void)snprintf(folder, sizeof(folder), "%.*s", slash == path ? 1 : (int)(slash - path), path);
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool ok = fsync(fd) == 0;
-    (void)close(fd);
-    return ok;
-}
-
 int file_sync_folder(const char *path, struct err *err)
 {
-    return sync_folder(path) ? 0
-                             : err_set(err, ERR_IO, "%s: its directory cannot be synced: %s", path, strerror(errno));
+    const char *slash = strrchr(path, '/');
+    char folder[4096] = ".";
+    if (slash != NULL)
+        (void)snprintf(folder, sizeof(folder), "%.*s", slash == path ? 1 : (int)(slash - path), path);
+
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool is_synced = fd >= 0 && fsync(fd) == 0;
+    if (fd >= 0)
+        (void)close(fd);
+    return is_synced ? 0 : err_set(err, ERR_IO, "%s: its directory cannot be synced: %s", path, strerror(errno));
 }
 
 static int replace(const char *path, struct bytes data, unsigned mode, struct err *err)

@@ -10,11 +10,6 @@
 #define SHAMIR_LEN 32
 #define SHAMIR_MAX 16
 
-struct shamir_share {
-    uint8_t x;
-    uint8_t y[SHAMIR_LEN];
-};
-
 /* coefficients from rng (the top one is not forced non-zero); ret_y[i] belongs to x[i]. ERR_SHARES: k = 0, k > m,
  * m > 16, x = 0, x > 16 or twice. */
 MUST_CHECK int shamir_split(const struct secret *secret, unsigned k, const uint8_t *x, unsigned m, struct rng rng,

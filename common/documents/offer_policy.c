@@ -33,15 +33,13 @@ static int replace_by_both(struct offer *o, struct document *held, const struct 
 {
     struct row *r = &o->s->policies;
     struct document_trust trust = {.root = shelf_root(o->s)};
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     int rc = merge_policy(held, d, trust.root, &note, o->err);
     if (rc != 0)
         return err_wrap(o->err, rc, "%s", o->source);
 
     struct document *both = NULL;
-    rc = document_open(buf_view(&note), trust, o->source, &both, o->err);
-    buf_done(&note);
-    TRY(rc);
+    TRY(document_open(buf_view(&note), trust, o->source, &both, o->err));
 
     for (size_t i = 0; i < r->count; i++)
         if (r->at[i] == held) {

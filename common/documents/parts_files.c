@@ -86,13 +86,12 @@ static bool add_named_by_file(const char *folder, const char *name, struct buf *
         return true;
 
     CLEANUP(buf_done) struct buf text = {0};
-    struct parts *p = NULL;
+    CLEANUP_POINTER(parts_unref) struct parts *p = NULL;
     if (file_read(path, NOTE_MAX, &text, NULL) != 0 || parts_from_text(buf_view(&text), path, &p, NULL) != 0)
         return false;
 
     if (p != NULL && parts_add_file(p, folder, p->hash, NULL) == 0)
         add_named(p, named);
-    parts_unref(p);
     return true;
 }
 

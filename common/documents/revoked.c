@@ -42,11 +42,11 @@ void revoked_pack_device(const char *id, struct buf *out)
 void revoked_pack_withdrawal(const struct withdrawal *w, struct buf *out)
 {
     struct bytes values[PART_COLUMNS_MAX] = {{0}};
-    char id[ID_TEXT_LEN + 1], generation[24];
+    char id[ID_TEXT_LEN + 1];
     name_envelope(w->owner, w->envelope, id, values);
 
-    (void)snprintf(generation, sizeof(generation), "%" PRIu64, w->least_generation);
-    values[REVOKED_GENERATION] = bytes_str(generation);
+    const struct value_text generation = number_text(w->least_generation);
+    values[REVOKED_GENERATION] = bytes_str(generation.text);
     part_row_pack(PART_REVOKED, values, out);
 }
 

@@ -140,10 +140,8 @@ bool build_terms_name_signer(const struct build_terms *t, const uint8_t key[ED25
     return note_keys_find(t->signers, t->signer_count, key) != NULL;
 }
 
-bool build_terms_name_pcr11_key(const struct build_terms *t, struct bytes key)
+static bool names_pcr11_key(const struct build_terms *t, struct bytes key)
 {
-    if (t == NULL)
-        return false;
 
     for (size_t i = 0; i < t->pcr11_key_count; i++)
         if (bytes_equal(t->pcr11_keys[i], key))
@@ -184,7 +182,7 @@ const char *build_terms_exceed(const struct build_terms *a, const struct build_t
         if (a == NULL || a->pcr11_key_count == 0)
             return "a PCR 11 without a signature";
         for (size_t i = 0; i < a->pcr11_key_count; i++)
-            if (!build_terms_name_pcr11_key(b, a->pcr11_keys[i]))
+            if (!names_pcr11_key(b, a->pcr11_keys[i]))
                 return "a kernel image whose PCR 11 another key has signed";
     }
 

@@ -46,7 +46,6 @@ bool build_terms_cover(const struct build_terms *t, const struct claim_rule *rul
 /* Returns a bit for each of the rule's registers below 32 on which signers decide. */
 uint32_t build_terms_registers(const struct build_terms *t, const struct claim_rule *rule);
 bool build_terms_name_signer(const struct build_terms *t, const uint8_t key[ED25519_PUBLIC_LEN]);
-bool build_terms_name_pcr11_key(const struct build_terms *t, struct bytes key);
 /* Returns NULL if everything that meets `a` also meets `b`. Otherwise it describes something that meets only `a`. */
 const char *build_terms_exceed(const struct build_terms *a, const struct build_terms *b);
 

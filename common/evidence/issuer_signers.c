@@ -35,7 +35,7 @@ int issuer_signers_read(struct reader *r, const void *raw, const struct issuer_s
     return 0;
 }
 
-bool issuer_signers_have(const struct issuer_signers *s, const uint8_t public[ED25519_PUBLIC_LEN])
+static bool has_signer(const struct issuer_signers *s, const uint8_t public[ED25519_PUBLIC_LEN])
 {
     return note_keys_find(s->signers, s->count, public) != NULL;
 }
@@ -99,7 +99,7 @@ bool issuer_signers_imply(const struct issuer_signers *a, const struct issuer_si
     /* Signers whom only `a` lists may all be among those who published a key, and `b` does not count them. */
     size_t foreign = 0;
     for (size_t i = 0; i < a->count; i++)
-        foreign += !issuer_signers_have(b, a->signers[i].public);
+        foreign += !has_signer(b, a->signers[i].public);
     return str_equal(a->name, b->name) && a->threshold >= b->threshold + foreign;
 }
 
@@ -113,7 +113,7 @@ int issuer_signers_example(const struct issuer_signers *s, const struct referenc
         for (size_t i = 0; i < s->count && count < s->threshold; i++) {
             bool is_listed = false;
             for (size_t j = 0; j < other_count; j++)
-                is_listed |= others[j]->issuer != NULL && issuer_signers_have(others[j]->issuer, s->signers[i].public);
+                is_listed |= others[j]->issuer != NULL && has_signer(others[j]->issuer, s->signers[i].public);
             if (is_listed != (wants_listed == 1))
                 continue;
 

@@ -22,7 +22,6 @@ extern const cyaml_schema_value_t issuer_signers_schema;
 /* `raw` is what libcyaml has read with that schema. The reader's arena owns the result. */
 MUST_CHECK int issuer_signers_read(struct reader *r, const void *raw, const struct issuer_signers **ret);
 
-bool issuer_signers_have(const struct issuer_signers *s, const uint8_t public[ED25519_PUBLIC_LEN]);
 bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_name);
 
 /* Records in the claims that this signer has published the token's key. Returns ERR_NOMEM. */

@@ -1,6 +1,7 @@
 /* pe_image: finds the headers and sections of a PE file. */
 #include "common/evidence/pe_image.h"
 #include "common/base/macros.h"
+#include "common/crypto/openssl_cleanup.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/kit/field.h"
 #include <openssl/evp.h>
@@ -157,7 +158,7 @@ static bool add(EVP_MD_CTX *context, struct bytes data)
 int pe_image_measure(const struct pe_image *image, uint8_t *value, size_t len)
 {
     uint8_t digest[HASH512_LEN];
-    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    CLEANUP_POINTER(EVP_MD_CTX_free) EVP_MD_CTX *context = EVP_MD_CTX_new();
     bool ok = context != NULL && EVP_DigestInit(context, EVP_get_digestbyname(boot_phases_hash_name(len))) == 1;
 
     for (size_t i = 0; i < COUNT_OF(image->headers); i++)
@@ -165,7 +166,6 @@ int pe_image_measure(const struct pe_image *image, uint8_t *value, size_t len)
     for (size_t i = 0; i < image->section_count; i++)
         ok = ok && add(context, image->sections[i].data);
     ok = ok && add(context, image->trailer) && EVP_DigestFinal(context, digest, NULL) == 1;
-    EVP_MD_CTX_free(context);
 
     return ok ? boot_phases_extend(value, BYTES(digest, len)) : ERR_NOMEM;
 }

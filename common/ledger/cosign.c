@@ -24,15 +24,14 @@ static int verify_text(struct bytes text, const struct note_key *key, const uint
                        struct err *err)
 {
     struct cursor cursor = {BYTES(cosignature, COSIGN_LEN)};
-    struct buf message;
     uint64_t time_s = 0;
     if (cursor_u64be(&cursor, &time_s) != 0 || time_s > INT64_MAX)
         return err_set(err, ERR_SIGNATURE, "the cosignature of %s has no time", key->name);
+    CLEANUP(buf_done) struct buf message;
     buf_init(&message, NOTE_MAX);
     put_heading(time_s, &message);
     buf_put(&message, text);
     int rc = buf_ok(&message) ? ed25519_verify(key->public, buf_view(&message), cursor.left) : ERR_NOMEM;
-    buf_done(&message);
     return rc == 0 ? 0 : err_set(err, rc, "the cosignature of %s is wrong", key->name);
 }
 

@@ -1,5 +1,6 @@
 /* entry: which fields each type of entry must and must not have, in one table. */
 #include "common/ledger/entry.h"
+#include "common/base/macros.h"
 #include "common/base/yaml.h"
 #include "common/crypto/signature.h"
 #include "common/walk/context.h"
@@ -35,7 +36,6 @@ static const struct field fields[] = {
     NUMBER_FIELD(minimum),
     NUMBER_FIELD(size),
 };
-#define FIELD_COUNT (sizeof(fields) / sizeof(fields[0]))
 
 /* One letter per field, in the order above: R required, o optional, - forbidden. */
 static const struct {
@@ -50,11 +50,10 @@ static const struct {
     [ENTRY_PRUNE] = {"prune", "--------ooRRR"},       [ENTRY_REPAIR] = {"repair", "--------R-R--"},
     [ENTRY_CLOCK] = {"clock", "--------RR-o-"},
 };
-#define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
 
 const char *entry_type_name(uint64_t type)
 {
-    return type < TYPE_COUNT && types[type].name != NULL ? types[type].name : "unknown";
+    return type < COUNT_OF(types) && types[type].name != NULL ? types[type].name : "unknown";
 }
 
 static int field_check(const struct msg_entry *e, size_t i, struct err *err)
@@ -138,11 +137,11 @@ static int numbers_check(const struct msg_entry *e, struct err *err)
 
 static int entry_check(const struct msg_entry *e, struct err *err)
 {
-    if (e->type >= TYPE_COUNT || types[e->type].name == NULL)
+    if (e->type >= COUNT_OF(types) || types[e->type].name == NULL)
         return err_set(err, ERR_FORMAT, "entry: unknown type %llu", (unsigned long long)e->type);
     if (e->time_ms == 0)
         return err_set(err, ERR_FORMAT, "entry of type %s: no time", entry_type_name(e->type));
-    for (size_t i = 0; i < FIELD_COUNT; i++)
+    for (size_t i = 0; i < COUNT_OF(fields); i++)
         TRY(field_check(e, i, err));
     if (e->type != ENTRY_START && e->release.len > 0)
         return err_set(err, ERR_FORMAT, "entry of type %s: release is not allowed", entry_type_name(e->type));

@@ -152,14 +152,13 @@ static int put_tile(const char *folder, const char *name, struct bytes data, str
 {
     char path[PATH_MAX];
     struct stat st;
-    struct buf there;
+    CLEANUP(buf_done) struct buf there = {0};
     TRY(tile_path(folder, name, path, err));
-    if (lstat(path, &st) != 0 || st.st_mode != (S_IFREG | FILE_MODE) ||
-        get_file(folder, name, data.len, &there, NULL) != 0)
-        return put_file(folder, name, data, err);
-    bool is_same = bytes_equal(buf_view(&there), data);
-    buf_done(&there);
-    return is_same ? make_folders(path, strlen(folder) + 1, err) : put_file(folder, name, data, err);
+    const bool is_readable = lstat(path, &st) == 0 && st.st_mode == (S_IFREG | FILE_MODE) &&
+                             get_file(folder, name, data.len, &there, NULL) == 0;
+    if (is_readable && bytes_equal(buf_view(&there), data))
+        return make_folders(path, strlen(folder) + 1, err);
+    return put_file(folder, name, data, err);
 }
 
 static int write_tile(const char *folder, const struct tiles_source *source, unsigned level, uint64_t index,

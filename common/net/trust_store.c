@@ -1,6 +1,7 @@
 /* trust_store: adds anchors to OpenSSL's X509_STORE. */
 #include "common/net/trust_store.h"
 #include "common/base/mutant.h"
+#include "common/crypto/openssl_cleanup.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -17,11 +18,9 @@ static char identity_mark; /* its address is the application data of each identi
 
 static bool add(X509_STORE *store, struct bytes der, bool is_identity)
 {
-    X509 *x = identity_cert(der);
-    bool ok = x != NULL && (!is_identity || X509_set_ex_data(x, APP_DATA, &identity_mark) == 1) &&
-              X509_STORE_add_cert(store, x) == 1; /* also succeeds for a duplicate */
-    X509_free(x);
-    return ok;
+    CLEANUP_POINTER(X509_free) X509 *x = identity_cert(der);
+    return x != NULL && (!is_identity || X509_set_ex_data(x, APP_DATA, &identity_mark) == 1) &&
+           X509_STORE_add_cert(store, x) == 1; /* also succeeds for a duplicate */
 }
 
 bool trust_store_add_identity(X509_STORE *store, struct bytes der)

@@ -318,8 +318,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
 
 int node_config_load(const char *path, struct node_config **ret, struct err *err)
 {
-    struct buf text;
-    buf_init(&text, 64 * 1024);
+    CLEANUP(buf_done) struct buf text = {0};
     void *raw = NULL;
     struct node_config *c = calloc(1, sizeof(*c));
     int rc = c != NULL ? file_read(path, 64 * 1024, &text, err) : ERR_NOMEM;
@@ -333,7 +332,6 @@ int node_config_load(const char *path, struct node_config **ret, struct err *err
     if (rc == ERR_FORMAT || rc == ERR_TOO_LONG) /* whatever is wrong inside a configuration file is ERR_CONFIG */
         rc = ERR_CONFIG;
     yaml_free(&schema, raw);
-    buf_done(&text);
     if (rc != 0) {
         node_config_free(c);
         return err_recode(err, rc);

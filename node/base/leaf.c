@@ -1,13 +1,13 @@
 /* leaf: the node's TLS certificate, its renewal, and the TLS contexts. */
 #include "node/base/leaf.h"
 #include "common/base/cleanup.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define BACKDATE_MS 300000u
-#define HOUR_MS 3600000u
 #define AHEAD_MAX_MS (168u * HOUR_MS - BACKDATE_MS) /* tokend certifies at most seven days in all */
 /* A certificate needs a login, which takes many calls, and at the start nothing has been measured. tokend ends an
  * issuer that hangs, so this deadline matters only if tokend hangs too. It doubles each time that it passes. */

@@ -158,7 +158,6 @@ static const struct {
     {MESSAGE_FRONTIER, on_frontier, 1},   {MESSAGE_PROOF_GET, on_proof_get, 1},
     {MESSAGE_FORK_PUSH, on_fork_push, 2}, {MESSAGE_PEER_STATE_GET, peer_state_answer, 1},
 };
-#define HANDLER_COUNT COUNT_OF(handlers)
 #define NOTES_COST 100u /* a frontier with notes: a transaction for each of up to GOSSIP_PAGE_MAX */
 
 /* ---- who asks */
@@ -200,9 +199,9 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
 {
     struct member *o = m->members[peer];
     size_t kind = 0;
-    while (kind < HANDLER_COUNT && handlers[kind].type != message->type)
+    while (kind < COUNT_OF(handlers) && handlers[kind].type != message->type)
         kind++;
-    if (kind == HANDLER_COUNT) {
+    if (kind == COUNT_OF(handlers)) {
         incoming_answer_error(m, request, ERR_ORDER);
         message_free(message);
         return;

@@ -1,5 +1,6 @@
 /* cosigner: performs the checks of add-checkpoint in the order of the specification. */
 #include "node/witness/cosigner.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/ledger/cosign.h"
 #include "common/ledger/submission.h"
@@ -88,7 +89,6 @@ static int load_last(const struct cosigner *c, struct request *r, struct err *er
 {
     uint8_t hash[HASH_LEN];
     char hex[2 * HASH_LEN + 1];
-    struct buf note;
     sha256(bytes_str(r->next.origin), hash);
     hex_encode(BYTES_OF(hash), hex);
     (void)snprintf(r->path, sizeof(r->path), "%s/%s", c->directory, hex);
@@ -98,14 +98,13 @@ static int load_last(const struct cosigner *c, struct request *r, struct err *er
         return 0;
     }
 
-    int rc = file_read(r->path, HTTP_POST_MAX, &note, err);
-    if (rc == 0 &&
-        (checkpoint_peek(buf_view(&note), &r->last, NULL) != 0 || !str_equal(r->last.origin, r->next.origin)))
-        rc = err_set(err, ERR_INTEGRITY,
-                     "%s is damaged: replace it with the last checkpoint of that log that this witness cosigned",
-                     r->path);
-    buf_done(&note);
-    return rc;
+    CLEANUP(buf_done) struct buf note;
+    TRY(file_read(r->path, HTTP_POST_MAX, &note, err));
+    if (checkpoint_peek(buf_view(&note), &r->last, NULL) != 0 || !str_equal(r->last.origin, r->next.origin))
+        return err_set(err, ERR_INTEGRITY,
+                       "%s is damaged: replace it with the last checkpoint of that log that this witness cosigned",
+                       r->path);
+    return 0;
 }
 
 /* Any client can resend a log's newest checkpoint, so that must not cause a write. */

@@ -21,7 +21,6 @@ static const struct curve {
     {"secp384r1", "ES384", 48, EVP_sha384},
     {"secp521r1", "ES512", KEY_COORDINATE_MAX, EVP_sha512},
 };
-#define CURVE_COUNT COUNT_OF(curves)
 
 static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
 {
@@ -74,7 +73,7 @@ static const struct curve *curve_of(const EVP_PKEY *key)
     char group[32];
     if (key == NULL || EVP_PKEY_get_group_name(key, group, sizeof(group), NULL) != 1)
         return NULL;
-    for (size_t i = 0; i < CURVE_COUNT; i++)
+    for (size_t i = 0; i < COUNT_OF(curves); i++)
         if (str_equal(curves[i].group, group))
             return &curves[i];
     return NULL;

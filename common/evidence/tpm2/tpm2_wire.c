@@ -28,7 +28,7 @@ static int end_of(const struct cursor *c, struct err *err, const char *what)
     return 0;
 }
 
-const struct tpm2_hash *tpm2_hash_find(uint16_t id)
+static const struct tpm2_hash *tpm2_hash_find(uint16_t id)
 {
     static const struct tpm2_hash hashes[] = {
         {TPM_SHA256, "sha256", 32, EVP_sha256},

@@ -55,7 +55,6 @@ struct tpm2_hash {
     size_t len;
     const EVP_MD *(*md)(void);
 };
-const struct tpm2_hash *tpm2_hash_find(uint16_t id); /* NULL: not SHA-256, SHA-384 or SHA-512 */
 
 struct tpm2_public {         /* a TPMT_PUBLIC */
     uint16_t type, name_alg; /* TPM_ECC or TPM_RSA */
