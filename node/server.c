@@ -100,9 +100,8 @@ static void reload(struct server *s)
     reloaded(s);
 }
 
-static void on_reload(uv_signal_t *handle, int number)
+static void on_reload(uv_signal_t *handle, [[maybe_unused]] int number)
 {
-    (void)number;
     reload(handle->data);
 }
 
@@ -254,9 +253,8 @@ static void on_turn(uv_prepare_t *turn)
     }
 }
 
-static void on_signal(uv_signal_t *handle, int number)
+static void on_signal(uv_signal_t *handle, [[maybe_unused]] int number)
 {
-    (void)number;
     stopping_begin(handle->data);
 }
 

@@ -48,10 +48,9 @@ static struct worker_job *pop(struct list *l)
     return job;
 }
 
-static void must(int rc)
+static void must([[maybe_unused]] int rc)
 {
     assert(rc == 0);
-    (void)rc;
 }
 
 /* Blocks; NULL when the pool stops. */

@@ -7,11 +7,10 @@
 #define FIELD_MAX 256 /* "nodes[3].kem" */
 #define CHOICES_MAX 200
 
-static void on_cyaml_log(cyaml_log_t level, void *ctx, const char *format, va_list args)
+static void on_cyaml_log([[maybe_unused]] cyaml_log_t level, void *ctx, const char *format, va_list args)
 {
     struct trace *t = ctx;
     char line[256];
-    (void)level;
     (void)vsnprintf(line, sizeof(line), format, args);
     line[strcspn(line, "\n")] = '\0';
 

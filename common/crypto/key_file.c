@@ -36,10 +36,9 @@ struct asking {
 };
 
 /* OpenSSL calls this for an encrypted key, perhaps several times. Its default would prompt at the terminal. */
-static int on_passphrase(char *out, int size, int writing, void *arg)
+static int on_passphrase(char *out, int size, [[maybe_unused]] int writing, void *arg)
 {
     struct asking *a = arg;
-    (void)writing;
     if (!a->is_encrypted && a->ask != NULL)
         a->rc = a->ask(a->path, &a->passphrase, a->err);
     a->is_encrypted = true;

@@ -313,9 +313,9 @@ int note_verify_forms(enum signature_forms forms, struct bytes note, const struc
     return rc;
 }
 
-static int find_sshsig(void *is_found, struct bytes text, struct bytes name, struct bytes blob, struct err *)
+static int find_sshsig(void *is_found, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                       struct err *)
 {
-    (void)text;
     *(bool *)is_found |= signature_is_sshsig(after_id(blob)) && !bytes_start_with(name, DATA_LINE);
     return 0;
 }

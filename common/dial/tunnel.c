@@ -100,11 +100,10 @@ static int pending_error(const struct tunnel *t, struct err *err)
     return explain(error != 0 ? error : ECONNRESET, t->is_vsock, err);
 }
 
-static void on_poll(uv_poll_t *poll, int status, int events)
+static void on_poll(uv_poll_t *poll, int status, [[maybe_unused]] int events)
 {
     struct tunnel *t = poll->data;
     struct err why = {0};
-    (void)events;
 
     int rc;
     if (t->sent == t->request.len)

@@ -244,11 +244,11 @@ static int parse(struct bytes text, struct approval *a, struct err *err)
 
 /* ---- the signature */
 
-static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int take_signature(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                          struct err *err)
 {
     struct approval *a = arg;
     const struct bytes signature = BYTES(blob.p + NOTE_KEY_ID_LEN, blob.len - NOTE_KEY_ID_LEN);
-    (void)text;
     if (a->signer.name[0] != '\0' || name.len > NAME_MAX_LEN || !signature_copy(signature, &a->signature))
         return err_set(err, ERR_SIGNATURE, "an approval must have exactly one Ed25519 signature");
     memcpy(a->signer.name, name.p, name.len);

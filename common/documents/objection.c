@@ -30,12 +30,12 @@ static uint64_t owners_of_key(const struct objections *o, const uint8_t key[ED25
 }
 
 /* Adds the owners for whom the line objects, and copies it if one of them is new. */
-static int add_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int add_line(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                    struct err *err)
 {
     struct objections *o = arg;
     struct cursor signature = {blob};
     struct bytes key;
-    (void)text;
     if (!bytes_is(name, OBJECTION_LINE_NAME) || cursor_take(&signature, ED25519_PUBLIC_LEN, &key) != 0)
         return 0;
 

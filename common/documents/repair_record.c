@@ -135,10 +135,10 @@ static void log_name(const char *network, const char *node, char ret[NOTE_NAME_M
     (void)snprintf(ret, NOTE_NAME_MAX + 1, "%s/%s/log", network, node);
 }
 
-static int copy_log_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
+static int copy_log_signature(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                              struct err *)
 {
     struct log_signature *s = arg;
-    (void)text;
     if (bytes_is(name, s->name))
         note_line(s->name, blob, s->out);
     return 0;
@@ -384,10 +384,10 @@ static int take_record(struct cursor *c, struct document *d, struct repair_recor
 
 /* ---- reading a note */
 
-static int collect_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int collect_line(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                        struct err *err)
 {
     struct buf *stream = arg;
-    (void)text;
     if (!bytes_is(name, REPAIR_LINE_NAME))
         return 0;
 

@@ -129,13 +129,13 @@ static int check_order(struct reader *r, const struct root *root, const struct t
 }
 
 /* The first grant for a line counts. document_open refuses the root if it is wrong. */
-static int read_grants(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
+static int read_grants(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                       struct err *)
 {
     struct root *root = arg;
     struct cursor in = {blob};
     uint32_t index = 0;
     struct bytes grant;
-    (void)text;
 
     size_t len = 0;
     for (size_t i = 0; i < COUNT_OF(grant_forms); i++)

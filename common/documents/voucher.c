@@ -33,10 +33,10 @@ struct signer_line {
     struct signature signature;
 };
 
-static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int take_signature(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                          struct err *err)
 {
     struct signer_line *s = arg;
-    (void)text;
     s->count++;
     if (s->count > 1 || !signature_copy(BYTES(blob.p + NOTE_KEY_ID_LEN, blob.len - NOTE_KEY_ID_LEN), &s->signature))
         return err_set(err, ERR_SIGNATURE, "a voucher must have exactly one Ed25519 signature");

@@ -204,12 +204,9 @@ int build_statement_peek(struct bytes note, struct build_statement *ret, struct 
 
 /* ---- verifying */
 
-static int count_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int count_signature(void *arg, [[maybe_unused]] struct bytes text, [[maybe_unused]] struct bytes name,
+                           [[maybe_unused]] struct bytes blob, struct err *err)
 {
-    (void)text;
-    (void)name;
-    (void)blob;
-
     size_t *count = arg;
     (*count)++;
     if (*count != 1)

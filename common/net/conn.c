@@ -143,9 +143,8 @@ static void on_discard(uv_stream_t *stream, ssize_t n, const uv_buf_t *)
         close_now(stream->data);
 }
 
-static void on_alloc(uv_handle_t *, size_t suggested, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *, [[maybe_unused]] size_t suggested, uv_buf_t *buf)
 {
-    (void)suggested;
     char *input = thread_input();
     *buf = uv_buf_init(input, input != NULL ? CONN_CHUNK : 0); /* 0: the read callback gets UV_ENOBUFS */
 }

@@ -217,9 +217,8 @@ static int outcome(struct tls *t, int ssl_rc, struct err *err)
 /* ---- context */
 
 /* Tests only: whoever comes is believed. */
-static int any_certificate(int ok, X509_STORE_CTX *store)
+static int any_certificate([[maybe_unused]] int ok, X509_STORE_CTX *store)
 {
-    (void)ok;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
 }
@@ -243,11 +242,11 @@ static bool negotiate_levels(SSL_CTX *c)
 }
 
 /* The client sends the extension empty. OpenSSL calls the server only if it did. */
-static int on_write_nonce(SSL *ssl, unsigned type, unsigned context, const unsigned char **ret, size_t *ret_len,
-                          X509 *certificate, size_t position, int *ret_alert, void *arg)
+static int on_write_nonce(SSL *ssl, [[maybe_unused]] unsigned type, unsigned context, const unsigned char **ret,
+                          size_t *ret_len, [[maybe_unused]] X509 *certificate, [[maybe_unused]] size_t position,
+                          [[maybe_unused]] int *ret_alert, [[maybe_unused]] void *arg)
 {
     struct tls *t = SSL_get_app_data(ssl);
-    (void)type, (void)certificate, (void)position, (void)ret_alert, (void)arg;
     *ret = t->nonce;
     *ret_len = context == SSL_EXT_CLIENT_HELLO ? 0 : NONCE_LEN;
     if (context == SSL_EXT_CLIENT_HELLO)
@@ -256,10 +255,10 @@ static int on_write_nonce(SSL *ssl, unsigned type, unsigned context, const unsig
     return t->has_nonce;
 }
 
-static int on_read_nonce(SSL *ssl, unsigned type, unsigned context, const unsigned char *data, size_t len,
-                         X509 *certificate, size_t position, int *ret_alert, void *arg)
+static int on_read_nonce(SSL *ssl, [[maybe_unused]] unsigned type, unsigned context, const unsigned char *data,
+                         size_t len, [[maybe_unused]] X509 *certificate, [[maybe_unused]] size_t position,
+                         int *ret_alert, [[maybe_unused]] void *arg)
 {
-    (void)type, (void)certificate, (void)position, (void)arg;
     *ret_alert = SSL_AD_DECODE_ERROR;
     if (context == SSL_EXT_CLIENT_HELLO)
         return len == 0;
@@ -425,10 +424,10 @@ static void shrink(BIO *b)
 
 /* Each key update costs its receiver a derivation, and an answer if the sender likes: a peer that floods us is cut off.
  */
-static void on_tls_message(int written, int version, int type, const void *data, size_t len, SSL *, void *arg)
+static void on_tls_message(int written, [[maybe_unused]] int version, int type, const void *data, size_t len, SSL *,
+                           void *arg)
 {
     struct tls *t = arg;
-    (void)version;
     if (written == 0 && type == SSL3_RT_HANDSHAKE && len > 0 && *(const uint8_t *)data == SSL3_MT_KEY_UPDATE)
         t->key_updates++;
     if (t->key_updates > KEY_UPDATES_MAX && !mutant("KEY_UPDATES"))

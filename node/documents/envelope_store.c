@@ -246,10 +246,9 @@ bool envelope_store_has(struct store_txn *t, const uint8_t hash[HASH_LEN])
     return get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id) == 0;
 }
 
-static bool on_hash(void *arg, struct bytes key, struct bytes value)
+static bool on_hash(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     size_t *left = arg;
-    (void)value;
     if (!bytes_start_with(key, "hash/"))
         return false;
 

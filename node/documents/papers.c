@@ -211,11 +211,10 @@ static void paper_done(struct paper *p, bool written)
     free(p);
 }
 
-static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                      struct err *err)
+static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index,
+                      [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct paper *p = a->arg;
-    (void)time_ms;
     TRY(entry_details_put_document(t, entry_index, p->document, err));
     return put_document(t, p, err);
 }

@@ -15,10 +15,9 @@ struct next_key {
     size_t len; /* 0: none */
 };
 
-static bool take_key(void *arg, struct bytes key, struct bytes value)
+static bool take_key(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct next_key *n = arg;
-    (void)value;
     if (bytes_equal(key, n->after) || key.len > sizeof(n->key))
         return true;
 

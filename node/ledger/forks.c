@@ -52,10 +52,9 @@ struct each {
     void *arg;
 };
 
-static bool one(void *arg, struct bytes key, struct bytes value)
+static bool one(void *arg, [[maybe_unused]] struct bytes key, struct bytes value)
 {
     struct each *e = arg;
-    (void)key;
     return e->visit(e->arg, value);
 }
 

@@ -389,12 +389,11 @@ static void close_run(struct worker_job *worker)
     (void)!store_finish(txn, rc, true, &err);
 }
 
-static void close_done(struct worker_job *worker, bool cancelled)
+static void close_done(struct worker_job *worker, [[maybe_unused]] bool cancelled)
 {
     struct node_log *l = log_of(worker);
     void (*stopped)(void *arg) = l->stopped;
     void *arg = l->stopped_arg;
-    (void)cancelled;
     assert(l->items == 0);
     buf_done(&l->head_note);
     buf_done(&l->under.note);

@@ -31,10 +31,9 @@ struct counting {
     uint64_t count, most;
 };
 
-static bool count_one(void *arg, struct bytes key, struct bytes value)
+static bool count_one(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct counting *c = arg;
-    (void)value;
     if (key.len != TIME_KEY_LEN || key.p[0] != 't')
         return false; /* the walks come behind the times */
     return ++c->count < c->most;

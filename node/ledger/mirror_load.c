@@ -155,12 +155,11 @@ struct accused {
     uint64_t count;
 };
 
-static bool count_fork(void *arg, struct bytes key, struct bytes fork)
+static bool count_fork(void *arg, [[maybe_unused]] struct bytes key, struct bytes fork)
 {
     struct accused *a = arg;
     char name[AUTHOR_MAX + 1];
     struct err err;
-    (void)key;
     if (fork_author(fork, name, sizeof(name), &err) == 0 && bytes_is(a->author, name))
         a->count++;
     return true;

@@ -25,11 +25,10 @@ struct query {
 };
 
 /* A copy with a damaged record is listed too, so that the attempt to read it reports the damage. */
-static bool add_log(void *arg, struct bytes author, struct bytes record)
+static bool add_log(void *arg, struct bytes author, [[maybe_unused]] struct bytes record)
 {
     struct query *r = arg;
     struct mirror_state state = {.minimum = 0};
-    (void)record;
 
     if (!name_ok(author))
         return true; /* this node's own log */

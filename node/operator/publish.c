@@ -317,13 +317,12 @@ static void check_held(struct publication *p, const struct note_item *item, stru
         (void)on_verified(p, d, err);
 }
 
-static void on_offered(void *arg, unsigned accepted, const struct err *err)
+static void on_offered(void *arg, [[maybe_unused]] unsigned accepted, const struct err *err)
 {
     struct publication *p = arg;
     const struct note_item *item = &p->notes.at[p->offered_count];
     struct outcome *o = outcome_of(p, item);
     const bool needs_checks = !p->are_replicas && document_type_info(item->claim.type)->is_of_secret;
-    (void)accepted;
 
     if (err != NULL)
         o->err = *err;

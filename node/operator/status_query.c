@@ -118,9 +118,8 @@ static void try_write(struct worker_job *job)
     store_abort(t);
 }
 
-static void on_tried(struct worker_job *job, bool cancelled)
+static void on_tried(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
-    (void)cancelled;
     finish((struct query *)job);
 }
 

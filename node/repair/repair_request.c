@@ -150,12 +150,10 @@ static void on_logged(struct log_append *a, const struct err *err)
         mesh_confirm(r->visits->mesh, &r->wait, a->entry_index);
 }
 
-static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                      struct err *err)
+static int with_entry(struct log_append *a, struct store_txn *t, [[maybe_unused]] uint64_t entry_index,
+                      [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct request *r = a->arg;
-    (void)entry_index;
-    (void)time_ms;
     return repair_proofs_remember(r->slots, r->count, t, err);
 }
 

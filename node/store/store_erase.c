@@ -9,10 +9,9 @@ struct batch {
     uint8_t key[ERASE_BATCH][ERASE_KEY_MAX];
 };
 
-static bool collect(void *arg, struct bytes key, struct bytes value)
+static bool collect(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct batch *b = arg;
-    (void)value;
     if (b->count == ERASE_BATCH || key.len != b->end.len || memcmp(key.p, b->end.p, key.len) >= 0)
         return false;
     memcpy(b->key[b->count++], key.p, key.len);

@@ -295,10 +295,9 @@ static void save_run(struct worker_job *job)
     save->is_written = store_finish(t, rc, true, NULL) == 0;
 }
 
-static void save_done(struct worker_job *job, bool cancelled)
+static void save_done(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
     struct save *save = (struct save *)job;
-    (void)cancelled;
     save->sync->is_saving = false;
     if (save->is_written && save->marks_intact)
         save->sync->origin = SYNC_STORE_INTACT;

@@ -59,10 +59,9 @@ static void run_on(struct witness_client *s, struct worker_pool *pool, struct wo
 
 /* ---- the end of a round */
 
-static void on_round_ended(struct worker_job *job, bool cancelled)
+static void on_round_ended(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
     struct witness_client *s = (struct witness_client *)job;
-    (void)cancelled;
     if (s->err.code != 0)
         log_warn("witnesses: %s", s->err.text);
     s->is_busy = false;

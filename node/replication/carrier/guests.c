@@ -161,11 +161,10 @@ static void on_guest_opened(void *arg)
 }
 
 /* One guest has at most as many requests as an honest one has calls, and nothing is read from it while it has more. */
-static bool on_guest_begins(void *arg, uint64_t number, size_t len)
+static bool on_guest_begins(void *arg, [[maybe_unused]] uint64_t number, size_t len)
 {
     struct guest *g = arg;
     struct carrier *c = g->carrier;
-    (void)number;
     if (!g->is_member && len > STRANGER_RECORD_MAX) {
         guest_end(g, ERR_TOO_LONG, "the record is too long for an unauthenticated peer");
         return false;

@@ -91,10 +91,9 @@ static void peer_again(struct peer *p)
 }
 
 /* Numbers begin anew nowhere, so what was not asked on this connection is seen at once; and each is answered once. */
-static bool on_peer_begins(void *arg, uint64_t number, size_t len)
+static bool on_peer_begins(void *arg, uint64_t number, [[maybe_unused]] size_t len)
 {
     struct peer *p = arg;
-    (void)len;
     if (number > p->calls_before && number <= p->calls_made && ++p->answers <= p->calls_made - p->calls_before)
         return true;
     link_end(p->link, ERR_ORDER, "an answer that was not asked for");
@@ -137,9 +136,8 @@ static void on_peer_sent(void *, struct link_out *out)
         k->state = CALL_IDLE;
 }
 
-static void on_peer_ended(void *arg, int code, const char *why)
+static void on_peer_ended(void *arg, [[maybe_unused]] int code, const char *why)
 {
-    (void)code;
     struct peer *p = arg;
     struct carrier *c = p->carrier;
     bool was_up = p->up;
