@@ -1,10 +1,12 @@
 /* successor: applies the policy's rules to the node that is to take over a slot. */
 #include "common/admission/successor.h"
+#include "common/admission/holders.h"
 #include "common/admission/rules.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/expiry_advice.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/policy_owners.h"
@@ -84,9 +86,7 @@ static int look_up(const struct successor_request *r, struct candidate *c, struc
         return err_set(err, ERR_POLICY, "stage %s: the policy no longer has these stages; the owner must reseal",
                        stage->name);
 
-    for (size_t i = 0; i < stage->count; i++)
-        if (stage->members[i].slot == r->slot)
-            c->holder = &stage->members[i];
+    c->holder = holders_in_slot(stage, r->slot);
     if (c->holder == NULL)
         return err_set(err, ERR_CHAIN, "stage %s has no slot %u", stage->name, r->slot);
 
@@ -100,10 +100,7 @@ static int look_up(const struct successor_request *r, struct candidate *c, struc
 static int check_operator(const struct candidate *c, struct err *err)
 {
     const struct policy_repair *repair = &c->w->policy->policy.repair;
-    for (size_t i = 0; i < repair->operator_count; i++)
-        if (str_equal(repair->operators[i], c->node->operator_))
-            return 0;
-    if (repair->operator_count == 0)
+    if (repair->operator_count == 0 || name_list_has(repair->operators, repair->operator_count, c->node->operator_))
         return 0;
     return err_set(err, ERR_CHAIN, "node %s has the operator %s, which repair_operators in policy %s does not list",
                    c->node->name, c->node->operator_, c->w->policy->name);
@@ -454,10 +451,8 @@ static int check_waiting_time(const struct policy *p, uint64_t consent_ms, uint6
     if (p->repair.wait_ms == 0 || has_waited)
         return 0;
 
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(min_u64(consent_ms, now_ms) + p->repair.wait_ms, until);
     return err_set(err, ERR_TIME, "policy %s gives owners time to object until %s; run the repair again then", p->name,
-                   until);
+                   time_text(min_u64(consent_ms, now_ms) + p->repair.wait_ms).text);
 }
 
 int successor_check(const struct chain_world *w, const struct successor_request *r, uint64_t now_ms, struct err *err)

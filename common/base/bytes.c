@@ -136,9 +136,7 @@ void u64be_put(uint64_t v, uint8_t ret[8])
 
 void buf_u64be(struct buf *b, uint64_t v)
 {
-    uint8_t out[8];
-    u64be_put(v, out);
-    buf_put(b, BYTES_OF(out));
+    put_be(b, v, 8);
 }
 
 void buf_printf(struct buf *b, const char *format, ...)
@@ -205,6 +203,14 @@ int cursor_take(struct cursor *c, size_t len, struct bytes *ret_view)
         return ERR_FORMAT;
     *ret_view = BYTES(c->left.p, len);
     c->left = BYTES(c->left.p + len, c->left.len - len);
+    return 0;
+}
+
+int cursor_copy(struct cursor *c, void *ret, size_t len)
+{
+    struct bytes view;
+    TRY(cursor_take(c, len, &view));
+    memcpy(ret, view.p, len);
     return 0;
 }
 

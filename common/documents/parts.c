@@ -2,6 +2,7 @@
 #include "common/documents/parts.h"
 #include "common/base/cleanup.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,15 +59,14 @@ int parts_from_text(struct bytes text, const char *source, struct parts **ret, s
     if (!is_inventory && !bytes_start_with(text, "enfilade: status/v1\n"))
         return 0;
 
-    const size_t head = strlen(PARTS_LINE);
     struct cursor c = {text};
     struct bytes line;
     uint8_t hash[HASH_LEN];
     bool is_named = false;
     for (size_t number = 1; cursor_line(&c, &line) == 0; number++) {
-        if (!bytes_start_with(line, PARTS_LINE))
+        if (!bytes_take_prefix(&line, PARTS_LINE))
             continue;
-        if (is_named || hex_decode(BYTES(line.p + head, line.len - head), hash, HASH_LEN) != 0)
+        if (is_named || hex_decode(line, hash, HASH_LEN) != 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: " PARTS_LINE "needs 64 hex digits, and may appear only once",
                            source, number);
         is_named = true;
@@ -270,12 +270,10 @@ static int load_from_dirs(struct parts *p, const uint8_t hash[HASH_LEN], struct 
     if (damaged.code != 0)
         return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
 
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES(hash, HASH_LEN), hex);
     return err_set(err, ERR_DOCUMENTS,
                    "a part of the %s is missing here (" PARTS_DIR "/%s.part): "
                    "the directory `" PARTS_DIR "` must be next to the document",
-                   p->list == PART_DEVICES ? "inventory" : "status", hex);
+                   p->list == PART_DEVICES ? "inventory" : "status", hex_text(BYTES(hash, HASH_LEN)).text);
 }
 
 int parts_load_index(struct parts *p, struct err *err)

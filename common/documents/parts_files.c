@@ -86,13 +86,12 @@ static bool add_named_by_file(const char *folder, const char *name, struct buf *
         return true;
 
     CLEANUP(buf_done) struct buf text = {0};
-    struct parts *p = NULL;
+    CLEANUP_POINTER(parts_unref) struct parts *p = NULL;
     if (file_read(path, NOTE_MAX, &text, NULL) != 0 || parts_from_text(buf_view(&text), path, &p, NULL) != 0)
         return false;
 
     if (p != NULL && parts_add_file(p, folder, p->hash, NULL) == 0)
         add_named(p, named);
-    parts_unref(p);
     return true;
 }
 
@@ -155,12 +154,11 @@ static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, 
             TRY(save_one(p, i, folder, err));
 
     /* Delete the parts that no document in the directory names, but only if all documents could be read. */
-    struct buf named;
+    CLEANUP(buf_done) struct buf named;
     buf_init(&named, NAMED_MAX);
     add_named(p, &named);
     if (add_named_in(folder, &named))
         remove_others(inner, &named, now_ms);
-    buf_done(&named);
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/documents/team.h"
 #include "common/documents/team_lines.h"
 #include "common/ledger/entry.h"
@@ -134,11 +135,10 @@ static void log_name(const char *network, const char *node, char ret[NOTE_NAME_M
     (void)snprintf(ret, NOTE_NAME_MAX + 1, "%s/%s/log", network, node);
 }
 
-static int copy_log_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int copy_log_signature(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                              struct err *)
 {
     struct log_signature *s = arg;
-    (void)text;
-    (void)err;
     if (bytes_is(name, s->name))
         note_line(s->name, blob, s->out);
     return 0;
@@ -206,10 +206,9 @@ struct signatures {
 };
 
 /* Anybody can append lines to a note, so only a few are kept. Otherwise they could leave no room for records. */
-static int copy_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int copy_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
 {
     struct signatures *s = arg;
-    (void)err;
     if (bytes_is(name, REPAIR_LINE_NAME) || name.len > NOTE_NAME_MAX)
         return 0;
 
@@ -294,14 +293,6 @@ static int take_number(struct cursor *c, unsigned min, unsigned max, unsigned *r
     return value >= min && value <= max ? 0 : ERR_FORMAT;
 }
 
-static int take_array(struct cursor *c, uint8_t *ret, size_t len)
-{
-    struct bytes view;
-    TRY(cursor_take(c, len, &view));
-    memcpy(ret, view.p, len);
-    return 0;
-}
-
 static int take_field(struct cursor *c, size_t max, struct bytes *ret)
 {
     uint16_t len = 0;
@@ -321,7 +312,7 @@ static int take_name(struct cursor *c, name_text ret)
 
 static int read_entry(struct repair_proof *p)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(entry_parse(p->entry, &m, NULL));
 
     const struct msg_entry *e = &m->entry;
@@ -332,14 +323,13 @@ static int read_entry(struct repair_proof *p)
         p->batch_size = e->count;
         memcpy(p->batch_root, e->root.p, HASH_LEN);
     }
-    message_free(m);
     return is_repair ? 0 : ERR_FORMAT;
 }
 
 static int take_proof(struct cursor *c, struct repair_proof *p)
 {
     TRY(take_name(c, p->node));
-    TRY(take_array(c, p->log_key, sizeof(p->log_key)));
+    TRY(cursor_copy(c, p->log_key, sizeof(p->log_key)));
     TRY(take_number(c, 0, REPAIR_BATCH_MAX - 1, &p->index));
     TRY(take_field(c, (size_t)REPAIR_PATH_MAX * HASH_LEN, &p->path));
     TRY(take_field(c, REPAIR_ENTRY_MAX, &p->entry));
@@ -351,16 +341,16 @@ static int take_share(struct cursor *c, struct repair_record *r)
 {
     struct envelope_member *m = &r->member;
     unsigned profile = 0;
-    TRY(take_array(c, r->policy_hash, HASH_LEN));
+    TRY(cursor_copy(c, r->policy_hash, HASH_LEN));
     TRY(take_name(c, r->replaced));
     TRY(take_name(c, m->node));
     TRY(take_number(c, DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &profile));
     m->profile = profile;
 
     TRY(take_number(c, 0, SLOT_MAX, &m->commitment_slot));
-    TRY(take_array(c, m->seal, sizeof(m->seal)));
-    TRY(take_array(c, m->point, sizeof(m->point)));
-    TRY(take_array(c, m->sealed, sizeof(m->sealed)));
+    TRY(cursor_copy(c, m->seal, sizeof(m->seal)));
+    TRY(cursor_copy(c, m->point, sizeof(m->point)));
+    TRY(cursor_copy(c, m->sealed, sizeof(m->sealed)));
     TRY(take_field(c, REPAIR_MLKEM_CIPHERTEXT_MAX, &m->mlkem_ciphertext));
     return m->mlkem_ciphertext.len == 0 || m->mlkem_ciphertext.len == REPAIR_MLKEM_CIPHERTEXT_MAX ? 0 : ERR_FORMAT;
 }
@@ -373,7 +363,7 @@ static int take_record(struct cursor *c, struct document *d, struct repair_recor
     r->kind = (enum repair_kind)kind;
     TRY(take_number(c, 0, (unsigned)d->envelope.stage_count - 1, &r->stage));
     TRY(take_number(c, 1, SLOT_MAX, &r->member.slot));
-    TRY(take_array(c, r->member.commitment, HASH_LEN));
+    TRY(cursor_copy(c, r->member.commitment, HASH_LEN));
     if (r->kind == REPAIR_SHARE)
         TRY(take_share(c, r));
 
@@ -394,10 +384,10 @@ static int take_record(struct cursor *c, struct document *d, struct repair_recor
 
 /* ---- reading a note */
 
-static int collect_line(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int collect_line(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                        struct err *err)
 {
     struct buf *stream = arg;
-    (void)text;
     if (!bytes_is(name, REPAIR_LINE_NAME))
         return 0;
 
@@ -467,17 +457,14 @@ static int compute_subject(struct document *d, struct err *err)
 }
 
 /* The text of a note is ASCII, so it cannot contain the dash. */
-static bool is_record_line(struct bytes line)
-{
-    return bytes_start_with(line, "\xe2\x80\x94 " REPAIR_LINE_NAME " ");
-}
+#define RECORD_LINE "\xe2\x80\x94 " REPAIR_LINE_NAME " "
 
 int repair_record_copy_lines(struct bytes from, struct buf *note, struct err *err)
 {
     struct cursor c = {from};
     struct bytes line;
     while (cursor_line(&c, &line) == 0)
-        if (is_record_line(line))
+        if (bytes_start_with(line, RECORD_LINE))
             buf_put(note, BYTES(line.p, line.len + 1));
     if (!buf_ok(note))
         return err_set(err, ERR_TOO_LONG, "the envelope is too long with its repair records");
@@ -486,12 +473,8 @@ int repair_record_copy_lines(struct bytes from, struct buf *note, struct err *er
 
 bool repair_record_is_in_note(struct bytes note)
 {
-    struct cursor c = {note};
-    struct bytes line;
-    while (cursor_line(&c, &line) == 0)
-        if (is_record_line(line))
-            return true;
-    return false;
+    struct bytes rest;
+    return cursor_find_line(&(struct cursor){note}, RECORD_LINE, &rest);
 }
 
 int repair_record_read_note(struct document *d, struct err *err)

@@ -67,33 +67,19 @@ bool roster_keys_has_point(const struct roster_node *node, const uint8_t point[E
 }
 
 /* "NODE KEM SEAL PEER" */
-static int read_line(struct reader *r, struct bytes value, struct roster *roster)
+int roster_keys_read(struct reader *r, struct bytes value, struct roster *roster)
 {
     char words[WORDS_MAX], *left = words;
     WORDS_COPY_BYTES(words, value);
     const char *name = strsep(&left, " "), *kem = strsep(&left, " "), *seal = strsep(&left, " ");
 
-    struct roster_node *node = NULL;
-    for (size_t i = 0; i < roster->count; i++)
-        if (str_equal(roster->nodes[i].name, name))
-            node = &roster->nodes[i];
+    struct roster_node *node = roster_find_entry(roster, bytes_str(name));
     if (left == NULL || node == NULL || (node->roles & NODE_HSM) == 0 || roster_keys_has_next(node))
         return read_fail(r, ERR_FORMAT, KEY, "each such line needs its own HSM node and three keys");
 
     TRY(read_point(r, KEY, kem, node->next.kem));
     TRY(read_point(r, KEY, seal, node->next.seal));
     return read_point(r, KEY, left, node->next.peer);
-}
-
-int roster_keys_read(struct reader *r, struct roster *roster)
-{
-    struct cursor c = {r->text};
-    struct bytes line;
-    reader_at(r, "%s", "");
-    while (cursor_line(&c, &line) == 0)
-        if (bytes_take_prefix(&line, ROSTER_NEXT_KEYS_LINE))
-            TRY(read_line(r, line, roster));
-    return 0;
 }
 
 void roster_keys_write(const struct roster_node *node, struct buf *out)

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/split.h"
+#include "common/base/value_text.h"
 #include "common/crypto/hash.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,13 +16,11 @@
 
 void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
 {
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(k->expires_ms, expires);
     buf_printf(out, "enfilade: " TYPE "\nnetwork: %s\nname: %s\nissuer: ", k->network, k->name);
     buf_put(out, k->issuer);
     buf_str(out, "\nsigner: ");
     note_key_text(&k->signer, out);
-    buf_printf(out, "\nissued_ms: %" PRIu64 "\nexpires: %s\n", k->issued_ms, expires);
+    buf_printf(out, "\nissued_ms: %" PRIu64 "\nexpires: %s\n", k->issued_ms, time_text(k->expires_ms).text);
 
     for (size_t i = 0; i < k->count; i++) {
         buf_str(out, "key: ");
@@ -37,12 +36,11 @@ void issuer_keys_write(const struct issuer_keys *k, struct buf *out)
 static int take_value(struct cursor *c, const char *key, struct bytes *ret, struct err *err)
 {
     struct bytes line;
-    size_t key_len = strlen(key);
-    bool has_value = cursor_line(c, &line) == 0 && line.len > key_len + 2;
-    if (!has_value || !bytes_start_with(line, key) || memcmp(line.p + key_len, ": ", 2) != 0)
+    const bool has_key = cursor_line(c, &line) == 0 && bytes_take_prefix(&line, key) && bytes_take_prefix(&line, ": ");
+    if (!has_key || line.len == 0)
         return err_set(err, ERR_FORMAT, "expected the line `%s: VALUE`", key);
 
-    *ret = BYTES(line.p + key_len + 2, line.len - key_len - 2);
+    *ret = line;
     return 0;
 }
 
@@ -53,8 +51,7 @@ static int take_text(struct cursor *c, const char *key, char *ret, size_t size, 
     if (value.len >= size)
         return err_set(err, ERR_FORMAT, "%s: longer than %zu characters", key, size - 1);
 
-    memcpy(ret, value.p, value.len);
-    ret[value.len] = '\0';
+    words_copy_bytes(ret, size, value);
     return 0;
 }
 

@@ -1,6 +1,7 @@
 /* issuer_signers: keeps the signers in the claim `issuer_keys`, as {NAME: {PUBLIC KEY IN HEX: SIGNER'S NAME}}. */
 #include "common/evidence/issuer_signers.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/evidence/issuer_keys.h"
 #include <jansson.h>
@@ -34,7 +35,7 @@ int issuer_signers_read(struct reader *r, const void *raw, const struct issuer_s
     return 0;
 }
 
-bool issuer_signers_have(const struct issuer_signers *s, const uint8_t public[ED25519_PUBLIC_LEN])
+static bool has_signer(const struct issuer_signers *s, const uint8_t public[ED25519_PUBLIC_LEN])
 {
     return note_keys_find(s->signers, s->count, public) != NULL;
 }
@@ -53,20 +54,13 @@ bool issuer_signers_use_item(const struct issuer_signers *s, const char *item_na
     return false;
 }
 
-static json_t *member(json_t *object, const char *name)
-{
-    if (json_object_get(object, name) == NULL)
-        (void)json_object_set_new(object, name, json_object());
-    return json_object_get(object, name);
-}
-
 int issuer_signers_record(const struct issuer_signers *s, size_t signer, struct claims *to)
 {
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(s->signers[signer].public), hex);
-
-    json_t *recorded = member(member(to->fields, CLAIM), s->name);
-    return json_object_set_new(recorded, hex, json_string(s->signers[signer].name)) == 0 ? 0 : ERR_NOMEM;
+    json_t *recorded = claims_member(claims_member(to->fields, CLAIM, json_object), s->name, json_object);
+    return json_object_set_new(recorded, hex_text(BYTES_OF(s->signers[signer].public)).text,
+                               json_string(s->signers[signer].name)) == 0
+               ? 0
+               : ERR_NOMEM;
 }
 
 bool issuer_signers_are_suspected(const char *name, const struct claims *c)
@@ -82,12 +76,10 @@ bool issuer_signers_hold(const struct issuer_signers *s, const struct claims *c,
     unsigned count = 0;
 
     for (size_t i = 0; i < s->count; i++) {
-        char hex[2 * ED25519_PUBLIC_LEN + 1];
-        hex_encode(BYTES_OF(s->signers[i].public), hex);
         bool is_revoked = (revoked >> i & 1) != 0;
 
         explanation_expected(&found, "%s %s%s", i > 0 ? "," : "", s->signers[i].name, is_revoked ? " (revoked)" : "");
-        if (is_revoked || json_object_get(recorded, hex) == NULL)
+        if (is_revoked || json_object_get(recorded, hex_text(BYTES_OF(s->signers[i].public)).text) == NULL)
             continue;
         explanation_actual(&found, "%s %s", count > 0 ? "," : " only", s->signers[i].name);
         count++;
@@ -107,7 +99,7 @@ bool issuer_signers_imply(const struct issuer_signers *a, const struct issuer_si
     /* Signers whom only `a` lists may all be among those who published a key, and `b` does not count them. */
     size_t foreign = 0;
     for (size_t i = 0; i < a->count; i++)
-        foreign += !issuer_signers_have(b, a->signers[i].public);
+        foreign += !has_signer(b, a->signers[i].public);
     return str_equal(a->name, b->name) && a->threshold >= b->threshold + foreign;
 }
 
@@ -121,7 +113,7 @@ int issuer_signers_example(const struct issuer_signers *s, const struct referenc
         for (size_t i = 0; i < s->count && count < s->threshold; i++) {
             bool is_listed = false;
             for (size_t j = 0; j < other_count; j++)
-                is_listed |= others[j]->issuer != NULL && issuer_signers_have(others[j]->issuer, s->signers[i].public);
+                is_listed |= others[j]->issuer != NULL && has_signer(others[j]->issuer, s->signers[i].public);
             if (is_listed != (wants_listed == 1))
                 continue;
 

@@ -1,6 +1,8 @@
 /* machine_name: joins the first label of the common name and the start of the key's hash. */
 #include "common/evidence/machine_name.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
+#include "common/base/word_list.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -15,13 +17,7 @@ const char *const machine_name_cloud_roots[] = {
 
 bool machine_name_is_cloud_root(struct bytes fingerprint)
 {
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES(fingerprint.p, HASH_LEN), hex);
-
-    for (const char *const *root = machine_name_cloud_roots; *root != NULL; root++)
-        if (str_equal(*root, hex))
-            return true;
-    return false;
+    return word_list_includes(machine_name_cloud_roots, hex_text(BYTES(fingerprint.p, HASH_LEN)).text);
 }
 
 /* The issuer chooses only the label. With the digits, a host name can be used again, and is never a workload's name. */

@@ -29,8 +29,7 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
     char host[INET6_ADDRSTRLEN], again[INET6_ADDRSTRLEN];
     if (slash == NULL || (size_t)(slash - text) >= sizeof(host))
         return false;
-    memcpy(host, text, (size_t)(slash - text));
-    host[slash - text] = '\0';
+    WORDS_COPY_BYTES(host, BYTES(text, (size_t)(slash - text)));
 
     bool is_ipv4 = strchr(host, ':') == NULL;
     int family = is_ipv4 ? AF_INET : AF_INET6;
@@ -128,9 +127,8 @@ static int evaluate_network(const void *terms, const struct appraise_facts *fact
     return network_holds(f, facts->address) || mutant("CLIENT_ADDRESS") ? 0 : ERR_NETWORK;
 }
 
-static struct factor_strength strength_of(const void *terms)
+static struct factor_strength strength_of(const void *)
 {
-    (void)terms;
     return (struct factor_strength){NEEDS_NOTHING, .effort = 2};
 }
 

@@ -9,6 +9,8 @@
  * The mutant LINK_QUORUM accepts links without cosignatures. LINKS accepts every link that
  * parses, to show that the protocol's other two locks hold without this one. */
 #include "common/ledger/links.h"
+#include "common/base/cleanup.h"
+#include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include <inttypes.h>
@@ -21,9 +23,7 @@ static int as_link(int rc, struct err *err)
 {
     if (rc != ERR_FORMAT && rc != ERR_TOO_LONG)
         return rc;
-    if (err != NULL)
-        err->code = ERR_LINK;
-    return ERR_LINK;
+    return err_recode(err, ERR_LINK);
 }
 
 static bool is_hash(struct bytes view, const uint8_t hash[HASH_LEN])
@@ -122,12 +122,10 @@ static int check_receipt(const struct links_expect *x, const struct msg_link *li
 static int check_proof(const struct links_expect *x, const struct msg_link *link, const struct link_member *from,
                        enum audit_level audit, const struct bytes *answer, struct link_seen *seen, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(as_link(entry_parse(link->entry, &m, err), err));
     seen->entry_index = m->entry.index;
-    int rc = check_entry(x, &m->entry, seen->hash, answer, err);
-    message_free(m);
-    TRY(rc);
+    TRY(check_entry(x, &m->entry, seen->hash, answer, err));
     return check_receipt(x, link, from, audit, seen, err);
 }
 
@@ -156,13 +154,12 @@ int link_check(const struct links_expect *x, const struct msg_link *link, uint64
                const struct link_member *from, const uint8_t prevhash[HASH_LEN], struct bytes answer,
                struct link_seen *ret, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     int rc = as_link(link_parse(link->body, &m, err), err);
     if (rc == 0)
         rc = check_stage(&m->link_body, stage, err);
     if (rc == 0)
         rc = check_one(x, link, &m->link_body, stage, audit, from, prevhash, &answer, ret, err);
-    message_free(m);
     return rc == 0 ? 0
                    : err_wrap(err, rc, "link of stage %" PRIu64 ", node %.*s", stage, (int)from->node.len,
                               (const char *)from->node.p);
@@ -171,10 +168,8 @@ int link_check(const struct links_expect *x, const struct msg_link *link, uint64
 static void note_versions(const struct msg_link_body *b, struct links_seen *s)
 {
     s->at[s->count].roster_version = b->roster_version;
-    if (b->roster_version > s->roster_version)
-        s->roster_version = b->roster_version;
-    if (b->status_version > s->status_version)
-        s->status_version = b->status_version;
+    s->roster_version = max_u64(s->roster_version, b->roster_version);
+    s->status_version = max_u64(s->status_version, b->status_version);
 }
 
 static void prevhash_of(const struct links_seen *s, size_t count, uint8_t ret[HASH_LEN])
@@ -189,7 +184,7 @@ static void prevhash_of(const struct links_seen *s, size_t count, uint8_t ret[HA
 /* Tests only: everything that parses is believed, in the order in which it came. */
 static int take(const struct links_expect *x, const struct msg_link *link, struct links_seen *s, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     struct link_seen *seen = &s->at[s->count];
     TRY(as_link(link_parse(link->body, &m, err), err));
     *seen = (struct link_seen){.stage = m->link_body.stage, .slot = m->link_body.slot};
@@ -198,7 +193,6 @@ static int take(const struct links_expect *x, const struct msg_link *link, struc
             seen->node = x->stages[seen->stage - 1].members[i].node;
     sha256(link->body, seen->hash);
     note_versions(&m->link_body, s);
-    message_free(m);
     s->count++;
     return 0;
 }
@@ -238,25 +232,25 @@ static int check_distinct(const struct links_seen *s, uint64_t stage, const stru
 static int check_next(const struct links_expect *x, const struct msg_link *link, uint64_t stage,
                       const uint8_t prevhash[HASH_LEN], struct links_seen *s, struct err *err)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(as_link(link_parse(link->body, &m, err), err));
+    TRY(check_stage(&m->link_body, stage, err));
+
     const struct link_stage *of = &x->stages[stage - 1];
     const struct link_member *from = find_member(of, m->link_body.slot);
-    int rc = check_stage(&m->link_body, stage, err);
-    if (rc == 0 && from == NULL)
-        rc = RULE(err, "slot %" PRIu64 " is not in the chain", m->link_body.slot);
-    if (rc == 0)
-        rc = check_distinct(s, stage, from, err);
-    if (rc == 0)
-        rc = check_one(x, link, &m->link_body, stage, of->audit, from, prevhash, NULL, &s->at[s->count], err);
+    if (from == NULL)
+        return RULE(err, "slot %" PRIu64 " is not in the chain", m->link_body.slot);
+    TRY(check_distinct(s, stage, from, err));
+
+    const int rc = check_one(x, link, &m->link_body, stage, of->audit, from, prevhash, NULL, &s->at[s->count], err);
     if (rc == ERR_QUORUM && m->link_body.roster_version < x->roster_version)
-        rc = err_set(err, ERR_STALE, "the roster has changed since it was issued, and now requires other cosignatures");
-    if (rc == 0) {
-        note_versions(&m->link_body, s);
-        s->count++;
-    }
-    message_free(m);
-    return rc;
+        return err_set(err, ERR_STALE,
+                       "the roster has changed since it was issued, and now requires other cosignatures");
+    TRY(rc);
+
+    note_versions(&m->link_body, s);
+    s->count++;
+    return 0;
 }
 
 int links_check(const struct links_expect *x, const struct msg_link *links, size_t count, struct links_seen *ret,

@@ -1,7 +1,9 @@
 /* tiles: writes and checks a folder of C2SP tlog-tiles. */
 #include "common/ledger/tiles.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/value_text.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include <errno.h>
@@ -150,14 +152,13 @@ static int put_tile(const char *folder, const char *name, struct bytes data, str
 {
     char path[PATH_MAX];
     struct stat st;
-    struct buf there;
+    CLEANUP(buf_done) struct buf there = {0};
     TRY(tile_path(folder, name, path, err));
-    if (lstat(path, &st) != 0 || st.st_mode != (S_IFREG | FILE_MODE) ||
-        get_file(folder, name, data.len, &there, NULL) != 0)
-        return put_file(folder, name, data, err);
-    bool is_same = bytes_equal(buf_view(&there), data);
-    buf_done(&there);
-    return is_same ? make_folders(path, strlen(folder) + 1, err) : put_file(folder, name, data, err);
+    const bool is_readable = lstat(path, &st) == 0 && st.st_mode == (S_IFREG | FILE_MODE) &&
+                             get_file(folder, name, data.len, &there, NULL) == 0;
+    if (is_readable && bytes_equal(buf_view(&there), data))
+        return make_folders(path, strlen(folder) + 1, err);
+    return put_file(folder, name, data, err);
 }
 
 static int write_tile(const char *folder, const struct tiles_source *source, unsigned level, uint64_t index,
@@ -178,27 +179,22 @@ static int write_tile(const char *folder, const struct tiles_source *source, uns
 static int write_bundle(const char *folder, const struct tiles_source *source, uint64_t index, unsigned width,
                         struct err *err)
 {
-    struct buf data;
     char name[TILES_PATH_MAX];
-    int rc = 0;
     tiles_path(ENTRIES, index, width, name);
+    CLEANUP(buf_done) struct buf data;
     buf_init(&data, BUNDLE_MAX);
-    for (unsigned i = 0; i < width && rc == 0; i++) {
+
+    for (unsigned i = 0; i < width; i++) {
         struct bytes entry;
-        rc = source->entry(source->arg, index * TILE_HASHES + i, &entry);
+        int rc = source->entry(source->arg, index * TILE_HASHES + i, &entry);
         if (rc == 0 && entry.len > ENTRY_MAX)
             rc = ERR_TOO_LONG;
-        if (rc != 0) {
-            (void)err_set(err, rc, "entry %" PRIu64 " cannot be read", index * TILE_HASHES + i);
-            break;
-        }
+        if (rc != 0)
+            return err_set(err, rc, "entry %" PRIu64 " cannot be read", index * TILE_HASHES + i);
         buf_u16be(&data, (uint16_t)entry.len);
         buf_put(&data, entry);
     }
-    if (rc == 0)
-        rc = buf_ok(&data) ? put_tile(folder, name, buf_view(&data), err) : err_set(err, ERR_NOMEM, "%s", name);
-    buf_done(&data);
-    return rc;
+    return buf_ok(&data) ? put_tile(folder, name, buf_view(&data), err) : err_set(err, ERR_NOMEM, "%s", name);
 }
 
 static bool has_bundle(const char *folder, uint64_t index)
@@ -273,8 +269,7 @@ static int open_tile(struct check *c, unsigned level, uint64_t index)
     unsigned width = width_of(c->size, level, index);
     if (c->tile[level].is_open && c->tile[level].index == index)
         return 0;
-    if (c->tile[level].is_open)
-        buf_done(&c->tile[level].hashes);
+    buf_done(&c->tile[level].hashes);
     c->tile[level].is_open = false;
     tiles_path((int)level, index, width, name);
     TRY(get_file(c->folder, name, TILE_LEN, &c->tile[level].hashes, c->err));
@@ -288,9 +283,7 @@ static int open_tile(struct check *c, unsigned level, uint64_t index)
 
 static int differs(struct check *c, const struct tiles_difference *d)
 {
-    char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1], what[64];
-    hex_encode(BYTES_OF(d->stored), stored);
-    hex_encode(BYTES_OF(d->recomputed), recomputed);
+    char what[64];
     if (d->is_root)
         (void)snprintf(what, sizeof(what), "the root of %" PRIu64 " entries", d->index);
     else if (d->level == 0)
@@ -299,7 +292,8 @@ static int differs(struct check *c, const struct tiles_difference *d)
         (void)snprintf(what, sizeof(what), "node %" PRIu64 " of level %u", d->index, d->level);
     c->report->is_difference = true;
     c->report->difference = *d;
-    return err_set(c->err, ERR_INTEGRITY, "%s: %s is %s, but the entries give %s", c->folder, what, stored, recomputed);
+    return err_set(c->err, ERR_INTEGRITY, "%s: %s is %s, but the entries give %s", c->folder, what,
+                   hex_text(BYTES_OF(d->stored)).text, hex_text(BYTES_OF(d->recomputed)).text);
 }
 
 static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])
@@ -340,12 +334,11 @@ static void note_files(const struct check *c, uint64_t index, uint8_t io_files[H
 /* The verdict waits for the root, because the hashes say more about an entry that was altered. */
 static void follow_order(struct check *c, struct bytes entry)
 {
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (c->disorder != 0 || entry_parse(entry, &m, NULL) != 0)
         return;
     if (entry_order_add(&c->order, &m->entry) != 0)
         c->disorder = c->at.range.size;
-    message_free(m);
 }
 
 static int check_bundle(struct check *c, uint64_t index)
@@ -353,7 +346,7 @@ static int check_bundle(struct check *c, uint64_t index)
     struct merkle_range *range = &c->at.range;
     unsigned width = width_of(c->size, 0, index);
     char name[TILES_PATH_MAX];
-    struct buf data;
+    CLEANUP(buf_done) struct buf data = {0};
     tiles_path(ENTRIES, index, width, name);
     note_files(c, index, c->at.files);
     TRY(get_file(c->folder, name, BUNDLE_MAX, &data, c->err));
@@ -362,11 +355,8 @@ static int check_bundle(struct check *c, uint64_t index)
         uint16_t len = 0;
         uint8_t leaf[HASH_LEN];
         struct bytes entry;
-        if (cursor_u16be(&cursor, &len) != 0 || cursor_take(&cursor, len, &entry) != 0) {
-            c->rc =
-                err_set(c->err, ERR_INTEGRITY, "%s/%s is truncated in entry %" PRIu64, c->folder, name, range->size);
-            break;
-        }
+        if (cursor_u16be(&cursor, &len) != 0 || cursor_take(&cursor, len, &entry) != 0)
+            return err_set(c->err, ERR_INTEGRITY, "%s/%s is truncated in entry %" PRIu64, c->folder, name, range->size);
         follow_order(c, entry);
         merkle_leaf(entry, leaf);
         merkle_range_append(range, leaf, compare_node, c);
@@ -377,7 +367,6 @@ static int check_bundle(struct check *c, uint64_t index)
     }
     if (c->rc == 0 && cursor.left.len != 0)
         c->rc = err_set(c->err, ERR_INTEGRITY, "%s/%s has extra data after its entries", c->folder, name);
-    buf_done(&data);
     return c->rc;
 }
 
@@ -463,17 +452,14 @@ static int check_entries(struct check *c)
 
 static int check_folder(struct check c, const struct note_key *log_key)
 {
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     *c.report = (struct tiles_report){.is_difference = false};
     TRY(get_file(c.folder, CHECKPOINT, CHECKPOINT_ANY_MAX, &note, c.err));
-    int rc = checkpoint_open_any(buf_view(&note), log_key, log_key->name, &c.report->checkpoint, c.err);
-    buf_done(&note);
-    TRY(rc);
+    TRY(checkpoint_open_any(buf_view(&note), log_key, log_key->name, &c.report->checkpoint, c.err));
     c.size = c.report->checkpoint.size;
-    rc = check_entries(&c);
+    const int rc = check_entries(&c);
     for (unsigned level = 0; level < TILE_LEVELS; level++)
-        if (c.tile[level].is_open)
-            buf_done(&c.tile[level].hashes);
+        buf_done(&c.tile[level].hashes);
     return rc;
 }
 

@@ -7,18 +7,12 @@
 #include <strings.h>
 #include <sys/socket.h>
 
+#include "common/base/decimal.h"
+
 static int parse_port(const char *text, uint16_t *ret)
 {
-    unsigned long port = 0;
-    size_t len = strlen(text);
-    if (len == 0 || len > 5 || (text[0] == '0' && len > 1))
-        return ERR_FORMAT;
-    for (const char *p = text; *p != '\0'; p++) {
-        if (*p < '0' || *p > '9')
-            return ERR_FORMAT;
-        port = port * 10 + (unsigned long)(*p - '0');
-    }
-    if (port > 65535)
+    uint64_t port = 0;
+    if (decimal_parse(bytes_str(text), &port) != 0 || port > UINT16_MAX)
         return ERR_FORMAT;
     *ret = (uint16_t)port;
     return 0;
@@ -33,8 +27,7 @@ int address_parse(const char *text, struct sockaddr_storage *ret)
     uint16_t port;
     if (end == NULL || (v6 && end[1] != ':') || (size_t)(end - start) >= sizeof(host))
         return ERR_FORMAT;
-    memcpy(host, start, (size_t)(end - start));
-    host[end - start] = '\0';
+    WORDS_COPY_BYTES(host, BYTES(start, (size_t)(end - start)));
     TRY(parse_port(end + (v6 ? 2 : 1), &port));
     struct sockaddr_storage out = {0};
     struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(port)};

@@ -7,8 +7,11 @@
  * Handshakes run on the caller's loop (about 1 ms of CPU at each end). Nothing here depends on
  * the loop, so a worker could do them. */
 #include "common/net/tls.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/net/alpn.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -140,18 +143,14 @@ static int explain_refusal(struct tls *t, struct err *err)
     bool is_late = code == X509_V_ERR_CERT_NOT_YET_VALID || code == X509_V_ERR_CERT_HAS_EXPIRED;
     const STACK_OF(X509) *chain = is_late ? SSL_get0_verified_chain(t->ssl) : NULL;
     uint64_t now = clock_system_now_ms(), from, to;
-    char time[CLOCK_TEXT_LEN + 1];
     bool has_times = !t->context->server && chain != NULL && sk_X509_num(chain) > 0 &&
                      certificate_times_of(sk_X509_value(chain, 0), &from, &to) == 0;
-    clock_text(now, time);
     if (has_times && (now < from || now > to)) {
-        char theirs[CLOCK_TEXT_LEN + 1];
-        clock_text(from, theirs);
         return err_set(
             err, ERR_CLOCK,
             "the node's certificate %s by this host's clock, which says %s. The node's clock said %s when it "
             "last renewed it, as it does every day: set the clock that is wrong, and wait five minutes%s",
-            now < from ? "is not valid yet" : "has expired", time, theirs,
+            now < from ? "is not valid yet" : "has expired", time_text(now).text, time_text(from).text,
             now < from ? "" : ". If both are right, check that node's HSM and disk, which a renewal needs");
     }
     return err_set(err, ERR_TLS, "we refused the certificate of %s: %s", peer_word(t),
@@ -189,9 +188,7 @@ static int explain(struct tls *t, struct err *err)
     if (t->context->server || !is_outage(code))
         return rc;
 
-    if (err != NULL)
-        err->code = ERR_UNAVAILABLE;
-    return ERR_UNAVAILABLE;
+    return err_recode(err, ERR_UNAVAILABLE);
 }
 
 /* SSL_get_error needs an empty queue. To look is much cheaper than to clear. */
@@ -220,19 +217,16 @@ static int outcome(struct tls *t, int ssl_rc, struct err *err)
 /* ---- context */
 
 /* Tests only: whoever comes is believed. */
-static int any_certificate(int ok, X509_STORE_CTX *store)
+static int any_certificate([[maybe_unused]] int ok, X509_STORE_CTX *store)
 {
-    (void)ok;
     X509_STORE_CTX_set_error(store, X509_V_OK);
     return 1;
 }
 
-static int on_offer(SSL *ssl, const unsigned char **ret, unsigned char *ret_len, const unsigned char *offer,
-                    unsigned len, void *arg)
+static int on_offer(SSL *, const unsigned char **ret, unsigned char *ret_len, const unsigned char *offer, unsigned len,
+                    void *)
 {
     struct bytes name = alpn_choose(BYTES(offer, len));
-    (void)ssl;
-    (void)arg;
     *ret = name.p;
     *ret_len = (unsigned char)name.len;
     return name.len > 0 ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
@@ -240,21 +234,19 @@ static int on_offer(SSL *ssl, const unsigned char **ret, unsigned char *ret_len,
 
 static bool negotiate_levels(SSL_CTX *c)
 {
-    struct buf offer;
+    CLEANUP(buf_done) struct buf offer;
     buf_init(&offer, ALPN_OFFER_MAX);
     alpn_offer(&offer);
     SSL_CTX_set_alpn_select_cb(c, on_offer, NULL);
-    bool ok = buf_ok(&offer) && SSL_CTX_set_alpn_protos(c, offer.p, (unsigned)offer.len) == 0;
-    buf_done(&offer);
-    return ok;
+    return buf_ok(&offer) && SSL_CTX_set_alpn_protos(c, offer.p, (unsigned)offer.len) == 0;
 }
 
 /* The client sends the extension empty. OpenSSL calls the server only if it did. */
-static int on_write_nonce(SSL *ssl, unsigned type, unsigned context, const unsigned char **ret, size_t *ret_len,
-                          X509 *certificate, size_t position, int *ret_alert, void *arg)
+static int on_write_nonce(SSL *ssl, [[maybe_unused]] unsigned type, unsigned context, const unsigned char **ret,
+                          size_t *ret_len, [[maybe_unused]] X509 *certificate, [[maybe_unused]] size_t position,
+                          [[maybe_unused]] int *ret_alert, [[maybe_unused]] void *arg)
 {
     struct tls *t = SSL_get_app_data(ssl);
-    (void)type, (void)certificate, (void)position, (void)ret_alert, (void)arg;
     *ret = t->nonce;
     *ret_len = context == SSL_EXT_CLIENT_HELLO ? 0 : NONCE_LEN;
     if (context == SSL_EXT_CLIENT_HELLO)
@@ -263,10 +255,10 @@ static int on_write_nonce(SSL *ssl, unsigned type, unsigned context, const unsig
     return t->has_nonce;
 }
 
-static int on_read_nonce(SSL *ssl, unsigned type, unsigned context, const unsigned char *data, size_t len,
-                         X509 *certificate, size_t position, int *ret_alert, void *arg)
+static int on_read_nonce(SSL *ssl, [[maybe_unused]] unsigned type, unsigned context, const unsigned char *data,
+                         size_t len, [[maybe_unused]] X509 *certificate, [[maybe_unused]] size_t position,
+                         int *ret_alert, [[maybe_unused]] void *arg)
 {
-    (void)type, (void)certificate, (void)position, (void)arg;
     *ret_alert = SSL_AD_DECODE_ERROR;
     if (context == SSL_EXT_CLIENT_HELLO)
         return len == 0;
@@ -432,11 +424,10 @@ static void shrink(BIO *b)
 
 /* Each key update costs its receiver a derivation, and an answer if the sender likes: a peer that floods us is cut off.
  */
-static void on_tls_message(int written, int version, int type, const void *data, size_t len, SSL *ssl, void *arg)
+static void on_tls_message(int written, [[maybe_unused]] int version, int type, const void *data, size_t len, SSL *,
+                           void *arg)
 {
     struct tls *t = arg;
-    (void)version;
-    (void)ssl;
     if (written == 0 && type == SSL3_RT_HANDSHAKE && len > 0 && *(const uint8_t *)data == SSL3_MT_KEY_UPDATE)
         t->key_updates++;
     if (t->key_updates > KEY_UPDATES_MAX && !mutant("KEY_UPDATES"))
@@ -668,12 +659,9 @@ static void copy_subject(X509 *leaf, char ret[65])
     ret[0] = '\0';
     if (len <= 0 || len > 64)
         return;
-    const uint8_t *p = ASN1_STRING_get0_data(cn);
-    for (int i = 0; i < len; i++)
-        if (p[i] < 0x20 || p[i] > 0x7e)
-            return;
-    memcpy(ret, p, (size_t)len);
-    ret[len] = '\0';
+    const struct bytes text = BYTES(ASN1_STRING_get0_data(cn), (size_t)len);
+    if (bytes_is_printable(text))
+        words_copy_bytes(ret, 65, text);
 }
 
 bool tls_is_issued_by(struct tls *t, struct bytes anchor)

@@ -1,5 +1,7 @@
 /* config: reads and checks the node's configuration file. */
 #include "node/base/config.h"
+#include "common/base/cleanup.h"
+#include "common/base/file.h"
 #include "common/net/address.h"
 #include "common/net/socket_path.h"
 #include <limits.h>
@@ -114,13 +116,8 @@ static char *resolve(const char *file, const char *path)
     char *slash = strrchr(real, '/');
     if (slash != NULL)
         *slash = '\0';
-    struct buf b;
-    buf_init(&b, PATH_MAX);
-    buf_printf(&b, "%s/%s", real, path);
-    char *text = buf_cstr(&b);
-    char *copy = text != NULL ? strdup(text) : NULL;
-    buf_done(&b);
-    return copy;
+    char joined[PATH_MAX + 1];
+    return file_join(real, path, joined, sizeof(joined), NULL) == 0 ? strdup(joined) : NULL;
 }
 
 static int read_limit(const char *text, const char *field, unsigned least, unsigned most, unsigned standard,
@@ -321,8 +318,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
 
 int node_config_load(const char *path, struct node_config **ret, struct err *err)
 {
-    struct buf text;
-    buf_init(&text, 64 * 1024);
+    CLEANUP(buf_done) struct buf text = {0};
     void *raw = NULL;
     struct node_config *c = calloc(1, sizeof(*c));
     int rc = c != NULL ? file_read(path, 64 * 1024, &text, err) : ERR_NOMEM;
@@ -336,12 +332,9 @@ int node_config_load(const char *path, struct node_config **ret, struct err *err
     if (rc == ERR_FORMAT || rc == ERR_TOO_LONG) /* whatever is wrong inside a configuration file is ERR_CONFIG */
         rc = ERR_CONFIG;
     yaml_free(&schema, raw);
-    buf_done(&text);
     if (rc != 0) {
         node_config_free(c);
-        if (err != NULL)
-            err->code = rc;
-        return rc;
+        return err_recode(err, rc);
     }
     *ret = c;
     return 0;

@@ -1,12 +1,13 @@
 /* leaf: the node's TLS certificate, its renewal, and the TLS contexts. */
 #include "node/base/leaf.h"
+#include "common/base/cleanup.h"
+#include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/net/identity.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define BACKDATE_MS 300000u
-#define HOUR_MS 3600000u
 #define AHEAD_MAX_MS (168u * HOUR_MS - BACKDATE_MS) /* tokend certifies at most seven days in all */
 /* A certificate needs a login, which takes many calls, and at the start nothing has been measured. tokend ends an
  * issuer that hangs, so this deadline matters only if tokend hangs too. It doubles each time that it passes. */
@@ -42,12 +43,10 @@ static bool has_its_key(const struct leaf *l)
 static int load_identity(struct leaf *l, struct err *err)
 {
     const struct node_config *c = l->node->config;
-    struct buf pem;
-    buf_init(&pem, 65536);
+    CLEANUP(buf_done) struct buf pem;
     int rc = file_read(c->identity, 65536, &pem, err);
     if (rc == 0)
         rc = identity_cert_from_pem(buf_view(&pem), &l->identity, err);
-    buf_done(&pem);
     if (rc == 0 && c->identity_key != NULL)
         rc = identity_key_load(c->identity_key, &l->identity_key, err);
     if (rc != 0)
@@ -127,8 +126,7 @@ static size_t collect_anchors(const struct node *n, struct bytes *anchors)
 
 static void retry_later(struct leaf *l)
 {
-    const struct clock *c = &l->node->clock;
-    l->retry_ms = c->monotonic_ms(c->arg) + RETRY_MS;
+    l->retry_ms = clock_monotonic_ms(&l->node->clock) + RETRY_MS;
 }
 
 static bool make_context(struct leaf *l)
@@ -200,9 +198,7 @@ static void host_of(const char *listen, char ret[64])
     const char *from = listen[0] == '[' ? listen + 1 : listen;
     const char *to = listen[0] == '[' ? strchr(from, ']') : strrchr(from, ':');
     size_t len = to != NULL ? (size_t)(to - from) : strlen(from);
-    len = len < 63 ? len : 63;
-    memcpy(ret, from, len);
-    ret[len] = '\0';
+    words_copy_bytes(ret, 64, BYTES(from, len));
 }
 
 static int ask_for_leaf(struct leaf *l, struct bytes spki, const char *host, uint64_t from_ms, uint64_t to_ms,
@@ -217,13 +213,12 @@ static int ask_for_leaf(struct leaf *l, struct bytes spki, const char *host, uin
         l->asking = rc == 0;
         return rc == 0 ? 0 : err_set(err, rc, "cannot request a TLS certificate from the token");
     }
-    struct buf der;
+    CLEANUP(buf_done) struct buf der;
     buf_init(&der, CERTIFICATE_MAX);
     int rc = identity_leaf(l->identity_key, buf_view(&l->identity), spki, n->config->name, host, false, from_ms, to_ms,
                            &der, err);
     if (rc == 0)
         take(l, buf_view(&der), from_ms + BACKDATE_MS);
-    buf_done(&der);
     return rc;
 }
 

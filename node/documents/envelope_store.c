@@ -7,6 +7,7 @@
 #include "node/documents/late_arrivals.h"
 #include "node/documents/layout_index.h"
 #include "node/documents/secret_index.h"
+#include "node/store/store_rows.h"
 #include <string.h>
 
 #define NOTE_PREFIX "envelope/"
@@ -80,8 +81,7 @@ static int put(struct store_txn *t, struct key k, struct bytes value, struct err
 
 static int drop(struct store_txn *t, struct key k)
 {
-    int rc = store_delete(t, STORE_DOCUMENTS, view(&k));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return store_drop(t, STORE_DOCUMENTS, view(&k));
 }
 
 /* ---- records */
@@ -102,17 +102,9 @@ struct secret_version envelope_record_version(const struct envelope_record *c)
     return (struct secret_version){c->generation, c->origin != 0 ? c->origin : c->generation};
 }
 
-bool envelope_record_is_same_secret(const struct envelope_record *a, const struct envelope_record *b)
+static bool is_same_secret(const struct envelope_record *a, const struct envelope_record *b)
 {
     return memcmp(a->id, b->id, ENVELOPE_ID_LEN) == 0 && memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN) == 0;
-}
-
-static int take(struct cursor *c, void *ret, size_t len)
-{
-    struct bytes part;
-    TRY(cursor_take(c, len, &part));
-    memcpy(ret, part.p, len);
-    return 0;
 }
 
 static int record_read(struct bytes key, struct bytes value, struct envelope_record *ret)
@@ -120,21 +112,21 @@ static int record_read(struct bytes key, struct bytes value, struct envelope_rec
     struct cursor k = {BYTES(key.p + strlen(RECORD_PREFIX), key.len - strlen(RECORD_PREFIX))}, v = {value};
 
     /* The key. */
-    TRY(take(&k, ret->id, ENVELOPE_ID_LEN));
-    TRY(take(&k, ret->owner, ED25519_PUBLIC_LEN));
+    TRY(cursor_copy(&k, ret->id, ENVELOPE_ID_LEN));
+    TRY(cursor_copy(&k, ret->owner, ED25519_PUBLIC_LEN));
     TRY(cursor_u64be(&k, &ret->generation));
     TRY(cursor_u64be(&k, &ret->issued_ms));
     ret->generation = ~ret->generation;
     ret->issued_ms = ~ret->issued_ms;
 
     /* The value. */
-    TRY(take(&v, ret->hash, HASH_LEN));
+    TRY(cursor_copy(&v, ret->hash, HASH_LEN));
     TRY(cursor_u64be(&v, &ret->expires_ms));
-    TRY(take(&v, ret->layout, HASH_LEN));
+    TRY(cursor_copy(&v, ret->layout, HASH_LEN));
     if (v.left.len >= sizeof(ret->operation))
         return ERR_FORMAT;
     ret->operation[v.left.len] = '\0';
-    return take(&v, ret->operation, v.left.len);
+    return cursor_copy(&v, ret->operation, v.left.len);
 }
 
 struct scan {
@@ -148,7 +140,7 @@ struct scan {
 
 static enum envelope_rank rank_after(const struct envelope_store_cursor *p, const struct envelope_record *c)
 {
-    if (!p->has_begun || !envelope_record_is_same_secret(c, &p->last))
+    if (!p->has_begun || !is_same_secret(c, &p->last))
         return ENVELOPE_RANK_NEWEST;
     return c->generation != p->last.generation ? ENVELOPE_RANK_OLDER : ENVELOPE_RANK_RENEWED;
 }
@@ -187,6 +179,28 @@ int envelope_store_seek(struct store_txn *t, const struct envelope_record *from,
     return 0;
 }
 
+int envelope_store_find(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                        uint64_t generation, uint64_t issued_ms, struct envelope_record *ret)
+{
+    struct envelope_record from = {.generation = generation, .issued_ms = issued_ms}, found;
+    memcpy(from.owner, owner, ED25519_PUBLIC_LEN);
+    memcpy(from.id, id, ENVELOPE_ID_LEN);
+
+    TRY(envelope_store_seek(t, &from, &found));
+    if (!is_same_secret(&from, &found))
+        return ERR_NOT_FOUND;
+    *ret = found;
+    return 0;
+}
+
+bool envelope_store_has_generation(struct store_txn *t, const struct document *envelope, uint64_t issued_ms)
+{
+    const struct envelope *e = &envelope->envelope;
+    struct envelope_record c;
+    return envelope_store_find(t, e->owner, e->id, envelope->version, issued_ms, &c) == 0 &&
+           c.generation == envelope->version;
+}
+
 int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *cursor,
                         bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank), void *arg)
 {
@@ -206,11 +220,10 @@ struct secret_scan {
     void *arg;
 };
 
-static bool on_version(void *arg, const struct envelope_record *c, enum envelope_rank rank)
+static bool on_version(void *arg, const struct envelope_record *c, enum envelope_rank)
 {
     const struct secret_scan *s = arg;
-    (void)rank;
-    return envelope_record_is_same_secret(c, &s->secret) && s->visit(s->arg, c);
+    return is_same_secret(c, &s->secret) && s->visit(s->arg, c);
 }
 
 int envelope_store_each_of(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN],
@@ -233,10 +246,9 @@ bool envelope_store_has(struct store_txn *t, const uint8_t hash[HASH_LEN])
     return get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id) == 0;
 }
 
-static bool on_hash(void *arg, struct bytes key, struct bytes value)
+static bool on_hash(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     size_t *left = arg;
-    (void)value;
     if (!bytes_start_with(key, "hash/"))
         return false;
 
@@ -259,12 +271,7 @@ int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struc
 
 static int read_number(struct store_txn *t, struct key k, uint64_t *ret)
 {
-    struct cursor c = {BYTES_NONE};
-    int rc = get(t, k, &c.left);
-    *ret = 0;
-    if (rc != 0)
-        return rc == ERR_NOT_FOUND ? 0 : rc;
-    return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+    return store_get_numbers(t, STORE_DOCUMENTS, view(&k), ret, 1);
 }
 
 int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
@@ -302,11 +309,7 @@ static int mark_feed_complete(struct store_txn *t, struct err *err)
 
 static int change_number(struct store_txn *t, struct key k, size_t more, size_t less, struct err *err)
 {
-    uint64_t number = 0;
-    uint8_t value[8];
-    TRY(read_number(t, k, &number));
-    u64be_put(number + more > less ? number + more - less : 0, value);
-    return put(t, k, BYTES_OF(value), err);
+    return store_change_number(t, STORE_DOCUMENTS, view(&k), more, less, err);
 }
 
 int envelope_store_count(struct store_txn *t, const uint8_t owner[ED25519_PUBLIC_LEN], size_t more, size_t less,
@@ -333,15 +336,14 @@ static struct feed_row row_of(const struct envelope_record *c)
 
 void envelope_store_find_name(struct store_txn *t, const uint8_t hash[HASH_LEN], char ret[SECRET_NAME_MAX + 1])
 {
-    const size_t label_len = strlen(SECRET_NAME_LINE);
     struct cursor note = {BYTES_NONE};
     struct bytes line;
     memset(ret, 0, SECRET_NAME_MAX + 1);
     (void)!envelope_store_note(t, hash, &note.left);
 
     while (ret[0] == '\0' && note.left.len > 0 && cursor_line(&note, &line) == 0 && line.len > 0)
-        if (bytes_start_with(line, SECRET_NAME_LINE) && line.len - label_len <= SECRET_NAME_MAX)
-            memcpy(ret, line.p + label_len, line.len - label_len);
+        if (bytes_take_prefix(&line, SECRET_NAME_LINE) && line.len <= SECRET_NAME_MAX)
+            memcpy(ret, line.p, line.len);
 }
 
 static int list_record(struct store_txn *t, const struct envelope_record *c, struct err *err)
@@ -476,22 +478,16 @@ struct old_row {
     struct bytes note; /* empty: there is none */
 };
 
-static bool on_old_row(void *arg, struct bytes key, struct bytes value)
-{
-    struct old_row *r = arg;
-    if (!bytes_start_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
-        return false;
-    r->key = key_of("", key);
-    r->note = value;
-    return false;
-}
-
 static int next_old_row(struct store_txn *t, struct old_row *r)
 {
-    struct key after = r->key;
-    key_add(&after, BYTES("", 1));
-    r->note = BYTES_NONE;
-    return store_scan(t, STORE_DOCUMENTS, view(&after), on_old_row, r);
+    struct bytes key;
+    TRY(store_seek(t, STORE_DOCUMENTS, STORE_KEY(view(&r->key), BYTES("", 1)), &key, &r->note));
+
+    if (bytes_start_with(key, NOTE_PREFIX) && key.len < sizeof(r->key.at))
+        r->key = key_of("", key);
+    else
+        r->note = BYTES_NONE;
+    return 0;
 }
 
 static int add_indexes(struct store_txn *t, const struct document *d, size_t note_len, struct err *err)
@@ -504,15 +500,14 @@ static int add_indexes(struct store_txn *t, const struct document *d, size_t not
 /* A damaged envelope is left alone here, and is reported when the node loads it. */
 static int index_note(struct store_txn *t, struct bytes note, struct err *err)
 {
-    struct document *d = NULL;
-    int rc = parse(note, &d);
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    const int rc = parse(note, &d);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : 0;
 
-    if (!envelope_store_has(t, d->hash))
-        rc = add_indexes(t, d, note.len, err);
-    document_unref(d);
-    return rc;
+    if (envelope_store_has(t, d->hash))
+        return 0;
+    return add_indexes(t, d, note.len, err);
 }
 
 static int index_all(struct store_txn *t, struct err *err)
@@ -545,9 +540,8 @@ int envelope_store_migrate(struct store *s, struct err *err)
 
 /* ---- a store that release 0.2, 0.3 or 0.4 has written to */
 
-static bool take_one(void *ret, const struct envelope_record *c, enum envelope_rank rank)
+static bool take_one(void *ret, const struct envelope_record *c, enum envelope_rank)
 {
-    (void)rank;
     *(struct envelope_record *)ret = *c;
     return false;
 }
@@ -556,16 +550,14 @@ static bool take_one(void *ret, const struct envelope_record *c, enum envelope_r
 static int list_layout(struct store_txn *t, const struct envelope_record *c, struct err *err)
 {
     struct bytes note;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     int rc = envelope_store_note(t, c->hash, &note);
     if (rc == 0)
         rc = parse(note, &d);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : 0;
 
-    rc = layout_index_put(t, d, err);
-    document_unref(d);
-    return rc;
+    return layout_index_put(t, d, err);
 }
 
 static int list_all(struct store_txn *t, struct err *err)

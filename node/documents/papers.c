@@ -21,6 +21,7 @@
 #include "node/documents/set_aside.h"
 #include "node/documents/stored_notes.h"
 #include "node/documents/stored_parts.h"
+#include "node/store/store_rows.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,9 +151,7 @@ static int delete_document(struct store_txn *t, const struct note_item *item)
     if (!buf_ok(&key))
         return ERR_NOMEM;
 
-    int rc = store_delete(t, STORE_DOCUMENTS, buf_view(&key));
-    if (rc != 0 && rc != ERR_NOT_FOUND)
-        return rc;
+    TRY(store_drop(t, STORE_DOCUMENTS, buf_view(&key)));
     TRY(stored_notes_unindex_policy(t, item->hash));
     return feed_store_delete(t, item->hash);
 }
@@ -186,13 +185,10 @@ bool papers_is_written(const struct papers *p, const struct note_item *item)
     if (item->claim.type == DOCUMENT_ROOT || item->claim.type == DOCUMENT_RECORD)
         return papers_is_stored(p, item->claim.type, item->hash);
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return false;
-    bool is_stored =
-        item->claim.type == DOCUMENT_ENVELOPE ? is_envelope_written(t, item, d) : is_note_written(t, item, d);
-    store_abort(t);
-    return is_stored;
+    return item->claim.type == DOCUMENT_ENVELOPE ? is_envelope_written(t, item, d) : is_note_written(t, item, d);
 }
 
 static void add_unwritten(struct papers *p, struct document *d)
@@ -215,11 +211,10 @@ static void paper_done(struct paper *p, bool written)
     free(p);
 }
 
-static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                      struct err *err)
+static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index,
+                      [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct paper *p = a->arg;
-    (void)time_ms;
     TRY(entry_details_put_document(t, entry_index, p->document, err));
     return put_document(t, p, err);
 }
@@ -241,14 +236,8 @@ static void put_run(struct worker_job *job)
     int rc = 0;
     for (const struct paper *each = p; each != NULL && rc == 0; each = each->next)
         rc = put_document(t, each, &p->err);
-    if (rc == 0) {
-        (void)!store_commit(t, &p->err);
-        return;
-    }
-
-    store_abort(t);
-    if (p->err.code == 0)
-        (void)err_plain(&p->err, rc);
+    rc = store_finish(t, rc, true, &p->err);
+    (void)err_complete(&p->err, rc);
 }
 
 static void group_done(struct paper *first, bool written)
@@ -364,22 +353,18 @@ bool papers_has_stored_envelope(const struct papers *p, const struct note_item *
     if (item->claim.type != DOCUMENT_ENVELOPE || !shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE))
         return false;
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes stored;
-    bool has = store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
-               bytes_equal(stored, item->text);
-    store_abort(t);
-    return has;
+    return store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
+           bytes_equal(stored, item->text);
 }
 
 static int check_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes note;
     TRY(store_begin(p->node->store, false, &t, NULL));
-    const int rc = stored_notes_find_intact(t, type, hash, &note);
-    store_abort(t);
-    return rc;
+    return stored_notes_find_intact(t, type, hash, &note);
 }
 
 bool papers_is_stored(const struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
@@ -393,13 +378,10 @@ static bool is_row_damaged(const struct papers *p, enum document_type type, bool
     char key[32];
     (void)snprintf(key, sizeof(key), "%s/%s", document_type_name(type), is_baseline ? "step" : "");
 
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes note;
-    const bool is_damaged = store_begin(p->node->store, false, &t, NULL) == 0 &&
-                            store_get(t, STORE_DOCUMENTS, bytes_str(key), &note) == 0 &&
-                            stored_notes_is_damaged(bytes_str(key), note);
-    store_abort(t);
-    return is_damaged;
+    return store_begin(p->node->store, false, &t, NULL) == 0 &&
+           store_get(t, STORE_DOCUMENTS, bytes_str(key), &note) == 0 && stored_notes_is_damaged(bytes_str(key), note);
 }
 
 void papers_store_again(struct papers *p, enum document_type type, const uint8_t hash[HASH_LEN])
@@ -413,12 +395,10 @@ void papers_store_again(struct papers *p, enum document_type type, const uint8_t
 
 bool papers_has_repairs(const struct papers *p, const uint8_t hash[HASH_LEN], const uint8_t digest[HASH_LEN])
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct feed_row row;
-    bool has = store_begin(p->node->store, false, &t, NULL) == 0 && feed_store_find(t, hash, &row) == 0 &&
-               hash_equal(row.repairs, digest);
-    store_abort(t);
-    return has;
+    return store_begin(p->node->store, false, &t, NULL) == 0 && feed_store_find(t, hash, &row) == 0 &&
+           hash_equal(row.repairs, digest);
 }
 
 /* ---- accepting */
@@ -498,12 +478,11 @@ static unsigned take_floor(struct papers *p, struct bytes note, uint64_t issued_
 static void take_own_floor(struct papers *p, struct bytes note, const char *source)
 {
     struct bytes text;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (note_text(note, &text, NULL) != 0 || document_parse(text, source, &d, NULL) != 0)
         return;
     if (is_floor(p->node, d, true))
         (void)take_floor(p, note, d->issued_ms, source);
-    document_unref(d);
 }
 
 static int offer_one(struct papers *p, struct bytes note, const char *source, enum origin origin, struct err *err)
@@ -740,10 +719,9 @@ static bool on_stored_root(void *arg, struct bytes key, struct bytes note)
 /* There may be any number of roots, so they are not collected first. Their keys are in the order of their versions. */
 static int load_stored_roots(struct papers *p, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     TRY(store_begin(p->node->store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(STORED_ROOT_PREFIX), on_stored_root, p);
-    store_abort(t);
     if (rc != 0)
         return err_set(err, rc, "the stored roots cannot be read: %s", err_advice_text(rc));
     return 0;

@@ -56,22 +56,15 @@ static void find_owner(void *arg, struct document *d)
         s->is_found = true;
 }
 
-static bool note_version(void *has_version, const struct envelope_record *c)
-{
-    (void)c;
-    *(bool *)has_version = true;
-    return false;
-}
-
 /* A full quota must not prevent a removal. That adds at most one record for each envelope that had room. */
 static int check_first(const struct node *n, struct store_txn *t, const struct document *record, struct err *err)
 {
     const struct owner_record *o = &record->record;
     struct owner_search search = {.owner = o->owner};
-    bool has_version = false;
-    TRY(envelope_store_each_of(t, o->owner, o->id, note_version, &has_version));
-    if (has_version)
-        return 0;
+    struct envelope_record newest;
+    const int rc = envelope_store_find(t, o->owner, o->id, UINT64_MAX, UINT64_MAX, &newest);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
 
     shelf_each(n->shelf, find_owner, &search);
     if (!search.is_found)
@@ -144,7 +137,7 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
                            struct err *err)
 {
     const struct owner_record *o = &record->record;
-    struct document *stored = NULL;
+    CLEANUP_POINTER(document_unref) struct document *stored = NULL;
     TRY(secret_state_check_number(record->version, clock_now_ms(&n->clock), err));
 
     const struct document *previous = shelf_find_record(n->shelf, o->owner, o->id);
@@ -154,11 +147,9 @@ int record_admission_check(const struct node *n, struct store_txn *t, const stru
     int rc = 0;
     if (previous == NULL)
         rc = record_store_newest(t, o->owner, o->id, &stored);
-    if (rc == 0 || rc == ERR_NOT_FOUND)
-        rc = check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
-
-    document_unref(stored);
-    return rc;
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    return check_next(n, t, previous != NULL ? previous : stored, record, is_replica, err);
 }
 
 /* ---- destructions whose approvers have been replaced */

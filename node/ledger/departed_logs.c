@@ -3,6 +3,7 @@
 #include "node/ledger/held.h"
 #include "node/ledger/names.h"
 #include "node/ledger/retention.h"
+#include "node/store/store_rows.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -14,10 +15,9 @@ struct next_key {
     size_t len; /* 0: none */
 };
 
-static bool take_key(void *arg, struct bytes key, struct bytes value)
+static bool take_key(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct next_key *n = arg;
-    (void)value;
     if (bytes_equal(key, n->after) || key.len > sizeof(n->key))
         return true;
 
@@ -48,14 +48,14 @@ struct copy {
 static int remove_copy(struct store_txn *t, struct copy *c, struct err *err)
 {
     const struct bytes author = bytes_str(c->author);
-    struct mirror_record r;
-    int rc = record_get(t, author, &r, err);
-    bool stays = rc != 0 || r.forks > 0;
-    if (!stays && r.low.size + RETENTION_STEP < r.covered.head.size)
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    if (r.forks > 0)
+        return 0;
+    if (r.low.size + RETENTION_STEP < r.covered.head.size) {
         c->prune_to = r.low.size + RETENTION_STEP;
-    record_done(&r);
-    if (stays || c->prune_to > 0)
-        return rc;
+        return 0;
+    }
 
     TRY(remove_rows(t, STORE_MIRROR_ENTRIES, author));
     TRY(remove_rows(t, STORE_MIRROR_NODES, author));
@@ -71,7 +71,6 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
     const uint64_t keep_ms = roster->roster.retention_days * RETENTION_DAY_MS;
     struct cursor stored = {BYTES_NONE};
     uint64_t since_ms = 0;
-    uint8_t now[8];
 
     int rc = store_get(t, STORE_META, bytes_str(c->mark), &stored.left);
     if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -81,9 +80,8 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
         return rc == 0 ? store_delete(t, STORE_META, bytes_str(c->mark)) : 0;
 
     /* The first pass that finds the author gone only stores the time. */
-    u64be_put(now_ms, now);
     if (cursor_u64be(&stored, &since_ms) != 0)
-        return store_put(t, STORE_META, bytes_str(c->mark), BYTES_OF(now), false, err);
+        return store_put(t, STORE_META, bytes_str(c->mark), STORE_NUMBER(now_ms), false, err);
 
     const bool is_due = keep_ms > 0 && now_ms > since_ms && now_ms - since_ms >= keep_ms;
     if (!is_due || c->must_stay)
@@ -126,5 +124,5 @@ int departed_logs_step(struct store *s, const struct document *roster, uint64_t 
     if (rc != 0 || c.prune_to == 0)
         memcpy(round->after, c.author, sizeof(c.author));
     round->is_removed = rc == 0 && c.is_removed;
-    return rc != 0 && err->code == 0 ? err_plain(err, rc) : rc;
+    return err_complete(err, rc);
 }

@@ -1,6 +1,7 @@
 /* forks: proofs that a log forked, kept for ever, and the mark on their author.
  *
  * The author's record counts its forks, so removing only the mark is detected at the next start. */
+#include "common/base/cleanup.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/mirror_record.h"
 #include <string.h>
@@ -9,7 +10,6 @@ static int put(struct store_txn *t, struct bytes author, struct bytes fork, bool
 {
     uint8_t hash[HASH_LEN];
     struct bytes there;
-    struct mirror_record r;
     uint64_t count = 0;
     sha256(fork, hash);
     int rc = store_get(t, STORE_FORKS, BYTES_OF(hash), &there);
@@ -19,17 +19,15 @@ static int put(struct store_txn *t, struct bytes author, struct bytes fork, bool
         rc = store_count(t, STORE_FORKS, &count);
     if (rc != 0)
         return err_set(err, rc, "the forks cannot be read");
-    rc = record_get(t, author, &r, err);
-    bool full = r.forks >= FORKS_PER_AUTHOR || (count >= FORKS_MAX && r.forks > 0);
-    if (rc == 0 && !full) {
-        r.forks++;
-        rc = store_put(t, STORE_FORKS, BYTES_OF(hash), fork, true, err);
-        if (rc == 0)
-            rc = record_put(t, author, &r, err);
-        *ret_new = rc == 0;
-    }
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    if (r.forks >= FORKS_PER_AUTHOR || (count >= FORKS_MAX && r.forks > 0))
+        return 0;
+
+    r.forks++;
+    *ret_new = true;
+    TRY(store_put(t, STORE_FORKS, BYTES_OF(hash), fork, true, err));
+    return record_put(t, author, &r, err);
 }
 
 int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err)
@@ -44,10 +42,9 @@ int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err
         return err_set(err, ERR_FORMAT, "the proof of a fork names no valid author");
     TRY(store_begin(s, true, &t, err));
     int rc = put(t, bytes_str(name), fork, &is_new, err);
-    rc = store_finish(t, rc, is_new, err);
-    if (rc == 0)
-        *ret_new = is_new;
-    return rc;
+    TRY(store_finish(t, rc, is_new, err));
+    *ret_new = is_new;
+    return 0;
 }
 
 struct each {
@@ -55,19 +52,17 @@ struct each {
     void *arg;
 };
 
-static bool one(void *arg, struct bytes key, struct bytes value)
+static bool one(void *arg, [[maybe_unused]] struct bytes key, struct bytes value)
 {
     struct each *e = arg;
-    (void)key;
     return e->visit(e->arg, value);
 }
 
 int forks_each(struct store *s, bool (*visit)(void *arg, struct bytes fork), void *arg, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct each e = {visit, arg};
     TRY(store_begin(s, false, &t, err));
     int rc = store_scan(t, STORE_FORKS, BYTES_NONE, one, &e);
-    store_abort(t);
     return rc == 0 ? 0 : err_set(err, rc, "the forks cannot be read");
 }

@@ -1,7 +1,9 @@
 /* log_read: entries as they are stored, for who asks on the loop. */
+#include "common/base/cleanup.h"
 #include "node/ledger/log_inside.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_rows.h"
 #include <stdlib.h>
 
 struct read {
@@ -31,19 +33,16 @@ static bool read_one(void *arg, struct bytes key, struct bytes value)
 static void read_run(struct worker_job *worker)
 {
     struct read *r = (struct read *)worker;
-    struct store_txn *txn = NULL;
-    uint8_t key[8];
+    CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
     if (store_begin(r->log->store, false, &txn, &r->err) != 0)
         return;
     int rc = segment_begin(txn, BYTES_NONE, &r->from, &r->low, &r->range_count, &r->err);
-    tree_key(r->from, key);
     if (rc == 0)
-        rc = store_scan(txn, STORE_ENTRIES, BYTES_OF(key), read_one, r);
+        rc = store_scan(txn, STORE_ENTRIES, STORE_NUMBER(r->from), read_one, r);
     if (rc == 0 && !buf_ok(&r->data))
         rc = ERR_NOMEM;
     if (rc != 0 && r->err.code == 0)
         (void)err_set(&r->err, rc, "the entries cannot be read");
-    store_abort(txn);
 }
 
 static void read_free(struct read *r)

@@ -6,6 +6,7 @@
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -121,12 +122,9 @@ static int begin(const struct mirror_record *r, struct bytes author, uint64_t *f
 int segment_begin(struct store_txn *t, struct bytes author, uint64_t *from, struct segment_out *o, size_t *ret_count,
                   struct err *err)
 {
-    struct mirror_record r;
-    int rc = record_get(t, author, &r, err);
-    if (rc == 0)
-        rc = begin(&r, author, from, o, ret_count, err);
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(t, author, &r, err));
+    return begin(&r, author, from, o, ret_count, err);
 }
 
 static int make_segment(struct source *s, uint64_t from, struct segment_out *o, struct err *err)
@@ -200,10 +198,8 @@ int segment_read_confirmed(struct store *store, struct bytes author, uint64_t fr
 /* The checkpoint of just this head, as it was signed: what is confirmed has others' lines too. */
 static int take_head(struct source *s, const struct tree_head *head, struct err *err)
 {
-    uint8_t key[8];
     struct noted noted = {.note = BYTES_NONE};
-    tree_key(head->size, key);
-    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, BYTES_OF(key), &noted.note);
+    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, STORE_NUMBER(head->size), &noted.note);
     if (rc == 0 && noted_make(noted.note, &noted, err) != 0)
         rc = ERR_INTEGRITY;
     if (rc != 0)
@@ -271,7 +267,6 @@ void segment_done(struct segment_out *o)
 static int find_note(struct source *s, uint64_t size, struct noted *ret, struct err *err)
 {
     const struct noted *notes[] = {&s->record.confirmed, &s->record.covered, &s->record.cosigned};
-    uint8_t key[8];
     struct bytes note;
     *ret = (struct noted){.note = BYTES_NONE};
     for (size_t i = 0; i < 3; i++)
@@ -281,8 +276,7 @@ static int find_note(struct source *s, uint64_t size, struct noted *ret, struct 
         }
     if (s->log.author.len > 0)
         return 0;
-    tree_key(size, key);
-    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
+    int rc = store_get(s->log.txn, STORE_CHECKPOINTS, STORE_NUMBER(size), &note);
     if (rc == ERR_NOT_FOUND)
         return 0;
     if (rc == 0 && noted_make(note, ret, err) != 0)
@@ -335,20 +329,24 @@ void proof_done(struct proof_out *o)
 
 /* ---- notes */
 
+static bool copy_note(struct bytes note, struct buf *to)
+{
+    if (to == NULL)
+        return true;
+    buf_put(to, note);
+    return buf_ok(to);
+}
+
 int mirror_notes(struct store *store, struct bytes author, struct buf *ret_note, struct buf *ret_confirmed,
                  struct buf *ret_cosigned, struct err *err)
 {
-    struct source s;
-    int rc = source_open(store, author, false, &s, err);
-    if (rc == 0) {
-        buf_put(ret_note, author.len == 0 ? s.note : s.record.newest.note);
-        buf_put(ret_confirmed, s.record.confirmed.note);
-        buf_put(ret_cosigned, s.record.cosigned.note);
-    }
-    source_close(&s);
-    if (rc == 0 && (!buf_ok(ret_note) || !buf_ok(ret_confirmed) || !buf_ok(ret_cosigned)))
-        rc = err_set(err, ERR_NOMEM, "no memory for checkpoints");
-    return rc;
+    CLEANUP(source_close) struct source s;
+    TRY(source_open(store, author, false, &s, err));
+
+    if (!copy_note(author.len == 0 ? s.note : s.record.newest.note, ret_note) ||
+        !copy_note(s.record.confirmed.note, ret_confirmed) || !copy_note(s.record.cosigned.note, ret_cosigned))
+        return err_set(err, ERR_NOMEM, "no memory for checkpoints");
+    return 0;
 }
 
 /* Confirmed is what was compared with what is here. */
@@ -375,14 +373,11 @@ static int put_confirmed(struct source *s, struct bytes note, struct bytes own, 
 
 int mirror_put_own_confirmed(struct store *store, struct bytes note, size_t signed_len, struct err *err)
 {
-    struct source s;
-    int rc = source_open(store, OWN_LOG, true, &s, err);
-    if (rc == 0)
-        rc = put_confirmed(&s, note, BYTES(note.p, signed_len), err);
-    if (rc == 0) {
-        rc = store_commit(s.log.txn, err);
-        s.log.txn = NULL;
-    }
-    source_close(&s);
+    CLEANUP(source_close) struct source s;
+    TRY(source_open(store, OWN_LOG, true, &s, err));
+    TRY(put_confirmed(&s, note, BYTES(note.p, signed_len), err));
+
+    const int rc = store_commit(s.log.txn, err);
+    s.log.txn = NULL;
     return rc;
 }

@@ -1,22 +1,19 @@
 /* tree: Merkle nodes in and out of the store. */
 #include "node/ledger/tree.h"
+#include "common/base/cleanup.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
-
-static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
-{
-    return tree_node(arg, level, index, ret);
-}
 
 int tree_prove(struct store_txn *txn, uint64_t index, uint64_t size, uint8_t ret_proof[MERKLE_PROOF_MAX][HASH_LEN],
                unsigned *ret_count)
 {
-    const struct held_log own = {txn, OWN_LOG};
+    struct held_log own = {txn, OWN_LOG};
     struct tree_head head = {.size = size};
-    TRY(merkle_inclusion(index, size, read_node, txn, ret_proof, ret_count));
+    TRY(merkle_inclusion(index, size, held_node, &own, ret_proof, ret_count));
     if (index >= lazy_verify_tail_start(OWN_LOG, 0, size))
         return 0;
     TRY(held_root(&own, size, head.root));
@@ -42,10 +39,9 @@ static void put_node(void *arg, unsigned level, uint64_t index, const uint8_t ha
 
 int tree_write(struct tree *t, struct store_txn *txn, struct bytes entry, struct err *err)
 {
-    uint8_t key[8], leaf[HASH_LEN];
+    uint8_t leaf[HASH_LEN];
     struct put p = {txn, err, 0};
-    tree_key(t->range.size, key);
-    TRY(store_put(txn, STORE_ENTRIES, BYTES_OF(key), entry, true, err));
+    TRY(store_put(txn, STORE_ENTRIES, STORE_NUMBER(t->range.size), entry, true, err));
     merkle_leaf(entry, leaf);
     merkle_range_append(&t->range, leaf, put_node, &p);
     return p.rc;
@@ -59,35 +55,26 @@ int tree_follow(struct tree *t, struct store_txn *txn, const struct msg_entry *e
     if (t->order.resets == resets)
         return 0;
 
-    struct mirror_record r;
-    int rc = record_get(txn, OWN_LOG, &r, err);
-    if (rc == 0) {
-        r.order = t->order;
-        rc = record_put(txn, OWN_LOG, &r, err);
-    }
-    record_done(&r);
-    return rc;
-}
-
-static bool first_key(void *arg, struct bytes key, struct bytes value)
-{
-    (void)value;
-    if (key.len == 8)
-        memcpy(arg, key.p, 8);
-    return false;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(txn, OWN_LOG, &r, err));
+    r.order = t->order;
+    return record_put(txn, OWN_LOG, &r, err);
 }
 
 int tree_put_checkpoint(struct store_txn *txn, uint64_t size, struct bytes note, struct err *err)
 {
-    uint8_t key[8], oldest[8] = {0};
+    uint8_t key[8];
     uint64_t count = 0;
-    tree_key(size, key);
+    u64be_put(size, key);
     TRY(store_put(txn, STORE_CHECKPOINTS, BYTES_OF(key), note, false, err));
     int rc = store_count(txn, STORE_CHECKPOINTS, &count);
     for (; rc == 0 && count > STORE_CHECKPOINTS_MAX; count--) {
-        rc = store_scan(txn, STORE_CHECKPOINTS, BYTES_NONE, first_key, oldest);
+        struct bytes oldest, value;
+        rc = store_seek(txn, STORE_CHECKPOINTS, BYTES_NONE, &oldest, &value);
+        if (rc == 0 && oldest.len != sizeof(key))
+            rc = ERR_NOT_FOUND;
         if (rc == 0)
-            rc = store_delete(txn, STORE_CHECKPOINTS, BYTES_OF(oldest));
+            rc = store_delete(txn, STORE_CHECKPOINTS, STORE_KEY(oldest)); /* a copy, because deleting ends the view */
     }
     return rc == 0 ? 0 : err_set(err, rc, "old checkpoints cannot be removed");
 }
@@ -116,7 +103,7 @@ int tree_verify(struct tree *t, struct store_txn *txn, struct err *err)
 static int read_last_time(struct store_txn *txn, uint64_t size, uint64_t *ret_ms, struct err *err)
 {
     struct bytes bytes;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     *ret_ms = 0;
     if (size == 0)
         return 0;
@@ -125,43 +112,35 @@ static int read_last_time(struct store_txn *txn, uint64_t size, uint64_t *ret_ms
         rc = ERR_INTEGRITY;
     if (rc == 0)
         *ret_ms = m->entry.time_ms;
-    message_free(m);
     return rc == 0 ? 0 : err_set(err, rc, "entry %" PRIu64 " cannot be read", size - 1);
 }
 
 static int read_order(struct store_txn *txn, uint64_t size, struct entry_order *ret, struct err *err)
 {
-    struct mirror_record r;
-    const int rc = record_get(txn, OWN_LOG, &r, err);
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(txn, OWN_LOG, &r, err));
     *ret = r.order;
-    record_done(&r);
-    TRY(rc);
     return read_last_time(txn, size, &ret->last_ms, err);
 }
 
 int tree_reload(struct tree *t, struct err *err)
 {
-    struct store_txn *txn = NULL;
-    struct merkle_range range;
-    struct entry_order order;
+    CLEANUP_POINTER(store_abort) struct store_txn *txn = NULL;
     uint64_t size = 0;
     TRY(store_begin(t->store, false, &txn, err));
-    struct held_log own = {txn, OWN_LOG};
-    int rc = tree_size(txn, &size, err);
-    if (rc == 0 && size < t->verified.size)
-        rc = err_set(err, ERR_INTEGRITY, "the store holds %" PRIu64 " entries where %" PRIu64 " were committed", size,
-                     t->verified.size);
-    if (rc == 0)
-        rc = held_read_range(&own, size, &range, err);
-    if (rc == 0)
-        rc = read_order(txn, size, &order, err);
-    if (rc == 0) {
-        t->range = range;
-        t->order = order;
-        rc = tree_verify(t, txn, err);
-    }
-    store_abort(txn);
-    return rc;
+    TRY(tree_size(txn, &size, err));
+    if (size < t->verified.size)
+        return err_set(err, ERR_INTEGRITY, "the store holds %" PRIu64 " entries where %" PRIu64 " were committed", size,
+                       t->verified.size);
+
+    struct merkle_range range;
+    struct entry_order order;
+    TRY(held_read_range(&(struct held_log){txn, OWN_LOG}, size, &range, err));
+    TRY(read_order(txn, size, &order, err));
+
+    t->range = range;
+    t->order = order;
+    return tree_verify(t, txn, err);
 }
 
 /* ---- recomputing: the tail at start, the rest later */
@@ -205,12 +184,11 @@ static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_
 /* Was what is stored what was signed at this size? */
 static void compare_checkpoint(struct load *l)
 {
-    uint8_t key[8], root[HASH_LEN];
+    uint8_t root[HASH_LEN];
     struct bytes note;
     struct checkpoint c;
     uint64_t size = l->range->size;
-    tree_key(size, key);
-    int rc = store_get(l->txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
+    int rc = store_get(l->txn, STORE_CHECKPOINTS, STORE_NUMBER(size), &note);
     if (rc == ERR_NOT_FOUND && l->confirmed.size != size)
         return;
     merkle_range_root(l->range, root);
@@ -268,16 +246,13 @@ static int read_head(struct load *l, struct checkpoint *ret_head, struct buf *re
 /* Where the pruned part ends: its hashes stand in the record and among the nodes, and every later root covers them. */
 static int load_low(struct load *l)
 {
-    struct mirror_record r;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(l->txn, OWN_LOG, &r, l->err));
+    *l->range = r.low;
+    l->confirmed = r.confirmed.head;
+
     struct merkle_range stored;
-    int rc = record_get(l->txn, OWN_LOG, &r, l->err);
-    if (rc == 0) {
-        *l->range = r.low;
-        l->confirmed = r.confirmed.head;
-        rc = held_read_range(&(struct held_log){l->txn, OWN_LOG}, r.low.size, &stored, l->err);
-    }
-    record_done(&r);
-    TRY(rc);
+    TRY(held_read_range(&(struct held_log){l->txn, OWN_LOG}, r.low.size, &stored, l->err));
     if (!range_is(&stored, l->range))
         return err_set(l->err, ERR_INTEGRITY, "the hashes of the entries pruned below entry %" PRIu64 " were altered",
                        stored.size);
@@ -288,9 +263,7 @@ static int load_low(struct load *l)
 
 static int load_entries(struct load *l)
 {
-    uint8_t key[8];
-    tree_key(l->range->size, key);
-    int rc = store_scan(l->txn, STORE_ENTRIES, BYTES_OF(key), load_entry, l);
+    int rc = store_scan(l->txn, STORE_ENTRIES, STORE_NUMBER(l->range->size), load_entry, l);
     return rc == 0 ? l->rc : err_set(l->err, rc, "the entries cannot be read");
 }
 

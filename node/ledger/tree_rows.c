@@ -1,12 +1,9 @@
 /* tree_rows: encodes the keys of the node's own log and reads its rows. */
 #include "node/ledger/tree_rows.h"
+
+#include "node/store/store_rows.h"
 #include <inttypes.h>
 #include <string.h>
-
-void tree_key(uint64_t index, uint8_t ret[8])
-{
-    u64be_put(index, ret);
-}
 
 uint64_t tree_index(struct bytes key)
 {
@@ -20,7 +17,7 @@ uint64_t tree_index(struct bytes key)
 void tree_node_key(unsigned level, uint64_t index, uint8_t ret[TREE_NODE_KEY_LEN])
 {
     ret[0] = (uint8_t)level;
-    tree_key(index, ret + 1);
+    u64be_put(index, ret + 1);
 }
 
 int tree_node(struct store_txn *txn, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
@@ -38,9 +35,7 @@ int tree_node(struct store_txn *txn, unsigned level, uint64_t index, uint8_t ret
 
 int tree_entry(struct store_txn *txn, uint64_t index, struct bytes *ret_view)
 {
-    uint8_t key[8];
-    tree_key(index, key);
-    int rc = store_get(txn, STORE_ENTRIES, BYTES_OF(key), ret_view);
+    int rc = store_get(txn, STORE_ENTRIES, STORE_NUMBER(index), ret_view);
     return rc == ERR_NOT_FOUND ? ERR_INTEGRITY : rc;
 }
 
@@ -78,10 +73,8 @@ int tree_newest(struct store_txn *txn, struct noted *ret, struct err *err)
 
 int tree_minimum(struct store_txn *txn, uint64_t *ret, struct err *err)
 {
-    struct mirror_record r;
-    int rc = record_get(txn, OWN_LOG, &r, err);
-    if (rc == 0)
-        *ret = r.low.size;
-    record_done(&r);
-    return rc;
+    CLEANUP(record_done) struct mirror_record r;
+    TRY(record_get(txn, OWN_LOG, &r, err));
+    *ret = r.low.size;
+    return 0;
 }

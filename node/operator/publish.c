@@ -10,6 +10,7 @@
 #include "common/admission/enrolled_keys.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_parts.h"
@@ -142,11 +143,9 @@ static void sort_notes(struct worker_job *job)
     /* Each document counts as malformed until the sorting has kept it. */
     for (size_t i = 0; i < p->count; i++) {
         struct bytes text = p->message->notes.at[i].text;
-        char position[24];
-        (void)snprintf(position, sizeof(position), "%zu", i);
         if (parts_is_text(text))
             continue;
-        int rc = notes_add(&p->notes, text, position);
+        int rc = notes_add(&p->notes, text, number_text(i).text);
         (void)err_set(&p->outcomes[i].err, rc != 0 ? rc : ERR_FORMAT, "%s",
                       rc != 0 ? err_advice_text(rc) : "this is not a signed document");
     }
@@ -294,10 +293,8 @@ static void offer_next(struct publication *p);
 
 static bool is_stored(const struct node *n, const uint8_t hash[HASH_LEN])
 {
-    struct store_txn *t = NULL;
-    const bool is_found = store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
-    store_abort(t);
-    return is_found;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
+    return store_begin(n->store, false, &t, NULL) == 0 && envelope_store_has(t, hash);
 }
 
 /* The intake has verified the document, and is about to accept it. */
@@ -320,13 +317,12 @@ static void check_held(struct publication *p, const struct note_item *item, stru
         (void)on_verified(p, d, err);
 }
 
-static void on_offered(void *arg, unsigned accepted, const struct err *err)
+static void on_offered(void *arg, [[maybe_unused]] unsigned accepted, const struct err *err)
 {
     struct publication *p = arg;
     const struct note_item *item = &p->notes.at[p->offered_count];
     struct outcome *o = outcome_of(p, item);
     const bool needs_checks = !p->are_replicas && document_type_info(item->claim.type)->is_of_secret;
-    (void)accepted;
 
     if (err != NULL)
         o->err = *err;

@@ -1,5 +1,6 @@
 /* publish_check: compares a published envelope or record with what the store holds of its secret. */
 #include "node/operator/publish_check.h"
+#include "common/base/cleanup.h"
 #include "common/documents/secret_kind.h"
 #include "node/documents/fence.h"
 #include "node/documents/late_arrivals.h"
@@ -36,19 +37,16 @@ static int check_bridge_key(struct store_txn *t, const struct document *d, struc
     if (secret_kind_id_in(e->secret_name) == NULL || secret_kind_of(e) == SECRET_KIND_DECRYPTING)
         return 0;
 
-    struct envelope_record from = envelope_record_of(d), newest;
-    from.generation = UINT64_MAX;
-    from.issued_ms = UINT64_MAX;
-    const bool replaces = envelope_store_seek(t, &from, &newest) == 0 &&
-                          envelope_record_is_same_secret(&from, &newest) && newest.generation < d->version;
+    struct envelope_record newest;
+    const bool replaces =
+        envelope_store_find(t, e->owner, e->id, UINT64_MAX, UINT64_MAX, &newest) == 0 && newest.generation < d->version;
     struct bytes note;
     if (!replaces || envelope_store_note(t, newest.hash, &note) != 0)
         return 0;
 
-    struct document *held = NULL;
+    CLEANUP_POINTER(document_unref) struct document *held = NULL;
     const bool is_key = document_parse_note(note, "store", &held, NULL) == 0 &&
                         secret_kind_of(&held->envelope) == SECRET_KIND_DECRYPTING;
-    document_unref(held);
     if (is_key)
         return err_set(err, ERR_POLICY, "%s is a key of the bridge, and cannot be overwritten", e->secret_name);
     return 0;
@@ -72,22 +70,20 @@ static int check_before(struct store_txn *t, const struct document *d, struct er
 
 int publish_check_before(const struct node *n, const struct document *d, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     int rc = store_begin(n->store, false, &t, NULL);
     if (rc == 0)
         rc = check_before(t, d, err);
-    store_abort(t);
-    return rc != 0 && err->code == 0 ? err_plain(err, rc) : rc;
+    return err_complete(err, rc);
 }
 
 int publish_check_after(const struct node *n, const struct document *d, struct err *err)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     if (d->type == DOCUMENT_ENVELOPE && d->envelope.repairs.count > 0)
         return 0;
 
     bool is_late = store_begin(n->store, false, &t, NULL) != 0 || late_arrivals_has(t, d->hash);
-    store_abort(t);
     if (is_late)
         return err_set(err, ERR_BUSY, "the node stored it only after another command had reserved a higher version");
     return 0;

@@ -1,4 +1,5 @@
 /* copies: stores the segments of other nodes' logs, cosigns them, and reads segments to send. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/documents/restore_floor.h"
@@ -38,14 +39,13 @@ static uint64_t grown_after(const struct mesh *m, const struct member *o, uint64
  * without it. */
 static bool may_grow(const struct mesh *m, struct member *o, const struct msg_segment *s)
 {
-    struct message *last = NULL;
+    CLEANUP_POINTER(message_free) struct message *last = NULL;
     if (o->grown < MESH_GROWTH_MAX && !o->grown_said)
         return true; /* whatever its date */
     if (s->entries.count == 0 || entry_parse(s->entries.at[s->entries.count - 1].entry, &last, NULL) != 0)
         return true; /* nothing comes; or the store will refuse it */
 
     uint64_t time_ms = last->entry.time_ms, grown = grown_after(m, o, caught_up_ms(m, o, &time_ms));
-    message_free(last);
     if (grown < MESH_GROWTH_MAX) {
         o->grown_said = o->grown_said && grown > 0;
         return true;
@@ -298,12 +298,11 @@ static bool give_cosignature(struct mesh *m, const struct member *o, uint64_t re
 }
 
 /* The signature is not verified here. The author verifies it before it counts. */
-static void on_signature(void *arg, const struct message *reply, const struct err *err)
+static void on_signature(void *arg, const struct message *reply, const struct err *)
 {
     struct asking *q = arg;
     struct mesh *m = q->mesh;
     struct member *o = m->members[q->author];
-    (void)err;
     bool ok = reply != NULL && reply->type == MESSAGE_TOKEN_SIGNATURE &&
               reply->token_signature.signature.len == ED25519_SIGNATURE_LEN;
 
@@ -370,8 +369,7 @@ static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64
 static void record_run(struct mesh_job *j)
 {
     int rc = mirror_cosign(j->mesh->node->store, bytes_str(j->name), &j->floor, &j->state, &j->flag, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 static void on_recorded(struct mesh_job *j)
@@ -437,6 +435,5 @@ void copies_read_run(struct mesh_job *j)
         rc = read_own(j);
     else
         rc = segment_read(j->mesh->node->store, author, j->from, j->head.size, &j->segment, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }

@@ -21,28 +21,25 @@ static void halt(struct mesh *m, const struct err *why)
     node_log_halt(m->node->log, why);
 }
 
-static void on_halt(struct mesh *m, const struct gossip_action *a)
+static void on_halt(struct mesh *m, const struct gossip_action *)
 {
-    struct err why = {.code = 0};
-    (void)a;
-    (void)err_set(&why, ERR_EQUIVOCATION,
-                  "this node's log has forked: two of its checkpoints contradict each other, because a clone of the "
-                  "node or a rolled-back disk signed one. The node has stopped appending and can only rejoin under a "
-                  "new name. 'enfilade audit evidence' shows the proof");
+    const struct err why = {
+        ERR_EQUIVOCATION,
+        "this node's log has forked: two of its checkpoints contradict each other, because a clone of the "
+        "node or a rolled-back disk signed one. The node has stopped appending and can only rejoin under a "
+        "new name. 'enfilade audit evidence' shows the proof"};
     halt(m, &why);
 }
 
-static void on_ready(struct mesh *m, const struct gossip_action *a)
+static void on_ready(struct mesh *m, const struct gossip_action *)
 {
-    (void)a;
     if (m->phase != MESH_HALTED)
         m->phase = MESH_OPEN; /* the owner is told with the next tick */
 }
 
 static void on_action_lost(struct mesh *m, int code)
 {
-    struct err why = {.code = 0};
-    (void)err_set(&why, code, "gossip has run out of memory and stopped: restart this node");
+    const struct err why = {code, "gossip has run out of memory and stopped: restart this node"};
     halt(m, &why);
 }
 
@@ -125,9 +122,6 @@ static void load_run(struct worker_job *worker)
 {
     struct loading *l = (struct loading *)worker;
     struct store *s = l->mesh->node->store;
-    struct buf note, cosigned;
-    buf_init(&note, CHECKPOINT_MAX);
-    buf_init(&cosigned, CHECKPOINT_MAX);
     for (size_t i = 1; i < l->count; i++) {
         struct loaded *a = &l->at[i];
         int rc = mirror_load(s, bytes_str(a->name), &a->log, &a->state, &a->err);
@@ -136,11 +130,9 @@ static void load_run(struct worker_job *worker)
     }
     int rc = forks_each(s, keep_fork, l, &l->err);
     if (rc == 0)
-        rc = mirror_notes(s, BYTES_NONE, &note, &l->confirmed, &cosigned, &l->err);
+        rc = mirror_notes(s, BYTES_NONE, NULL, &l->confirmed, NULL, &l->err);
     if (rc != 0 && l->err.code == 0)
         (void)err_set(&l->err, rc, "the mirrors' tables cannot be read");
-    buf_done(&note);
-    buf_done(&cosigned);
 }
 
 static void free_loading(struct loading *l)

@@ -8,6 +8,7 @@
  *
  * Nothing that the peer says is believed on the way: fork_make verifies what comes out. What its own checkpoint says is
  * not asked for: an author could answer with its other branch. */
+#include "common/base/cleanup.h"
 #include "common/base/log.h"
 #include "node/ledger/tree_rows.h"
 #include "node/replication/inside.h"
@@ -39,8 +40,7 @@ struct search {
 static void keep_run(struct mesh_job *j)
 {
     int rc = forks_put(j->mesh->node->store, buf_view(&j->bytes), &j->flag, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 static void write_down(struct mesh *m, struct bytes fork)
@@ -180,7 +180,7 @@ static void end(struct search *s, const char *why)
 static void conclude(struct search *s, uint64_t index, const struct fork_side *a, const struct fork_side *b)
 {
     struct mesh *m = s->mesh;
-    struct buf fork;
+    CLEANUP(buf_done) struct buf fork;
     struct err err = {.code = 0};
     buf_init(&fork, FORK_MAX);
     int rc = fork_make(bytes_str(m->members[s->author]->name), &m->members[s->author]->log, index, a, b, &fork, &err);
@@ -190,7 +190,6 @@ static void conclude(struct search *s, uint64_t index, const struct fork_side *a
         search_found(m, s->author, buf_view(&fork), 0);
     } else
         end(s, err.text);
-    buf_done(&fork);
 }
 
 /* Root of the first `size` entries, from the path of the last of them. */
@@ -218,8 +217,7 @@ static void take_note(struct mesh_job *j, const struct buf *note, uint64_t held)
     if (note->len == 0 || checkpoint_open(buf_view(note), &j->log, &c, NULL) != 0 || c.size > held ||
         c.size <= j->head.size)
         return;
-    j->head.size = c.size;
-    memcpy(j->head.root, c.root, HASH_LEN);
+    j->head = checkpoint_head(&c);
     buf_done(&j->note);
     buf_init(&j->note, CHECKPOINT_MAX);
     buf_put(&j->note, buf_view(note));
@@ -277,11 +275,10 @@ static void look_run(struct mesh_job *j)
         find_note(j);
 }
 
-static void prove_run(struct mesh_job *j)
+void search_prove_run(struct mesh_job *j)
 {
     int rc = prove(j, j->index, j->to);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
+    (void)err_complete(&j->err, rc);
 }
 
 /* ---- their side */
@@ -326,7 +323,7 @@ static void on_ours(struct mesh_job *j)
 
 static void prove_ours(struct search *s, uint64_t index, uint64_t size)
 {
-    struct mesh_job *j = mesh_job_new(s->mesh, s->author, prove_run, on_ours);
+    struct mesh_job *j = mesh_job_new(s->mesh, s->author, search_prove_run, on_ours);
     if (j == NULL) {
         end(s, "out of memory");
         return;

@@ -45,10 +45,8 @@ static void on_segment(struct mesh *m, struct incoming *in)
 
     /* A fast token cosigns even as a spare, so that it can replace a slower mirror in the quorum. */
     uint64_t from = copies_from(m, author, s);
-    if (s->is_spare != 0 && node_log_is_slow(m->node->log))
-        gossip_on_spare_segment(m->gossip, in->peer, in->request, author, from, to, &head, mesh_now(m));
-    else
-        gossip_on_segment(m->gossip, in->peer, in->request, author, from, to, &head, mesh_now(m));
+    const bool is_spare = s->is_spare != 0 && node_log_is_slow(m->node->log);
+    gossip_on_segment(m->gossip, in->peer, in->request, author, from, to, &head, is_spare, mesh_now(m));
 }
 
 static void on_segment_get(struct mesh *m, struct incoming *in)
@@ -100,14 +98,6 @@ static void on_frontier(struct mesh *m, struct incoming *in)
     free(items);
 }
 
-static void prove_run(struct mesh_job *j)
-{
-    int rc = mirror_prove(j->mesh->node->store, j->own ? BYTES_NONE : bytes_str(j->name), j->index, j->to, &j->proof,
-                          &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_plain(&j->err, rc);
-}
-
 static void on_proven(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
@@ -136,7 +126,7 @@ static void on_proof_get(struct mesh *m, struct incoming *in)
     uint32_t author = gossip_number(m->gossip, g->author);
     struct mesh_job *j = NULL;
     if (author != GOSSIP_NONE)
-        j = mesh_job_new(m, author, prove_run, on_proven);
+        j = mesh_job_new(m, author, search_prove_run, on_proven);
     if (j == NULL) {
         incoming_answer_error(m, in->request, author == GOSSIP_NONE ? ERR_NOT_FOUND : ERR_BUSY);
         return;
@@ -168,7 +158,6 @@ static const struct {
     {MESSAGE_FRONTIER, on_frontier, 1},   {MESSAGE_PROOF_GET, on_proof_get, 1},
     {MESSAGE_FORK_PUSH, on_fork_push, 2}, {MESSAGE_PEER_STATE_GET, peer_state_answer, 1},
 };
-#define HANDLER_COUNT COUNT_OF(handlers)
 #define NOTES_COST 100u /* a frontier with notes: a transaction for each of up to GOSSIP_PAGE_MAX */
 
 /* ---- who asks */
@@ -210,9 +199,9 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
 {
     struct member *o = m->members[peer];
     size_t kind = 0;
-    while (kind < HANDLER_COUNT && handlers[kind].type != message->type)
+    while (kind < COUNT_OF(handlers) && handlers[kind].type != message->type)
         kind++;
-    if (kind == HANDLER_COUNT) {
+    if (kind == COUNT_OF(handlers)) {
         incoming_answer_error(m, request, ERR_ORDER);
         message_free(message);
         return;

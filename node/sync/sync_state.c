@@ -6,9 +6,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/base/cleanup.h"
+#include "node/store/store_rows.h"
+
 #define FILE_KEY "file"
-#define PEER_PREFIX "peer/"
-#define PEER_KEY_MAX (sizeof(PEER_PREFIX) + sizeof(name_text))
+#define PEER_KEY(peer) STORE_KEY(bytes_str("peer/"), bytes_str(peer))
 #define IDENTITY_LEN 24u
 
 /* Inode numbers are reused, so the creation time is needed too. It is 0 on file systems that do not record it. */
@@ -29,7 +31,7 @@ static int identify_file(const struct node_config *config, uint8_t ret[IDENTITY_
 
 enum sync_origin sync_state_origin(const struct node *n)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes recorded = BYTES_NONE;
     uint8_t actual[IDENTITY_LEN];
 
@@ -37,7 +39,6 @@ enum sync_origin sync_state_origin(const struct node *n)
     if (rc == 0)
         rc = store_get(t, STORE_FEED, bytes_str(FILE_KEY), &recorded);
     bool is_same = rc == 0 && identify_file(n->config, actual) == 0 && bytes_equal(recorded, BYTES_OF(actual));
-    store_abort(t);
 
     if (rc == ERR_NOT_FOUND)
         return SYNC_STORE_NEW;
@@ -52,30 +53,21 @@ int sync_state_put_intact(struct store_txn *t, const struct node_config *config)
     return store_put(t, STORE_FEED, bytes_str(FILE_KEY), BYTES_OF(identity), false, NULL);
 }
 
-static struct bytes peer_key(const char *peer, char key[PEER_KEY_MAX])
-{
-    (void)snprintf(key, PEER_KEY_MAX, PEER_PREFIX "%s", peer);
-    return bytes_str(key);
-}
-
 void sync_state_get_cursor(const struct node *n, const char *peer, struct sync_cursor *ret)
 {
-    struct store_txn *t = NULL;
+    CLEANUP_POINTER(store_abort) struct store_txn *t = NULL;
     struct bytes value = BYTES_NONE;
-    char key[PEER_KEY_MAX];
     ret->len = 0;
 
     const bool is_stored =
-        store_begin(n->store, false, &t, NULL) == 0 && store_get(t, STORE_FEED, peer_key(peer, key), &value) == 0;
+        store_begin(n->store, false, &t, NULL) == 0 && store_get(t, STORE_FEED, PEER_KEY(peer), &value) == 0;
     if (is_stored && value.len > 0 && value.len <= sizeof(ret->at)) {
         memcpy(ret->at, value.p, value.len);
         ret->len = value.len;
     }
-    store_abort(t);
 }
 
 int sync_state_put_cursor(struct store_txn *t, const char *peer, const struct sync_cursor *cursor)
 {
-    char key[PEER_KEY_MAX];
-    return store_put(t, STORE_FEED, peer_key(peer, key), BYTES(cursor->at, cursor->len), false, NULL);
+    return store_put(t, STORE_FEED, PEER_KEY(peer), BYTES(cursor->at, cursor->len), false, NULL);
 }

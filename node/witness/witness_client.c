@@ -59,10 +59,9 @@ static void run_on(struct witness_client *s, struct worker_pool *pool, struct wo
 
 /* ---- the end of a round */
 
-static void on_round_ended(struct worker_job *job, bool cancelled)
+static void on_round_ended(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
     struct witness_client *s = (struct witness_client *)job;
-    (void)cancelled;
     if (s->err.code != 0)
         log_warn("witnesses: %s", s->err.text);
     s->is_busy = false;
@@ -72,7 +71,7 @@ static void on_round_ended(struct worker_job *job, bool cancelled)
 static void store_run(struct worker_job *job)
 {
     struct witness_client *s = (struct witness_client *)job;
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     buf_init(&note, (size_t)2 * CHECKPOINT_MAX);
     buf_put(&note, buf_view(&s->note));
     for (const struct witness *w = s->witness; w < s->witness + s->node->config->witness_count; w++)
@@ -82,7 +81,6 @@ static void store_run(struct worker_job *job)
     bool has_any = note.len > s->note.len;
     if (buf_ok(&note) && has_any && own_checkpoints_put_witnessed(s->node->store, buf_view(&note), &s->err) == 0)
         s->is_confirmed_unsaved = false;
-    buf_done(&note);
 }
 
 static void leave_round(struct witness_client *s)

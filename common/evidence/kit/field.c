@@ -1,5 +1,8 @@
 /* field: converts values to Jansson objects. */
 #include "common/evidence/kit/field.h"
+
+#include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,11 +30,10 @@ void field_hex(struct verification *q, json_t *to, const char *key, struct bytes
 
 void field_text(struct verification *q, json_t *to, const char *key, struct bytes text)
 {
-    struct buf b;
+    CLEANUP(buf_done) struct buf b;
     buf_init(&b, 4 * text.len + 8);
     buf_printable(&b, text);
     field_set(q, to, key, json_string(buf_cstr(&b)));
-    buf_done(&b);
 }
 
 void field_printf(struct verification *q, json_t *to, const char *key, const char *format, ...)
@@ -44,9 +46,7 @@ void field_printf(struct verification *q, json_t *to, const char *key, const cha
 
 void field_unknown(struct verification *q, const char *format, ...)
 {
-    json_t *all = json_object_get(q->claims.fields, "unknown");
-    if (all == NULL)
-        all = field_set(q, q->claims.fields, "unknown", json_array());
+    json_t *all = claims_member(q->claims.fields, "unknown", json_array);
 
     va_list ap;
     va_start(ap, format);
@@ -64,9 +64,7 @@ void field_number(struct verification *q, json_t *to, const char *key, uint64_t 
 
 void field_indexed(struct verification *q, json_t *to, unsigned index, struct bytes data)
 {
-    char key[16];
-    (void)snprintf(key, sizeof(key), "%u", index);
-    field_hex(q, to, key, data);
+    field_hex(q, to, number_text(index).text, data);
 }
 
 void field_age(struct verification *q, uint64_t made_ms)

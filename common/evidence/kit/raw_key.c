@@ -2,6 +2,7 @@
 #include "common/evidence/kit/raw_key.h"
 #include "common/base/macros.h"
 #include "common/crypto/curve.h"
+#include "common/crypto/openssl_cleanup.h"
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
 #include <openssl/param_build.h>
@@ -20,7 +21,6 @@ static const struct curve {
     {"secp384r1", "ES384", 48, EVP_sha384},
     {"secp521r1", "ES512", KEY_COORDINATE_MAX, EVP_sha512},
 };
-#define CURVE_COUNT COUNT_OF(curves)
 
 static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
 {
@@ -73,7 +73,7 @@ static const struct curve *curve_of(const EVP_PKEY *key)
     char group[32];
     if (key == NULL || EVP_PKEY_get_group_name(key, group, sizeof(group), NULL) != 1)
         return NULL;
-    for (size_t i = 0; i < CURVE_COUNT; i++)
+    for (size_t i = 0; i < COUNT_OF(curves); i++)
         if (str_equal(curves[i].group, group))
             return &curves[i];
     return NULL;
@@ -88,15 +88,12 @@ size_t key_ec_len(const EVP_PKEY *key)
 static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data, struct bytes signature)
 {
     EVP_PKEY_CTX *how = NULL;
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    CLEANUP_POINTER(EVP_MD_CTX_free) EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     bool ok = ctx != NULL && EVP_DigestVerifyInit(ctx, &how, md, NULL, key) == 1;
     if (ok && is_pss) /* TPMs differ in the length of their salt */
         ok = EVP_PKEY_CTX_set_rsa_padding(how, RSA_PKCS1_PSS_PADDING) == 1 &&
              EVP_PKEY_CTX_set_rsa_pss_saltlen(how, RSA_PSS_SALTLEN_AUTO) == 1;
-    ok = ok && EVP_DigestVerify(ctx, signature.p, signature.len, data.p, data.len) == 1;
-
-    EVP_MD_CTX_free(ctx);
-    return ok;
+    return ok && EVP_DigestVerify(ctx, signature.p, signature.len, data.p, data.len) == 1;
 }
 
 bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r, struct bytes s)

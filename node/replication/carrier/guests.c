@@ -20,6 +20,12 @@
 
 /* ---- guests: who they are, and who may stay */
 
+static void room_made(struct carrier *c)
+{
+    if (c->queue != NULL)
+        mail_post(&c->on_room);
+}
+
 /* It is not counted any more, though its link takes a moment to end. */
 static void guest_leaves(struct guest *g)
 {
@@ -34,8 +40,7 @@ static void guest_leaves(struct guest *g)
     c->arriving -= g->arriving;
     c->leaving -= g->leaving;
     g->arriving = g->leaving = 0;
-    if (c->queue != NULL)
-        mail_post(&c->on_room);
+    room_made(c);
 }
 
 void guest_end(struct guest *g, int code, const char *why)
@@ -125,12 +130,6 @@ static void guest_unqueue(struct guest *g)
     g->queued = false;
 }
 
-static void room_made(struct carrier *c)
-{
-    if (c->queue != NULL)
-        mail_post(&c->on_room);
-}
-
 /* Everybody who waited tries again once, in the order in which they came. */
 void guests_on_room(void *arg)
 {
@@ -162,11 +161,10 @@ static void on_guest_opened(void *arg)
 }
 
 /* One guest has at most as many requests as an honest one has calls, and nothing is read from it while it has more. */
-static bool on_guest_begins(void *arg, uint64_t number, size_t len)
+static bool on_guest_begins(void *arg, [[maybe_unused]] uint64_t number, size_t len)
 {
     struct guest *g = arg;
     struct carrier *c = g->carrier;
-    (void)number;
     if (!g->is_member && len > STRANGER_RECORD_MAX) {
         guest_end(g, ERR_TOO_LONG, "the record is too long for an unauthenticated peer");
         return false;
@@ -284,11 +282,10 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
     carrier_plan_by(c, UINT64_MAX);
 }
 
-static void on_guest_ended(void *arg, int code, const char *why)
+static void on_guest_ended(void *arg, int code, const char *)
 {
     struct guest *g = arg;
     struct carrier *c = g->carrier;
-    (void)why;
     if (code == ERR_TLS)
         c->counts.refused_here++;
     guest_leaves(g);

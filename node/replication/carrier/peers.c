@@ -91,10 +91,9 @@ static void peer_again(struct peer *p)
 }
 
 /* Numbers begin anew nowhere, so what was not asked on this connection is seen at once; and each is answered once. */
-static bool on_peer_begins(void *arg, uint64_t number, size_t len)
+static bool on_peer_begins(void *arg, uint64_t number, [[maybe_unused]] size_t len)
 {
     struct peer *p = arg;
-    (void)len;
     if (number > p->calls_before && number <= p->calls_made && ++p->answers <= p->calls_made - p->calls_before)
         return true;
     link_end(p->link, ERR_ORDER, "an answer that was not asked for");
@@ -129,18 +128,16 @@ static bool on_peer_record(void *arg, uint64_t number, struct bytes record)
     return true; /* an answer that nobody waits for any more is dropped */
 }
 
-static void on_peer_sent(void *arg, struct link_out *out)
+static void on_peer_sent(void *, struct link_out *out)
 {
     struct call *k = (struct call *)(void *)out;
-    (void)arg;
     buf_done(&out->bytes);
     if (k->state == CALL_LATE)
         k->state = CALL_IDLE;
 }
 
-static void on_peer_ended(void *arg, int code, const char *why)
+static void on_peer_ended(void *arg, [[maybe_unused]] int code, const char *why)
 {
-    (void)code;
     struct peer *p = arg;
     struct carrier *c = p->carrier;
     bool was_up = p->up;
@@ -230,10 +227,9 @@ static void dial_next(struct peer *p)
         p->carrier->counts.dialled++;
 }
 
-static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t count, const struct err *err)
+static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t count, const struct err *)
 {
     struct peer *p = arg;
-    (void)err;
     memcpy(p->found, found, count * sizeof(*found));
     p->found_count = count;
     resolve_free(p->resolve);
