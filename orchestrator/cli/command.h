@@ -18,7 +18,7 @@
  *       .description = "...", .example = "enfilade secret put shop/db < password", .run = run,
  *   };
  *
- * The dispatcher parses the arguments into a zeroed `struct arguments`, answers --help, and calls `run`. */
+ * The dispatcher parses the arguments into a `struct arguments`, answers --help, and calls `run`. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_COMMAND_H
 #define ENFILADE_ORCHESTRATOR_CLI_COMMAND_H
 
@@ -80,6 +80,7 @@ struct command {
     size_t operands_min, operands_max;
     const struct command_option *options;
     size_t option_count, arguments_size;
+    const void *defaults;    /* first values for the members of the arguments that no option sets, or NULL */
     const char *description; /* before the options; may be NULL if the summary says everything */
     const char *notes;       /* after the options; may be NULL */
     const char *example;     /* one or more lines of shell, which are not wrapped */

@@ -115,6 +115,8 @@ static int parse(const struct command_row *row, const struct command *command, i
                          .options = calloc((size_t)argc + 1, sizeof(const char *))};
     if (p->arguments == NULL || p->operands == NULL || p->options == NULL)
         return err_nomem(err);
+    if (command->defaults != NULL)
+        memcpy(p->arguments, command->defaults, command->arguments_size);
 
     struct cli_option table[COMMAND_OPTIONS_MAX + 2];
     ABORT_UNLESS(command->option_count <= COMMAND_OPTIONS_MAX);

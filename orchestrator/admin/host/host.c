@@ -91,10 +91,10 @@ int host_locate(const struct node_command *o, const char *directory, bool is_new
     return 0;
 }
 
-int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err)
+int host_open(const struct node_command *o, struct host *ret, struct err *err)
 {
-    TRY(host_locate(o, o->dir, is_new, ret, err));
-    TRY(take_lock(ret, o->waits_for_lock, err));
+    TRY(host_locate(o, o->dir, o->access == HOST_CREATE, ret, err));
+    TRY(take_lock(ret, o->access == HOST_WAIT, err));
     ret->is_connected = has_connected_config(ret);
     return 0;
 }

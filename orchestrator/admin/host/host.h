@@ -52,7 +52,7 @@ struct host {
 MUST_CHECK int host_locate(const struct node_command *o, const char *directory, bool is_new, struct host *ret,
                            struct err *err);
 /* The same for the host that the options name. It also locks the host against other commands, or returns ERR_BUSY. */
-MUST_CHECK int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err);
+MUST_CHECK int host_open(const struct node_command *o, struct host *ret, struct err *err);
 void host_close(struct host *h);
 bool host_has(const struct host *h, const char *file);
 /* Loads the host's documents and those in `given` into `loaded`. Writes nothing. */

@@ -4,7 +4,17 @@
 
 #include "orchestrator/cli/cli.h"
 
+enum host_access {
+    HOST_EXISTING, /* ERR_BUSY if another command has locked the host */
+    HOST_CREATE,   /* the same, and the host's directory may be created */
+    HOST_WAIT,     /* waits for that lock */
+};
+
+struct host;
 struct node_command {
+    int (*on_host)(struct host *h, struct err *err); /* does the command's work */
+    enum host_access access;
+
     const char *word; /* the argument: a name, a file, a directory or a key */
     const char *invitation, *name, *tag_profile;
     const char *dir, *documents;
@@ -21,8 +31,7 @@ struct node_command {
     const char *wait;
     uint64_t wait_ms; /* its value, or 0 */
     bool undo, yes, dry_run, is_data_only, checks, allow_incomplete;
-    bool never_waits;    /* --wait 0 */
-    bool waits_for_lock; /* for the host's lock, in place of ERR_BUSY */
+    bool never_waits; /* --wait 0 */
     bool existing, post_quantum, status_key, lose_secrets, lose_log, was_removed, allow_outage, json;
 };
 

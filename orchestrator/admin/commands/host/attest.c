@@ -61,7 +61,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct node_command *o = arguments;
     for (size_t i = 0; i < operands.count; i++)
         o->files.at[o->files.count++] = operands.at[i];
-    return host_command_run(o, operands.at[0], HOST_WAIT, attest_run, err);
+    return host_command_run(o, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -79,5 +79,6 @@ const struct command command_node_attest = {
                    "Securosys Primus wrote, with the certificates up to the vendor's root. The command prints a new "
                    "fingerprint, which is admitted like the first. The node keeps running.",
     .example = "enfilade node attest seal.pem kem.pem peer.pem device.pem yubico-*.pem --vendor yubihsm",
+    HOST_DEFAULTS(.on_host = attest_run, .access = HOST_WAIT),
     .run = run,
 };

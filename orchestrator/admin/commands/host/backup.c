@@ -482,7 +482,7 @@ static int run_backup(void *arguments, struct operands operands, struct err *err
     if (o->recipients.count == 0 && suffix != NULL && str_equal(suffix, ".age"))
         return err_set(err, ERR_USAGE, "add --recipient with age's public key, or %s would not be encrypted",
                        operands.at[0]);
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_run, err);
+    return host_command_run(arguments, operands, err);
 }
 
 static const struct command_option backup_options[] = {
@@ -527,13 +527,9 @@ const struct command command_node_backup = {
         "and keys of any other HSM. With --data-only, what the nodes have deleted leaves DIR a week later.",
     .example = "enfilade node backup keys.age --recipient age1...\n"
                "enfilade node backup --data-only /mnt/enfilade",
+    HOST_DEFAULTS(.on_host = backup_run),
     .run = run_backup,
 };
-
-static int run_import(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_import, err);
-}
 
 static const struct command_option common_options[] = {
     HOST_ROWS,
@@ -558,13 +554,9 @@ const struct command command_node_import = {
         "takes no root, roster or policy that is newer than the node's, and nothing from a restore that this network "
         "has not been through. It names each version that the node lacked, and each file that it refuses.",
     .example = "enfilade node import /mnt/enfilade",
-    .run = run_import,
+    HOST_DEFAULTS(.on_host = backup_import),
+    .run = host_command_run,
 };
-
-static int run_move(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, backup_move, err);
-}
 
 const struct command command_node_move = {
     .operands = "DIR",
@@ -573,5 +565,6 @@ const struct command command_node_move = {
     HOST_COMMAND(common_options),
     .description = "DIR must be new, and is not encrypted. Pass it to `enfilade node restore` on the new host.",
     .example = "enfilade node move /root/n1.moved",
-    .run = run_move,
+    HOST_DEFAULTS(.on_host = backup_move),
+    .run = host_command_run,
 };

@@ -131,11 +131,6 @@ static int consent_run(struct host *h, struct err *err)
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_WAIT, consent_run, err);
-}
-
 static const struct command_option options[] = {
     OPTION_FLAG(struct node_command, consent.show, "show",
                 "Print this node's NAME=KEY_HASH, which the other operators need, and whether its host enforces "
@@ -164,5 +159,6 @@ const struct command command_node_consent = {
         "Consent to a successor for only one node at a time. Withdrawing a consent does not take back shares that have "
         "moved. tokend keeps the consents in its consent_dir, which no backup includes.",
     .example = "enfilade node consent --replace n2 --successor \"n5=$key_hash\"",
-    .run = run,
+    HOST_DEFAULTS(.on_host = consent_run, .access = HOST_WAIT),
+    .run = host_command_run,
 };

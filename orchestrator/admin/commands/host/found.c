@@ -223,7 +223,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         TRY(join_defaults_name("--name", host_name, err));
         o->name = host_name;
     }
-    return host_command_run(o, operands.at[0], HOST_CREATE, found_run, err);
+    return host_command_run(o, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -246,5 +246,6 @@ const struct command command_network_found = {
         "prints the invitation for nodes, key holders and workloads. The first change passes the roles to their "
         "holders, and the founding key is then deleted. It needs --address, --region and --operator.",
     .example = "enfilade network found acme --address 10.0.0.10 --region east --operator alice",
+    HOST_DEFAULTS(.on_host = found_run, .access = HOST_CREATE),
     .run = run,
 };

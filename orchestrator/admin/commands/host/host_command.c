@@ -62,13 +62,13 @@ static const char *with_port(const char *address, const char *port, char text[AD
     return text;
 }
 
-int host_command_run(struct node_command *o, const char *word, enum host_access access,
-                     int (*on_host)(struct host *h, struct err *err), struct err *err)
+int host_command_run(void *arguments, struct operands operands, struct err *err)
 {
+    struct node_command *o = arguments;
     if (o->invitation != NULL && o->documents != NULL)
         return err_set(err, ERR_USAGE, "give either an INVITATION or --documents");
 
-    if (access == HOST_CREATE && !is_installed("enfilade-node"))
+    if (o->access == HOST_CREATE && !is_installed("enfilade-node"))
         return err_set(err, ERR_CONFIG,
                        "this command sets up a node, but enfilade-node is neither next to this program nor in PATH. "
                        "The archive does not contain it: install the package enfilade-node, and run the command again");
@@ -76,19 +76,15 @@ int host_command_run(struct node_command *o, const char *word, enum host_access 
     o->never_waits = o->wait != NULL && str_equal(o->wait, "0") && o->invitation != NULL;
     if (o->wait != NULL && !o->never_waits)
         TRY(cli_span(o->wait, "wait", &o->wait_ms, err));
-    o->word = word;
-    o->waits_for_lock = access == HOST_WAIT;
+    if (o->word == NULL)
+        o->word = operands.at[0];
 
     static char address[ADDRESS_MAX], listen[ADDRESS_MAX];
     o->address = with_port(o->address, DEFAULT_PORT, address);
     o->listen = with_port(o->listen, o->address != NULL ? strrchr(o->address, ':') : DEFAULT_PORT, listen);
 
-    struct host h;
-    int rc = host_open(o, access == HOST_CREATE, &h, err);
-    if (rc == 0) {
-        hash_files(&h, h.files_before);
-        rc = on_host(&h, err);
-    }
-    host_close(&h);
-    return rc;
+    CLEANUP(host_close) struct host h;
+    TRY(host_open(o, &h, err));
+    hash_files(&h, h.files_before);
+    return o->on_host(&h, err);
 }

@@ -4,6 +4,7 @@
 
 #include "orchestrator/admin/guard/guard_report.h"
 #include "orchestrator/admin/host/host.h"
+#include "orchestrator/cli/command.h"
 
 #define HOST_JOINED "joined" /* in `etc`: the hash of the roster that was in force when `node join` first ran */
 
@@ -48,16 +49,11 @@
 #define HOST_NOTES                                                                                                     \
     "Run this as root on the node's host. It prints the next step, and is safe to run again after an interruption."
 #define HOST_COMMAND(table) COMMAND_OPTIONS(struct node_command, table), .locks_memory = true, .notes = HOST_NOTES
+#define HOST_DEFAULTS(...) .defaults = (&(const struct node_command){__VA_ARGS__})
 
-enum host_access {
-    HOST_EXISTING, /* ERR_BUSY if another command has locked the host */
-    HOST_CREATE,   /* the same, and the host's directory may be created */
-    HOST_WAIT,     /* waits for that lock */
-};
-
-/* Opens the host that the options name, calls `on_host`, and closes it. `word` is the command's operand, or NULL. */
-MUST_CHECK int host_command_run(struct node_command *o, const char *word, enum host_access access,
-                                int (*on_host)(struct host *h, struct err *err), struct err *err);
+/* Opens the host that a `struct node_command` names, calls its `on_host`, and closes it. Its `word` is the first
+ * operand, unless it has one already. A command that checks nothing before has this as its `run`. */
+MUST_CHECK int host_command_run(void *arguments, struct operands operands, struct err *err);
 /* Has the command so far changed the host's configuration, keys or pending entry, or started its node? */
 enum node_change host_command_change(const struct host *h);
 /* Does the running node say that it has caught up? Its store records this only a few seconds later. */

@@ -168,10 +168,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const bool has_name = operands.count == 2 || (operands.count == 1 && strchr(operands.at[0], ':') == NULL);
     o->invitation = operands.at[has_name ? 1 : 0];
 
-    name_text host_name;
+    static name_text host_name;
     if (!has_name)
         TRY(join_defaults_name("a NAME as the first argument", host_name, err));
-    return host_command_run(o, has_name ? operands.at[0] : host_name, HOST_CREATE, join_run, err);
+    o->word = has_name ? operands.at[0] : host_name;
+    return host_command_run(o, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -203,5 +204,6 @@ const struct command command_node_join = {
         "that change is in force. A service waits for this; with --dir or --wait, the command itself waits. With "
         "--wait 0 it never does.",
     .example = "enfilade node join \"$invitation\" --address 10.0.0.11 --region east --operator alice",
+    HOST_DEFAULTS(.on_host = join_run, .access = HOST_CREATE),
     .run = run,
 };

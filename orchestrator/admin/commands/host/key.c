@@ -192,7 +192,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     if (o->use == NULL)
         o->use = "sign";
-    return host_command_run(&o->host, operands.at[0], HOST_WAIT, key_run, err);
+    return host_command_run(&o->host, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -237,5 +237,6 @@ const struct command command_node_key = {
         "older one would restore the key without protection. `enfilade network status` on this host lists the "
         "unprotected keys whose policy has templates.",
     .example = "enfilade node key shop/release --policy release --type p384",
+    .defaults = &(const struct key_command){.host = {.on_host = key_run, .access = HOST_WAIT}},
     .run = run,
 };

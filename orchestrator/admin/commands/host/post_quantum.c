@@ -48,11 +48,6 @@ static int post_quantum_run(struct host *h, struct err *err)
                           "a policy with `post_quantum` can use this node", err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_WAIT, post_quantum_run, err);
-}
-
 static const struct command_option options[] = {
     HOST_ROWS,
 };
@@ -63,5 +58,6 @@ const struct command command_node_post_quantum = {
                    "fingerprint, which is admitted like the first. The node keeps running. If the roster has the key "
                    "already, the command checks that the token has it too.",
     .example = "enfilade node post-quantum",
-    .run = run,
+    HOST_DEFAULTS(.on_host = post_quantum_run, .access = HOST_WAIT),
+    .run = host_command_run,
 };

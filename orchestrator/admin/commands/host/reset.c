@@ -313,11 +313,6 @@ static int reset_run(struct host *h, struct err *err)
     return node_command_finish(h->command, result, err, "%.*s", PRINTF_BYTES(remains));
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, reset_run, err);
-}
-
 static const struct command_option options[] = {HOST_ROWS};
 
 const struct command command_node_reset = {
@@ -333,5 +328,6 @@ const struct command command_node_reset = {
         "own HSM, it keeps tokend.yaml and the PIN, and lists the keys that remain in the HSM. This host "
         "cannot join with that token until you have deleted them.",
     .example = "enfilade node reset",
-    .run = run,
+    HOST_DEFAULTS(.on_host = reset_run),
+    .run = host_command_run,
 };

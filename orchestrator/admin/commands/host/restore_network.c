@@ -224,11 +224,6 @@ static int restore_network(struct host *h, struct err *err)
     return rc;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_CREATE, restore_network, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct node_command, keys, "keys", "BACKUP",
                 "On an empty host: the backup with the node's keys, from `enfilade node backup`."),
@@ -253,5 +248,6 @@ const struct command command_network_restore = {
                    ". `enfilade plan --restore DIR` writes that change, and the holders sign it. The command then "
                    "starts the node, and imports all backups. Give the addresses only if they have changed.",
     .example = "enfilade network restore /mnt/enfilade --keys keys.age --identity /dev/shm/backup.key",
-    .run = run,
+    HOST_DEFAULTS(.on_host = restore_network, .access = HOST_CREATE),
+    .run = host_command_run,
 };

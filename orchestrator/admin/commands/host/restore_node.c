@@ -470,7 +470,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct node_command *o = arguments;
     o->invitation = operands.at[1];
-    return host_command_run(o, operands.at[0], HOST_CREATE, restore_node, err);
+    return host_command_run(o, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -502,5 +502,6 @@ const struct command command_node_restore = {
         "against "
         "every quota. The store from `node move` can be used only until a restore of it has been admitted.",
     .example = "enfilade node restore keys.age --identity /dev/shm/backup.key --address 10.0.0.21:7600",
+    HOST_DEFAULTS(.on_host = restore_node, .access = HOST_CREATE),
     .run = run,
 };

@@ -86,11 +86,6 @@ static int rotate_run(struct host *h, struct err *err)
     return start_when_admitted(h, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, rotate_run, err);
-}
-
 static const struct command_option options[] = {
     HOST_WAIT_ROW,
     HOST_ROWS,
@@ -104,54 +99,34 @@ const struct command command_node_rotate = {
     .description = "KEY is pin, mirror, identity or keys. The names kem, seal and peer mean the same as keys. To "
                    "change the log key, join under a new name.",
     .example = "enfilade node rotate identity",
-    .run = run,
+    HOST_DEFAULTS(.on_host = rotate_run),
+    .run = host_command_run,
 };
-
-static int run_pin(void *arguments, struct operands operands, struct err *err)
-{
-    (void)operands;
-    return host_command_run(arguments, "pin", HOST_EXISTING, rotate_run, err);
-}
 
 const struct command command_node_rotate_pin = {
     HOST_COMMAND(options),
     .description = "Make a new backup afterwards, because older ones have the old PIN.",
     .example = "enfilade node rotate pin",
-    .run = run_pin,
+    HOST_DEFAULTS(.on_host = rotate_run, .word = "pin"),
+    .run = host_command_run,
 };
-
-static int run_mirror(void *arguments, struct operands operands, struct err *err)
-{
-    (void)operands;
-    return host_command_run(arguments, "mirror", HOST_EXISTING, rotate_run, err);
-}
 
 const struct command command_node_rotate_mirror = {
     HOST_COMMAND(options),
     .description = "The node stops until its new entry is admitted. It keeps its name, its log and its shares.",
     .example = "enfilade node rotate mirror",
-    .run = run_mirror,
+    HOST_DEFAULTS(.on_host = rotate_run, .word = "mirror"),
+    .run = host_command_run,
 };
-
-static int run_identity(void *arguments, struct operands operands, struct err *err)
-{
-    (void)operands;
-    return host_command_run(arguments, "identity", HOST_EXISTING, rotate_run, err);
-}
 
 const struct command command_node_rotate_identity = {
     HOST_COMMAND(options),
     .description = "The node stops until its new entry is admitted. It keeps its name, its log and its shares. This is "
                    "the only key of a configuration server.",
     .example = "enfilade node rotate identity",
-    .run = run_identity,
+    HOST_DEFAULTS(.on_host = rotate_run, .word = "identity"),
+    .run = host_command_run,
 };
-
-static int run_keys(void *arguments, struct operands operands, struct err *err)
-{
-    (void)operands;
-    return host_command_run(arguments, "keys", HOST_EXISTING, rotate_run, err);
-}
 
 const struct command command_node_rotate_keys = {
     HOST_COMMAND(options),
@@ -160,5 +135,6 @@ const struct command command_node_rotate_keys = {
                    "The ML-KEM key and the owners' keys in the HSM do not change. If the node has a key attestation, "
                    "run `enfilade node attest` for the new keys, such as seal-2, and have that entry admitted.",
     .example = "enfilade node rotate keys",
-    .run = run_keys,
+    HOST_DEFAULTS(.on_host = rotate_run, .word = "keys"),
+    .run = host_command_run,
 };

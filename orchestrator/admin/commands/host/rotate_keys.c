@@ -184,11 +184,6 @@ static int rotate_keys_destroy(struct host *h, struct err *err)
 
 /* ---- the commands */
 
-static int run_retire(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, rotate_keys_retire, err);
-}
-
 static const struct command_option retire_options[] = {
     OPTION_FLAG(struct node_command, undo, "undo", "Post the entry that has both sets of keys again."),
     HOST_ROWS,
@@ -200,13 +195,9 @@ const struct command command_node_retire_keys = {
                    "need the old keys. Once the entry is admitted, the node no longer uses those keys, but its token "
                    "keeps them. The node must be running.",
     .example = "enfilade node retire-keys",
-    .run = run_retire,
+    HOST_DEFAULTS(.on_host = rotate_keys_retire),
+    .run = host_command_run,
 };
-
-static int run_destroy(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, rotate_keys_destroy, err);
-}
 
 static const struct command_option destroy_options[] = {
     OPTION_FLAG(struct node_command, dry_run, "dry-run", "Only list the envelopes."),
@@ -222,5 +213,6 @@ const struct command command_node_destroy_keys = {
         "The command lists the published envelopes that would close or lose a member. It cannot know unpublished ones. "
         "It destroys nothing unless the roster has only the new keys and they pass a test. The node must be running.",
     .example = "enfilade node destroy-keys --dry-run",
-    .run = run_destroy,
+    HOST_DEFAULTS(.on_host = rotate_keys_destroy),
+    .run = host_command_run,
 };

@@ -285,11 +285,6 @@ static int start_stop(struct host *h, struct err *err)
 
 /* ---- the commands */
 
-static int run_start(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, start_run, err);
-}
-
 static const struct command_option start_options[] = {
     HOST_ADMISSION_ROWS,
     HOST_ROWS,
@@ -302,13 +297,9 @@ const struct command command_node_start = {
                    "The exit code is 4 if the node's mirrors do not answer. While the roster lacks the node's entry, a "
                    "host that joined with an invitation prints its lines again, and any other exits with 4.",
     .example = "enfilade node start",
-    .run = run_start,
+    HOST_DEFAULTS(.on_host = start_run),
+    .run = host_command_run,
 };
-
-static int run_stop(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_EXISTING, start_stop, err);
-}
 
 static const struct command_option stop_options[] = {
     HOST_ROWS,
@@ -318,13 +309,9 @@ const struct command command_node_stop = {
     HOST_COMMAND(stop_options),
     .description = "They stay off until the next `enfilade node start`, also after a reboot.",
     .example = "enfilade node stop",
-    .run = run_stop,
+    HOST_DEFAULTS(.on_host = start_stop),
+    .run = host_command_run,
 };
-
-static int run_wait(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_WAIT, start_wait, err);
-}
 
 static const struct command_option wait_options[] = {
     HOST_GIVE_UP_ROW,
@@ -336,5 +323,6 @@ const struct command command_node_wait = {
     .description = "The unit enfilade-join runs this command. In a new network it also waits for the first change, "
                    "deletes the founding key, and pins the new root.",
     .example = "enfilade node wait --wait 1h",
-    .run = run_wait,
+    HOST_DEFAULTS(.on_host = start_wait, .access = HOST_WAIT),
+    .run = host_command_run,
 };

@@ -114,7 +114,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "give on, off or reset, or nothing in order to see the state of the check");
     if (o->documents != NULL && !action->imports)
         return err_set(err, ERR_USAGE, "--documents needs on or reset");
-    return host_command_run(o, operands.at[0], HOST_WAIT, tpm_check_run, err);
+    return host_command_run(o, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -137,5 +137,6 @@ const struct command command_node_tpm_check = {
         "made. After a restart, both need the node to have caught up with a majority.\n\n"
         "Compromised nodes can fake a fault in order to have the checks switched off, so try `reset` first.",
     .example = "enfilade node tpm-check",
+    HOST_DEFAULTS(.on_host = tpm_check_run, .access = HOST_WAIT),
     .run = run,
 };
