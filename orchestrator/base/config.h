@@ -6,6 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_CONFIG_H
 
 #include "common/admission/needs.h"
+#include "common/base/cleanup.h"
 #include "common/dial/http_proxy.h"
 
 #define CONFIG_FILE_MAX (64u * 1024u)
@@ -86,6 +87,7 @@ struct client_config {
 /* Errors: ERR_CONFIG, whose message names the file, the line or field, and the remedy. */
 MUST_CHECK int config_load(const char *path, struct client_config **ret, struct err *err);
 void config_free(struct client_config *c);
+DEFINE_CLEANUP_POINTER(struct client_config, config_free)
 
 /* Both return the entry of `operations` that the workload calls by this name, or NULL. config_operation ignores entries
  * that have an alias. */

@@ -348,7 +348,7 @@ int host_config_write_operator(const struct host *h, struct err *err)
 {
     const struct path path = path_in(h->etc.text, "operator.yaml"), cache = host_config_cache(h);
     char nodes[PATH_MAX + 256];
-    struct client_config *old = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *old = NULL;
     struct err ignored = {0};
     struct remote_config c = {.path = path.text, .shelf = h->loaded.shelf, .key = operator_key(h)};
     (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: %s/control, config: node.yaml}]\n", h->name,
@@ -364,11 +364,9 @@ int host_config_write_operator(const struct host *h, struct err *err)
         c.key = NULL;
 
     bool is_complete = c.existing != NULL && c.key == NULL && !has_older_roster(old->documents, c.shelf);
-    int rc = 0;
-    if (!is_complete)
-        rc = remote_config_write(&c, err);
-    config_free(old);
-    return rc;
+    if (is_complete)
+        return 0;
+    return remote_config_write(&c, err);
 }
 
 static void set_token_socket(const struct host *h, const struct host_token *token, struct buf *text)

@@ -85,15 +85,14 @@ int roster_entry_read(const char *path, const char *network, struct roster_entry
 {
     CLEANUP(buf_done) struct buf file;
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    int rc = cli_read_typed(path, &file, &d, err);
-    if (rc == 0 && (d->type != DOCUMENT_ROSTER || d->roster.count != 1))
-        rc = err_set(err, ERR_CONFIG, "%s is not an entry as `enfilade node join` writes it", path);
-    if (rc == 0 && !str_equal(d->network, network))
-        rc = err_set(err, ERR_CONFIG, "%s is for network %s, not %s", path, d->network, network);
-    if (rc == 0)
-        roster_entry_init(ret, &d->roster.nodes[0]);
+    TRY(cli_read_typed(path, &file, &d, err));
+    if (d->type != DOCUMENT_ROSTER || d->roster.count != 1)
+        return err_set(err, ERR_CONFIG, "%s is not an entry as `enfilade node join` writes it", path);
+    if (!str_equal(d->network, network))
+        return err_set(err, ERR_CONFIG, "%s is for network %s, not %s", path, d->network, network);
 
-    return rc;
+    roster_entry_init(ret, &d->roster.nodes[0]);
+    return 0;
 }
 
 int roster_entry_write(struct roster_entry *l, const char *network, const char *path, struct err *err)

@@ -390,13 +390,12 @@ int device_table_parse(struct bytes typed, const char *path, bool needs_keys, st
 
     CLEANUP(buf_done) struct buf text = {0};
     struct err why = {0};
-    int rc;
-    if (normalize_text(typed, &text, NULL, &why) == 0)
-        rc = read_lines(&t, buf_view(&text), path, err);
-    else
-        rc = err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+    if (normalize_text(typed, &text, NULL, &why) != 0)
+        return err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+
+    TRY(read_lines(&t, buf_view(&text), path, err));
     *ret_count = t.count;
-    return rc;
+    return 0;
 }
 
 int device_table_read(const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count, struct err *err)

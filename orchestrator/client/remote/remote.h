@@ -8,6 +8,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLIENT_REMOTE_REMOTE_H
 #define ENFILADE_ORCHESTRATOR_CLIENT_REMOTE_REMOTE_H
 
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/login.h"
 #include "orchestrator/base/config.h"
@@ -91,6 +92,7 @@ MUST_CHECK int remote_open(const struct remote_source *source, const struct remo
 /* Logs in with this key from now on. It is borrowed. */
 void remote_use_key(struct remote *r, const struct user_key *key);
 void remote_close(struct remote *r); /* NULL is fine */
+DEFINE_CLEANUP_POINTER(struct remote, remote_close)
 
 /* Asks all voters for their Views, fetches and verifies what is new, and writes it to the cache. It costs one round
  * trip if nothing has changed. A configuration that pins a founding root is re-pinned here.

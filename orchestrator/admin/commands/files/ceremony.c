@@ -123,18 +123,14 @@ int ceremony_open_keys(struct ceremony *c, struct err *err)
 
 int ceremony_issue(struct ceremony *c, struct buf *text, struct err *err)
 {
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing = {0};
     TRY(ceremony_open_keys(c, err));
     TRY(issuing_sign(&c->documents, &c->ring, text, &missing, err));
+    if (missing.len > 0)
+        return err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", c->folder, PRINTF_BYTES(missing));
 
     const struct document *held;
-    int rc;
-    if (missing.len == 0)
-        rc = issuing_publish(&c->documents, NULL, buf_view(text), &held, err);
-    else
-        rc = err_set(err, ERR_NOT_FOUND, "%s/keys lacks the key of %.*s", c->folder, PRINTF_BYTES(missing));
-    buf_done(&missing);
-    return rc;
+    return issuing_publish(&c->documents, NULL, buf_view(text), &held, err);
 }
 
 /* The signer of `enfilade dev` publishes only to the nodes. */

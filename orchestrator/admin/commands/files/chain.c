@@ -13,17 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Release *ret also after an error. */
 static int load_chain(const char *path, struct document **ret, struct err *err)
 {
-    struct buf text;
-    int rc = cli_read_typed(path, &text, ret, err);
-    buf_done(&text);
-    if (rc == 0 && (*ret)->type != DOCUMENT_CHAIN) {
-        document_unref(*ret);
-        *ret = NULL;
-        rc = err_set(err, ERR_USAGE, "%s is not a chain", path);
-    }
-    return rc;
+    CLEANUP(buf_done) struct buf text;
+    TRY(cli_read_typed(path, &text, ret, err));
+    if ((*ret)->type != DOCUMENT_CHAIN)
+        return err_set(err, ERR_USAGE, "%s is not a chain", path);
+    return 0;
 }
 
 static void print_chain(const struct document *d)
@@ -52,11 +49,10 @@ static void print_chain(const struct document *d)
 
 static int chain_show(void *arguments, struct operands operands, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     (void)arguments;
     TRY(load_chain(operands.at[0], &d, err));
     print_chain(d);
-    document_unref(d);
     return 0;
 }
 

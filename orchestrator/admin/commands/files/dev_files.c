@@ -156,17 +156,15 @@ static int write_client(const struct shelf *shelf, struct err *err)
 
 static int write_configurations(struct err *err)
 {
-    struct loader l;
-    int rc = 0;
+    CLEANUP(loader_close) struct loader l;
     TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = "net"}, &l, err));
 
     if (!path_exists(".", CEREMONY_DEV_SIGNER))
-        rc = remote_config_write(&(struct remote_config){CEREMONY_DEV_SIGNER, l.shelf, .key = "../net/keys/status.pem"},
-                                 err);
-    if (rc == 0 && !path_exists(".", DEV_FILES_CLIENT))
-        rc = write_client(l.shelf, err);
-    loader_close(&l);
-    return rc;
+        TRY(remote_config_write(&(struct remote_config){CEREMONY_DEV_SIGNER, l.shelf, .key = "../net/keys/status.pem"},
+                                err));
+    if (!path_exists(".", DEV_FILES_CLIENT))
+        TRY(write_client(l.shelf, err));
+    return 0;
 }
 
 int dev_files_create(struct err *err)

@@ -79,47 +79,35 @@ static int enrol_one(const struct given *g, struct ceremony *c, const struct doc
     return device_bulk_write_next(old, g->inventory, changes, out, err);
 }
 
-static int enrol_in_network(const struct given *g, struct ceremony *c, struct device *d, struct err *err)
-{
-    char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
-    TRY(ceremony_folder(c, "devices", err));
-    TRY(ceremony_path(c, folder, err, "devices/%s", g->id));
-    TRY(ceremony_path(c, ca_cert, err, "ca/device-ca.pem"));
-    TRY(ceremony_path(c, ca_key, err, "ca/device-ca.key"));
-
-    const struct document *inventory = shelf_inventory(c->shelf);
-    TRY(device_identity(folder, ca_cert, ca_key, g->id, inventory, d->key_hash, err));
-    return enrol_one(g, c, NULL, d, NULL, err);
-}
-
-static int local_network(const struct given *g, struct err *err)
+static int enrol_in_network(const struct given *g, struct err *err)
 {
     struct device d = {.chip_id_len = 0};
     TRY(prove_and_name(g, &d, err)); /* this is slow, so it runs before the directory is locked */
 
-    struct ceremony c;
+    CLEANUP(ceremony_close) struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = enrol_in_network(g, &c, &d, err);
-    ceremony_close(&c);
-    return rc;
+
+    char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
+    TRY(ceremony_folder(&c, "devices", err));
+    TRY(ceremony_path(&c, folder, err, "devices/%s", g->id));
+    TRY(ceremony_path(&c, ca_cert, err, "ca/device-ca.pem"));
+    TRY(ceremony_path(&c, ca_key, err, "ca/device-ca.key"));
+
+    TRY(device_identity(folder, ca_cert, ca_key, g->id, shelf_inventory(c.shelf), d.key_hash, err));
+    return enrol_one(g, &c, NULL, &d, NULL, err);
 }
 
 static int local_files(const struct given *g, struct err *err)
 {
     struct device d = {.chip_id_len = 0};
-    struct document *old = NULL;
+    CLEANUP_POINTER(document_unref) struct document *old = NULL;
     char out[PATH_MAX];
-    int n = snprintf(out, sizeof(out), "%s/inventory.yaml", g->out);
-    if (n < 0 || (size_t)n >= sizeof(out))
-        return err_set(err, ERR_USAGE, "path too long");
+    TRY(file_join(g->out, "inventory.yaml", out, sizeof(out), err));
 
     TRY(prove_and_name(g, &d, err));
     TRY(enroll_read_inventory(g->inventory, &old, err));
-    int rc = device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err);
-    if (rc == 0)
-        rc = enrol_one(g, NULL, old, &d, out, err);
-    document_unref(old);
-    return rc;
+    TRY(device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err));
+    return enrol_one(g, NULL, old, &d, out, err);
 }
 
 static int enroll_local(void *arguments, struct operands operands, struct err *err)
@@ -135,7 +123,7 @@ static int enroll_local(void *arguments, struct operands operands, struct err *e
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     if (files)
         return local_files(g, err);
-    return local_network(g, err);
+    return enrol_in_network(g, err);
 }
 
 static const struct command_option local_options[] = {

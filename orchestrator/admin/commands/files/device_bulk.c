@@ -97,18 +97,13 @@ static void start_close(struct start *s)
 int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
                            const char *out, struct err *err)
 {
-    struct parts *parts = NULL;
-    struct buf text;
-
+    CLEANUP_POINTER(parts_unref) struct parts *parts = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old), &text, &parts, err));
-    parts_search_near(parts, old_path);
-    int rc = document_files_save_parts(parts, out, err);
-    if (rc == 0)
-        rc = file_write(out, buf_view(&text), 0644, err);
 
-    parts_unref(parts);
-    buf_done(&text);
-    return rc;
+    parts_search_near(parts, old_path);
+    TRY(document_files_save_parts(parts, out, err));
+    return file_write(out, buf_view(&text), 0644, err);
 }
 
 static int make_next(const struct given *g, struct start *s, struct device_changes changes, struct err *err)
@@ -136,23 +131,17 @@ static bool has_one_target(const struct given *g)
 static int enroll_many(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
-    struct start s = {.inventory = NULL};
-    struct buf rows;
-    size_t count = 0;
     if (!has_one_target(g))
         return cli_usage("device enroll many: give either --network or both --inventory and --out");
 
-    int rc = device_table_read(operands.at[0], true, &rows, &count, err);
-    if (rc == 0) {
-        fprintf(stderr, "enfilade: enrolling %zu workload%s\n", count, count == 1 ? "" : "s");
-        rc = start_open(g, &s, err);
-    }
-    if (rc == 0)
-        rc = make_next(g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g->new_keys}, err);
+    CLEANUP(buf_done) struct buf rows;
+    size_t count = 0;
+    TRY(device_table_read(operands.at[0], true, &rows, &count, err));
+    fprintf(stderr, "enfilade: enrolling %zu workload%s\n", count, count == 1 ? "" : "s");
 
-    start_close(&s);
-    buf_done(&rows);
-    return rc;
+    CLEANUP(start_close) struct start s = {.inventory = NULL};
+    TRY(start_open(g, &s, err));
+    return make_next(g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g->new_keys}, err);
 }
 
 static const struct command_option enroll_options[] = {
@@ -244,38 +233,29 @@ static void put_sorted(struct bytes rows, const struct document *status, bool js
     free(all);
 }
 
-static int put_list(const struct given *g, struct start *s, struct buf *out, struct err *err)
-{
-    TRY(start_open(g, s, err));
-    if (s->status != NULL)
-        TRY(parts_load_all(s->status->parts, err));
-
-    CLEANUP(buf_done) struct buf rows;
-    buf_init(&rows, PARTS_PACKED_MAX);
-    TRY(devices_each(s->inventory, pack, &rows, err));
-    if (!buf_ok(&rows))
-        return err_nomem(err);
-    put_sorted(buf_view(&rows), s->status, g->json, out);
-    return 0;
-}
-
 static int list(void *arguments, struct operands operands, struct err *err)
 {
     struct given *g = arguments;
-    struct start s = {.inventory = NULL};
-    struct buf out;
     (void)operands;
     g->only_reads = true;
     if (!has_one_target(g))
         return cli_usage("device list: give either --network or --inventory");
 
+    CLEANUP(start_close) struct start s = {.inventory = NULL};
+    TRY(start_open(g, &s, err));
+    if (s.status != NULL)
+        TRY(parts_load_all(s.status->parts, err));
+
+    CLEANUP(buf_done) struct buf rows;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    TRY(devices_each(s.inventory, pack, &rows, err));
+    if (!buf_ok(&rows))
+        return err_nomem(err);
+
+    struct buf out;
     buf_init(&out, 2 * PARTS_PACKED_MAX);
-    int rc = put_list(g, &s, &out, err);
-    start_close(&s);
-    if (rc == 0)
-        return cli_print(&out);
-    buf_done(&out);
-    return rc;
+    put_sorted(buf_view(&rows), s.status, g->json, &out);
+    return cli_print(&out);
 }
 
 static const struct command_option list_options[] = {

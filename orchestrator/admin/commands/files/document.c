@@ -162,19 +162,15 @@ static struct document *read_quietly(const char *path, struct err *err)
 
 static int show_since(const struct document *d, const char *path, const char *since, struct err *err)
 {
-    struct document *old = read_quietly(since, err);
+    CLEANUP_POINTER(document_unref) struct document *old = read_quietly(since, err);
     if (old == NULL)
         return err->code;
 
     parts_search_near(d->parts, path);
     bool is_comparable = old->type == d->type && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS);
-    int rc;
-    if (is_comparable)
-        rc = parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err);
-    else
-        rc = err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
-    document_unref(old);
-    return rc;
+    if (!is_comparable)
+        return err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
+    return parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err);
 }
 
 struct showing {
@@ -209,17 +205,13 @@ static int show_document(const struct showing *a, const struct document *d, cons
 static int show(void *arguments, struct operands operands, struct err *err)
 {
     const struct showing *a = arguments;
-    struct buf file;
-    struct document *d = NULL;
     if (a->since != NULL && (a->json || a->hash_only))
         return cli_usage("document show: --since cannot be combined with --json or --hash");
 
-    int result = cli_read_typed(operands.at[0], &file, &d, err);
-    if (result == 0)
-        result = show_document(a, d, operands.at[0], buf_view(&file), err);
-    document_unref(d);
-    buf_done(&file);
-    return result;
+    CLEANUP(buf_done) struct buf file;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(cli_read_typed(operands.at[0], &file, &d, err));
+    return show_document(a, d, operands.at[0], buf_view(&file), err);
 }
 
 static const struct command_option show_options[] = {
@@ -341,7 +333,7 @@ const struct command command_document_vkey = {
  * --config was given, and a warning otherwise. */
 static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
 {
-    struct loader s;
+    CLEANUP(loader_close) struct loader s;
     struct err why = {0};
     bool is_open =
         loader_open(&(struct loader_source){.config = cli_config(config), .is_offline = true}, &s, &why) == 0;
@@ -351,17 +343,13 @@ static int fit_network(const struct document *policy, const char *source, const 
 
     int rc = precheck_names(policy, source, roster != NULL ? &roster->roster : NULL, root != NULL ? &root->root : NULL,
                             &why);
-    if (rc != 0 && config != NULL) {
-        *err = why;
-    } else {
-        if (rc != 0 || (!is_open && config != NULL))
-            fprintf(stderr, "enfilade: warning: %s\n", why.text);
-        fault_tolerance_print(policy, own);
-    }
+    if (rc != 0 && config != NULL)
+        return err_set(err, rc, "%s", why.text);
 
-    if (is_open)
-        loader_close(&s);
-    return config != NULL ? rc : 0;
+    if (rc != 0 || (!is_open && config != NULL))
+        fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    fault_tolerance_print(policy, own);
+    return 0;
 }
 
 static bool precedes(const struct document *old, const struct document *d)
@@ -620,15 +608,13 @@ static int verify(void *arguments, struct operands operands, struct err *err)
     const struct verifying *a = arguments;
     const struct loader_source source = {
         .config = a->config, .accepts_minority = true, .paths = operands.at, .path_count = operands.count};
-    struct loader documents;
-
+    CLEANUP(loader_close) struct loader documents;
     TRY(loader_open(&source, &documents, err));
-    int rc = verify_parts(&documents, err);
-    if (rc == 0)
-        for (size_t i = 0; i < operands.count; i++)
-            printf("%s: ok\n", operands.at[i]);
-    loader_close(&documents);
-    return rc;
+    TRY(verify_parts(&documents, err));
+
+    for (size_t i = 0; i < operands.count; i++)
+        printf("%s: ok\n", operands.at[i]);
+    return 0;
 }
 
 static const struct command_option verify_options[] = {OPTION_CONFIG(struct verifying, config)};

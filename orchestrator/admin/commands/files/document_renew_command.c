@@ -155,32 +155,25 @@ static int choose_holder(struct loader *l, const struct document *d, struct buf 
 static int renew_opened(const struct arguments *g, struct loader *l, const struct document *d, struct err *err)
 {
     struct required_signers who;
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     TRY(next_version_signers(l->shelf, d, &who, err));
     const uint64_t usual_ms = l->remote != NULL ? lifetime_renewed(d) : lifetime_of(d);
     TRY(next_version_text(l->shelf, d, now_ms(), g->span_ms != 0 ? g->span_ms : usual_ms, &note, err));
 
-    int rc = choose_holder(l, d, &note, &who, err);
-    if (rc == 0)
-        rc = sign_and_write(g, l, d, &who, &note, err);
-    buf_done(&note);
-    return rc;
+    TRY(choose_holder(l, d, &note, &who, err));
+    return sign_and_write(g, l, d, &who, &note, err);
 }
 
 static int renew_file(const struct arguments *g, struct err *err)
 {
     const struct loader_source source = {
         .mode = LOADER_WITH_EXPIRED, .beside = g->file, .config = g->config, .key = g->keys.at[0]};
-    struct loader documents;
-    struct document *d = NULL;
-
+    CLEANUP(loader_close) struct loader documents;
     TRY(loader_open(&source, &documents, err));
-    int rc = open_file(&documents, documents.named, &d, err);
-    if (rc == 0)
-        rc = renew_opened(g, &documents, d, err);
-    document_unref(d);
-    loader_close(&documents);
-    return rc;
+
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(open_file(&documents, documents.named, &d, err));
+    return renew_opened(g, &documents, d, err);
 }
 
 /* ---- with a connected configuration */
@@ -279,19 +272,15 @@ static int renew_connected(struct arguments *g, const struct folder *named, stru
                                          .is_offline = g->is_offline,
                                          .suggests_offline = true,
                                          .skips_bad_envelopes = true};
-    struct loader documents;
-    struct document *d = NULL;
+    CLEANUP(loader_close) struct loader documents;
 
     TRY(loader_open(&source, &documents, err));
     if (g->keys.count == 0 && documents.config->key != NULL)
         g->keys.at[g->keys.count++] = documents.config->key;
 
-    int rc = find_document(g, &documents, named, &d, err);
-    if (rc == 0)
-        rc = renew_opened(g, &documents, d, err);
-    document_unref(d);
-    loader_close(&documents);
-    return rc;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(find_document(g, &documents, named, &d, err));
+    return renew_opened(g, &documents, d, err);
 }
 
 /* A file of another network is renewed among the documents next to it, as without a connected configuration. */
@@ -299,7 +288,7 @@ static int renew_named(struct arguments *g, struct err *err)
 {
     const struct loader_source source = {
         .mode = LOADER_UNVERIFIED, .paths = &g->file, .path_count = path_is_file(g->file), .keeps_envelopes = true};
-    struct loader named;
+    CLEANUP(loader_close) struct loader named = {0};
 
     if (!loader_is_connected(cli_config(g->config), NULL))
         return renew_file(g, err);
@@ -307,35 +296,33 @@ static int renew_named(struct arguments *g, struct err *err)
 
     bool is_own =
         named.files.count == 0 || loader_is_connected(cli_config(g->config), named.files.at[0]->claim.network);
-    int rc;
     if (is_own)
-        rc = renew_connected(g, &named.files, err);
-    else
-        rc = renew_file(g, err);
-    loader_close(&named);
-    return rc;
+        return renew_connected(g, &named.files, err);
+    return renew_file(g, err);
 }
 
 /* ---- a test network */
 
 /* Unlike `enfilade renew --network`, this always signs a status, and writes to the nodes' directories too. */
-static int renew_network(struct ceremony *c, struct err *err)
+static int renew_network(const char *directory, struct err *err)
 {
-    static const struct renew_changes none;
-    struct renewal r = {.documents = &c->documents, .ring = &c->ring};
-    TRY(ceremony_open_keys(c, err));
-    TRY(renew_due_documents(&r, err));
+    CLEANUP(ceremony_close) struct ceremony c;
+    TRY(ceremony_open(directory, &c, err));
+    TRY(ceremony_open_keys(&c, err));
 
-    TRY(ceremony_status(c, &none, STATUS_SPAN_MS, err));
-    renew_due_print("renewed", shelf_status(c->shelf));
-    ceremony_unlock(c);
+    static const struct renew_changes none;
+    struct renewal r = {.documents = &c.documents, .ring = &c.ring};
+    TRY(renew_due_documents(&r, err));
+    TRY(ceremony_status(&c, &none, STATUS_SPAN_MS, err));
+    renew_due_print("renewed", shelf_status(c.shelf));
+
+    ceremony_unlock(&c);
     return renew_due_envelopes(&r, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
 {
     struct arguments *g = arguments;
-    struct ceremony c;
     bool has_file_options = g->keys.count > 0 || g->names.count > 0 || g->expires != NULL || g->out != NULL ||
                             g->config != NULL || g->is_offline;
     bool has_signer = g->keys.count > 0 || g->out != NULL || loader_is_connected(cli_config(g->config), NULL);
@@ -350,10 +337,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (g->network == NULL)
         return renew_named(g, err);
 
-    TRY(ceremony_open(g->network, &c, err));
-    int rc = renew_network(&c, err);
-    ceremony_close(&c);
-    return rc;
+    return renew_network(g->network, err);
 }
 
 static const struct command_option options[] = {

@@ -3,6 +3,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/policy_owners.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -93,12 +94,12 @@ static int check_holds(const struct shelf *shelf, const struct document_claim *d
 
 static int check_folder(const struct ceremony *c, struct err *err)
 {
-    struct folder folder = {0};
-    int rc = loader_list(&c->documents, DOCUMENT_NONE, &folder, err);
-    for (size_t i = 0; rc == 0 && i < folder.count; i++)
-        rc = check_holds(c->shelf, &folder.at[i]->claim, folder.at[i]->path, err);
-    folder_done(&folder);
-    return rc;
+    CLEANUP(folder_done) struct folder folder = {0};
+    TRY(loader_list(&c->documents, DOCUMENT_NONE, &folder, err));
+
+    for (size_t i = 0; i < folder.count; i++)
+        TRY(check_holds(c->shelf, &folder.at[i]->claim, folder.at[i]->path, err));
+    return 0;
 }
 
 struct publication {
@@ -250,9 +251,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return cli_usage(
             "network publish: name the network's directory and the files, or run `enfilade connect` first");
 
-    struct buf *notes = calloc(count, sizeof(*notes));
-    if (notes == NULL)
-        return err_nomem(err);
+    struct buf *notes = alloc_zeroed(count, sizeof(*notes));
     int rc = ceremony_open(operands.at[0], &p.ceremony, err);
     if (rc == 0)
         rc = publish_files(&p, operands.at + 1, count - 1, notes, err);

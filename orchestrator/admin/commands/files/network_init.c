@@ -11,6 +11,7 @@
 #include "common/documents/write.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/template.h"
@@ -280,8 +281,6 @@ static void put_default_policy(const struct spec *s, struct buf *out)
 
 static int fill_template(struct init *in, struct values *v, struct buf *ret_text, struct err *err)
 {
-    if (v == NULL)
-        return err_nomem(err);
     TRY(fill_values(in, v, err));
 
     CLEANUP(buf_done) struct buf file, plain = {0};
@@ -297,10 +296,10 @@ static int fill_template(struct init *in, struct values *v, struct buf *ret_text
 
 static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
 {
-    struct values *v = calloc(1, sizeof(*v));
+    struct values *v = alloc_zeroed(1, sizeof(*v));
     int rc = fill_template(in, v, ret_text, err);
 
-    for (size_t i = 0; v != NULL && i < in->spec.owner_count; i++)
+    for (size_t i = 0; i < in->spec.owner_count; i++)
         buf_done(&v->owner[i]);
     free(v);
     if (rc != 0)
@@ -403,9 +402,7 @@ static int make_all(struct init *in, struct err *err)
 static int create(const char *directory, const struct spec *s, const struct network_options *o,
                   const struct cli_list *set, const struct tpm_proof_options *tpm, struct err *err)
 {
-    struct init *in = calloc(1, sizeof(*in));
-    if (in == NULL)
-        return err_nomem(err);
+    struct init *in = alloc_zeroed(1, sizeof(*in));
 
     in->c.folder = directory;
     in->spec = *s;

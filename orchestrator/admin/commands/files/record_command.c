@@ -157,9 +157,7 @@ static int print_result(const struct job *j)
             buf_printf(&out, "The policy role must sign it too, because %s.\n", j->approval.text);
     }
 
-    int exit_code = cli_print(&out);
-    buf_done(&out);
-    return exit_code;
+    return cli_print(&out);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

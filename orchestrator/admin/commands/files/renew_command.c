@@ -48,19 +48,14 @@ static int renew_round(const struct arguments *a, struct err *err)
                                          .is_offline = a->is_offline,
                                          .suggests_offline = true,
                                          .locks = true};
-    struct loader documents;
-    struct keyring ring;
-
+    CLEANUP(loader_close) struct loader documents;
     TRY(loader_open(&source, &documents, err));
     if (documents.skipped.code != 0)
         loader_print_skipped(&documents.skipped);
 
-    int rc = keyring_open_for(&documents, a->network != NULL ? path_in(a->network, "keys").text : a->keys, &ring, err);
-    if (rc == 0)
-        rc = renew_loaded(a, &documents, &ring, err);
-    keyring_close(&ring);
-    loader_close(&documents);
-    return rc;
+    CLEANUP(keyring_close) struct keyring ring;
+    TRY(keyring_open_for(&documents, a->network != NULL ? path_in(a->network, "keys").text : a->keys, &ring, err));
+    return renew_loaded(a, &documents, &ring, err);
 }
 
 /* ---- --every */

@@ -251,35 +251,25 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
                                          .is_offline = g->is_offline,
                                          .suggests_offline = true,
                                          .skips_bad_envelopes = true};
-    struct loader documents;
-
+    CLEANUP(loader_close) struct loader documents;
     TRY(loader_open(&source, &documents, err));
-    int rc;
-    if (documents.remote != NULL)
-        rc = sign_for_nodes(g, &documents, span_ms, err);
-    else
-        rc = sign_in_directory(g, &documents, span_ms, err);
-    loader_close(&documents);
-    return rc;
-}
 
-static int sign_in_network(struct given *g, struct ceremony *c, uint64_t span_ms, struct err *err)
-{
-    TRY(add_revocations(g, c->shelf, err));
-    bool withdraws_nothing = false;
-    if (g->changes.withdraw_older)
-        TRY(withdrawal_report_print(&c->documents, &withdraws_nothing, err));
-    TRY(ceremony_status(c, &g->changes, span_ms, err));
-    return withdraws_nothing ? report_nothing_withdrawn(err) : 0;
+    if (documents.remote != NULL)
+        return sign_for_nodes(g, &documents, span_ms, err);
+    return sign_in_directory(g, &documents, span_ms, err);
 }
 
 static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 {
-    struct ceremony c;
+    CLEANUP(ceremony_close) struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = sign_in_network(g, &c, span_ms, err);
-    ceremony_close(&c);
-    return rc;
+    TRY(add_revocations(g, c.shelf, err));
+
+    bool withdraws_nothing = false;
+    if (g->changes.withdraw_older)
+        TRY(withdrawal_report_print(&c.documents, &withdraws_nothing, err));
+    TRY(ceremony_status(&c, &g->changes, span_ms, err));
+    return withdraws_nothing ? report_nothing_withdrawn(err) : 0;
 }
 
 static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)

@@ -376,29 +376,24 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
     const bool has_keys = is_key_backup(directory);
     const struct path data = path_in(directory, BACKUP_DATA);
 
-    struct backup_check c = {.secret_count = 0};
-    int rc = 0;
-    if (has_keys && !path_is_directory(data.text)) {
+    CLEANUP(backup_check_done) struct backup_check c = {.secret_count = 0};
+
+    if (!has_keys) {
+        TRY(backup_check(directory, NULL, &c, err));
+        TRY(backup_directory_each_backup(directory, notice_key_backup, &c.damage.notices, err));
+    } else if (path_is_directory(data.text)) {
+        TRY(check_data_with_keys(o, directory, &c, err));
+    } else {
         buf_init(&c.damage.faults, BACKUP_LIST_MAX);
         buf_init(&c.damage.notices, BACKUP_LIST_MAX);
         if (path_exists(directory, BACKUP_KEYS))
             buf_str(&c.damage.faults, "the backup has no data: its directory " BACKUP_DATA " is missing\n");
         else /* a backup of release 0.3 has none */
             buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
-    } else if (has_keys) {
-        rc = check_data_with_keys(o, directory, &c, err);
-    } else {
-        rc = backup_check(directory, NULL, &c, err);
     }
 
-    if (rc == 0 && has_keys)
+    if (has_keys)
         check_keys(&(struct host){.command = o}, directory, &c);
-    if (rc == 0 && !has_keys)
-        rc = backup_directory_each_backup(directory, notice_key_backup, &c.damage.notices, err);
-
     check_date(&c.damage, has_keys);
-    if (rc == 0)
-        rc = report(&c, o->json);
-    backup_check_done(&c);
-    return rc;
+    return report(&c, o->json);
 }

@@ -41,13 +41,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
     const char *config = cli_config(a->config), *name = operands.at[0];
-    struct remote *r = NULL;
     TRY(cli_value(text_name(name, "NAME", err), err));
 
+    CLEANUP_POINTER(remote_close) struct remote *r = NULL;
     TRY(remote_login_open(&(struct remote_source){.config = config}, &r, err));
-    int rc = certify(r, config, name, a, err);
-    remote_close(r);
-    return rc;
+    return certify(r, config, name, a, err);
 }
 
 static const struct command_option options[] = {

@@ -117,24 +117,22 @@ static int note_foreign_floor(void *arg, const char *path, const char *name, str
 {
     struct importing *m = arg;
     struct document_claim claim;
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     const bool is_root = folder_is_document_name(name) && file_read(path, NOTE_MAX, &note, NULL) == 0 &&
                          loader_has_type(buf_view(&note), DOCUMENT_ROOT) &&
                          document_peek(buf_view(&note), &claim, NULL) == 0;
     const uint64_t floor = is_root ? restore_floor_of(claim.version) : 0;
 
     bool is_known = floor <= held_version(m, DOCUMENT_ROOT, "");
-    int rc = 0;
     const bool is_restore_root = floor > 0 && claim.version == floor;
     if (is_known && is_restore_root && !m->is_restore)
-        rc = ask_for_note(m, "root", buf_view(&note), &is_known, err);
+        TRY(ask_for_note(m, "root", buf_view(&note), &is_known, err));
 
     if (!is_known && floor < m->foreign_floor)
         m->foreign_floor = floor;
     if (is_known && is_restore_root && !is_own_floor(m, floor))
         buf_put(&m->own_floors, BYTES_OF_VALUE(floor));
-    buf_done(&note);
-    return rc;
+    return 0;
 }
 
 /* Without the copy's roots, only the number shows where an envelope or a record comes from. Owners may also choose
@@ -251,24 +249,22 @@ static void report_returned(const struct importing *m, const struct document *d,
 
 static int import_payload(const struct importing *m, size_t i, bool is_new, struct err *err)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(document_parse_note(buf_view(&m->notes[i]), m->paths[i].text, &d, err));
 
     struct payload_search s = {
         .host = m->host, .envelope = &d->envelope, .fd = -1, .is_stored = !payload_is_on_nodes(&d->envelope)};
-    int rc = 0;
     if (!s.is_stored)
-        rc = backup_directory_each_backup(m->from, try_backup, &s, err);
+        TRY(backup_directory_each_backup(m->from, try_backup, &s, err));
 
-    if (rc == 0 && !s.is_stored) {
+    if (!s.is_stored) {
         m->result->skipped_count++;
         (void)fprintf(stderr, "enfilade: no backup has an intact copy of the large value of %s, version %" PRIu64 "\n",
                       d->envelope.secret_name, d->version);
-    } else if (rc == 0 && (is_new || s.was_written)) {
+    } else if (is_new || s.was_written) {
         report_returned(m, d, is_new ? "" : "the large value of ");
     }
-    document_unref(d);
-    return rc;
+    return 0;
 }
 
 /* ---- notes */
@@ -364,6 +360,21 @@ static bool take_once(struct importing *m, struct bytes note)
     return kept == NULL || m->sent_policies.count > count;
 }
 
+/* Reads the file into the batch's next place, and returns whether the node should get it. */
+static bool read_note(struct importing *m, const char *path, struct buf *note)
+{
+    struct err why = {0};
+    if (file_read(path, NOTE_MAX, note, &why) != 0)
+        skip(m, path, bytes_str(why.text));
+    if (why.code != 0 || !is_wanted(m, buf_view(note)))
+        return false;
+
+    const char *reason = refusal(m, buf_view(note));
+    if (reason != NULL && !m->wants_destructions) /* the next pass reads the record again */
+        skip(m, path, bytes_str(reason));
+    return reason == NULL && take_once(m, buf_view(note));
+}
+
 static int import_note(void *arg, const char *path, const char *name, struct err *err)
 {
     if (!folder_is_document_name(name))
@@ -371,23 +382,7 @@ static int import_note(void *arg, const char *path, const char *name, struct err
 
     struct importing *m = arg;
     struct buf *note = &m->notes[m->count];
-    struct err why = {0};
-    if (file_read(path, NOTE_MAX, note, &why) != 0)
-        skip(m, path, bytes_str(why.text));
-    if (why.code != 0 || !is_wanted(m, buf_view(note))) {
-        buf_done(note);
-        return 0;
-    }
-
-    const char *reason = refusal(m, buf_view(note));
-    if (reason != NULL) {
-        if (!m->wants_destructions) /* the next pass reads the record again */
-            skip(m, path, bytes_str(reason));
-        buf_done(note);
-        return 0;
-    }
-
-    if (!take_once(m, buf_view(note))) {
+    if (!read_note(m, path, note)) {
         buf_done(note);
         return 0;
     }

@@ -131,15 +131,12 @@ static int read_from_node(void *arg, uint64_t offset, uint8_t *ret_data, size_t 
     const struct message question = {
         .type = MESSAGE_PAYLOAD_GET,
         .payload_get = {.envelope_hash = BYTES_OF(d->envelope->hash), .offset = offset, .length = len}};
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     TRY(remote_ask(d->remote, d->node, &question, MESSAGE_PAYLOAD, &answer, err));
-
-    bool is_whole = answer->payload.data.len == len;
-    if (is_whole)
-        memcpy(ret_data, answer->payload.data.p, len);
-    message_free(answer);
-    if (!is_whole)
+    if (answer->payload.data.len != len)
         return err_set(err, ERR_PAYLOAD, "%s sent a chunk of the wrong length", d->node->name);
+
+    memcpy(ret_data, answer->payload.data.p, len);
     return 0;
 }
 
@@ -355,13 +352,11 @@ static uint64_t counter_of(const struct message *status, const char *name)
 /* A node whose writes fail keeps new documents only in memory. */
 static int check_disk(const struct host *h, struct err *err)
 {
-    struct message *m = ask_status(h);
-    int rc = 0;
+    CLEANUP_POINTER(message_free) struct message *m = ask_status(h);
     if (m != NULL && counter_of(m, "store_fault") != 0)
-        rc =
-            err_set(err, ERR_STORAGE, "the store of %s does not work (%.*s)", h->name, PRINTF_BYTES(m->status.refuses));
-    message_free(m);
-    return rc;
+        return err_set(err, ERR_STORAGE, "the store of %s does not work (%.*s)", h->name,
+                       PRINTF_BYTES(m->status.refuses));
+    return 0;
 }
 
 /* `unasked` is why the other nodes could not be asked. Only the regular backup fails for that, because keys are also

@@ -226,3 +226,8 @@ void key_dependents_json(const void *dependents, struct json *j)
     write_list(dependents, "envelopes", false, j);
     write_list(dependents, "removed", true, j);
 }
+
+void key_dependents_done(struct key_dependents *all)
+{
+    free(all->at);
+}

@@ -18,5 +18,6 @@ MUST_CHECK int key_dependents_list(const struct host *h, const uint8_t seal[EC_P
                                    struct err *err);
 /* Adds the keys `envelopes` and `removed` to a JSON object. `dependents` is a struct key_dependents. */
 void key_dependents_json(const void *dependents, struct json *j);
+void key_dependents_done(struct key_dependents *all);
 
 #endif

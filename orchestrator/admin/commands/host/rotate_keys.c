@@ -94,8 +94,9 @@ static int check_newest_is_listed(const struct host *h, const struct host_key_se
         h->name);
 }
 
-static int retire(struct host *h, struct key_dependents *dependents, struct err *err)
+static int rotate_keys_retire(struct host *h, struct err *err)
 {
+    CLEANUP(key_dependents_done) struct key_dependents dependents = {.count = 0};
     struct host_key_sets token;
     TRY(read_listed_entry(h, err));
     TRY(host_keys_read_sets(h, &token, err));
@@ -107,19 +108,11 @@ static int retire(struct host *h, struct key_dependents *dependents, struct err 
         return err_set(err, ERR_USAGE, "%s has no old keys to retire: `enfilade node rotate keys` starts a rotation",
                        h->name);
 
-    TRY(key_dependents_list(h, token.oldest.seal, dependents, err));
+    TRY(key_dependents_list(h, token.oldest.seal, &dependents, err));
     roster_keys_set(&h->me.node, token.newest, NULL);
     const struct node_command_result result = {
-        .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = dependents};
+        .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = &dependents};
     return entry_hand_out(h, result, "check that the secrets open, then run `enfilade node destroy-keys`", err);
-}
-
-static int rotate_keys_retire(struct host *h, struct err *err)
-{
-    struct key_dependents dependents = {.count = 0};
-    int rc = retire(h, &dependents, err);
-    free(dependents.at);
-    return rc;
 }
 
 /* ---- destroying */
@@ -139,8 +132,9 @@ static int check_confirmed(const struct host *h, const struct key_dependents *de
     return 0;
 }
 
-static int destroy(struct host *h, struct key_dependents *dependents, struct err *err)
+static int rotate_keys_destroy(struct host *h, struct err *err)
 {
+    CLEANUP(key_dependents_done) struct key_dependents dependents = {.count = 0};
     struct host_key_sets token;
     TRY(read_listed_entry(h, err));
     TRY(host_keys_read_sets(h, &token, err));
@@ -153,18 +147,18 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
                        h->name);
 
     if (token.has_two)
-        TRY(key_dependents_list(h, token.oldest.seal, dependents, err));
-    if (dependents->unknown.code != 0 && !h->command->lose_secrets)
+        TRY(key_dependents_list(h, token.oldest.seal, &dependents, err));
+    if (dependents.unknown.code != 0 && !h->command->lose_secrets)
         return err_set(err, ERR_UNAVAILABLE,
                        "nothing was destroyed, because the secrets could not be checked. Try again when a majority of "
                        "the nodes answers, or add --lose-secrets");
 
     struct node_command_result result = {
-        .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = dependents};
+        .node = h->name, .state = "retired", .add_json = key_dependents_json, .arg = &dependents};
     if (token.has_two && h->command->dry_run)
         return node_command_finish(h->command, result, err, "run this command with --yes in place of --dry-run");
     if (token.has_two) {
-        TRY(check_confirmed(h, dependents, err));
+        TRY(check_confirmed(h, &dependents, err));
         TRY(host_keys_destroy_older(h, token.newest.seal, err));
     }
 
@@ -172,14 +166,6 @@ static int destroy(struct host *h, struct key_dependents *dependents, struct err
     return node_command_finish(h->command, result, err,
                                "run " HOST_BACK_UP_KEYS
                                ", and destroy all older backups of the node and its HSM: they hold the old keys");
-}
-
-static int rotate_keys_destroy(struct host *h, struct err *err)
-{
-    struct key_dependents dependents = {.count = 0};
-    int rc = destroy(h, &dependents, err);
-    free(dependents.at);
-    return rc;
 }
 
 /* ---- the commands */
