@@ -234,11 +234,10 @@ int host_read_entry(struct host *h, struct err *err)
 
 int host_save_entry(struct host *h, struct err *err)
 {
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
 
-    if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
+    if (roster_entry_is_listed(listed, &h->me.node) && !host_has(h, HOST_PENDING))
         return 0;
     return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, err);
 }

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/host/host_keys.h"
 #include "orchestrator/cli/json.h"
@@ -48,9 +49,8 @@ void host_tokens_successors(const struct host *h, struct buf *ret)
         if (!bytes_is(json_view(json_get(json_at(consents, i), "state")), "valid"))
             continue;
 
-        const struct bytes party = json_view(json_get(json_at(consents, i), "successor"));
-        const uint8_t *end = bytes_find(party, "=");
-        buf_printable(ret, BYTES(party.p, end != NULL ? (size_t)(end - party.p) : party.len));
+        struct bytes party = json_view(json_get(json_at(consents, i), "successor"));
+        buf_printable(ret, bytes_take_until(&party, '='));
         buf_str(ret, "\n");
     }
     json_release(all);

@@ -212,10 +212,9 @@ int host_tpm_list_replace(const struct host_tpm_check *c, enum tpm_list_request 
 
 static bool parse_list(struct host_tpm_list *l)
 {
-    struct bytes text;
-    if (tpm_list_parse(buf_view(&l->file), &l->list) != 0 || note_text(l->list.root, &text, NULL) != 0)
+    if (tpm_list_parse(buf_view(&l->file), &l->list) != 0)
         return false;
-    return document_parse(text, "the list's root", &l->root, NULL) == 0 && l->root->type == DOCUMENT_ROOT;
+    return document_parse_note(l->list.root, "the list's root", &l->root, NULL) == 0 && l->root->type == DOCUMENT_ROOT;
 }
 
 int host_tpm_list_read(const struct host_tpm_check *c, struct host_tpm_list *ret, struct err *err)

@@ -17,18 +17,6 @@
 #define PEM_MAX (64u * 1024u)
 #define SLACK_MS (10ull * 60 * 1000) /* valid a little before now: clocks differ */
 
-static int load_certificate(const char *path, struct buf *ret_der, struct err *err)
-{
-    buf_init(ret_der, PEM_MAX);
-    CLEANUP(buf_done) struct buf pem;
-    TRY(file_read(path, PEM_MAX, &pem, err));
-
-    int rc = identity_cert_from_pem(buf_view(&pem), ret_der, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "%s", path);
-    return 0;
-}
-
 /* A certificate ends with its CA at the latest, because it would not verify after that. */
 static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t *ret_ms, struct err *err)
 {
@@ -77,7 +65,7 @@ static int certify_by_file(const char *ca_certificate, const char *ca_key, const
                            const char *out_certificate, struct err *err)
 {
     CLEANUP(buf_done) struct buf ca;
-    TRY(load_certificate(ca_certificate, &ca, err));
+    TRY(identity_cert_load(ca_certificate, &ca, err));
     return certify(buf_view(&ca), ca_key, id, spki, false, out_certificate, err);
 }
 
@@ -108,9 +96,9 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
                  const struct document *inventory, const char *out_certificate, struct err *err)
 {
     CLEANUP(buf_done) struct buf ca;
-    TRY(load_certificate(ca_certificate, &ca, err));
+    TRY(identity_cert_load(ca_certificate, &ca, err));
     CLEANUP(buf_done) struct buf old;
-    TRY(load_certificate(certificate, &old, err));
+    TRY(identity_cert_load(certificate, &old, err));
 
     char id[CERTIFICATE_NAME_MAX + 1];
     CLEANUP(buf_done) struct buf spki;
@@ -152,7 +140,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
 int enroll_key_hash(const char *certificate, uint8_t ret_key_hash[HASH_LEN], struct err *err)
 {
     CLEANUP(buf_done) struct buf der;
-    TRY(load_certificate(certificate, &der, err));
+    TRY(identity_cert_load(certificate, &der, err));
     if (identity_cert_key_hash(buf_view(&der), ret_key_hash) != 0)
         return err_set(err, ERR_FORMAT, "%s: the certificate's key cannot be read", certificate);
     return 0;

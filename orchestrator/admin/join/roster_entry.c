@@ -6,6 +6,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
 #include "common/net/address.h"
+#include "common/net/identity.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/client/join/join_request.h"
 #include <assert.h>
@@ -157,6 +158,19 @@ bool roster_entry_differs(const struct roster_node *a, const struct roster_node 
             words_copy(ret_fields + len, ROSTER_ENTRY_CHANGES_MAX - len, fields[i].name);
     }
     return ret_fields[0] != '\0';
+}
+
+bool roster_entry_is_listed(const struct roster_node *listed, const struct roster_node *n)
+{
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
+    return listed != NULL && !roster_entry_differs(listed, n, fields);
+}
+
+bool roster_entry_has_identity(const struct roster_node *n, const char *path)
+{
+    CLEANUP(buf_done) struct buf der;
+    return identity_cert_load(path, &der, NULL) == 0 &&
+           bytes_equal(buf_view(&der), BYTES(n->identity.der, n->identity.len));
 }
 
 /* Each step of a rotation keeps one set of keys, but a restore of the network may have undone a whole rotation. */

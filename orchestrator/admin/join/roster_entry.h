@@ -35,6 +35,9 @@ const struct roster_node *roster_entry_current(const struct shelf *s, const char
 /* Do the entries differ? ret_fields gets the fields that do, as in " mirror addresses". */
 bool roster_entry_differs(const struct roster_node *a, const struct roster_node *b,
                           char ret_fields[ROSTER_ENTRY_CHANGES_MAX]);
+bool roster_entry_is_listed(const struct roster_node *listed, const struct roster_node *n); /* `listed` may be NULL */
+/* Does the file have the certificate of this node's identity? */
+bool roster_entry_has_identity(const struct roster_node *n, const char *path);
 /* Do the entries have a set of the keys kem, seal and peer in common? */
 bool roster_entry_shares_keys(const struct roster_node *a, const struct roster_node *b);
 /* ERR_USAGE if the node's name is revoked, or is listed with other keys for its log or shares. In a network that was

@@ -6,6 +6,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/normalize.h"
+#include "common/base/split.h"
 #include "common/documents/parts_build.h"
 #include <ctype.h>
 #include <string.h>
@@ -44,15 +45,12 @@ static struct bytes strip(struct bytes cell)
 
 static struct bytes first_line(struct bytes text)
 {
-    struct bytes line;
-    return cursor_line(&(struct cursor){text}, &line) == 0 ? line : text;
+    return bytes_take_until(&text, '\n');
 }
 
-static uint8_t separator_of(struct bytes line)
+static uint8_t separator_of(struct bytes text)
 {
-    const uint8_t *comment = line.len > 0 ? memchr(line.p, '#', line.len) : NULL;
-    if (comment != NULL)
-        line.len = (size_t)(comment - line.p);
+    const struct bytes line = bytes_take_until(&text, '#');
 
     for (const char *s = ",;\t"; *s != '\0'; s++)
         if (line.len > 0 && memchr(line.p, *s, line.len) != NULL)

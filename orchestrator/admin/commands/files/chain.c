@@ -104,10 +104,9 @@ static struct bytes secret_of(const struct document *chain)
 {
     struct cursor c = {chain->text};
     struct bytes line;
-    const size_t label_len = strlen(SECRET_NAME_LINE);
     while (cursor_line(&c, &line) == 0)
-        if (bytes_start_with(line, SECRET_NAME_LINE))
-            return BYTES(line.p + label_len, line.len - label_len);
+        if (bytes_take_prefix(&line, SECRET_NAME_LINE))
+            return line;
     return bytes_str(chain->chain.operation);
 }
 

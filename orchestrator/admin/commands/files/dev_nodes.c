@@ -47,28 +47,18 @@ void dev_nodes_close(struct dev_nodes *nodes)
     free(nodes->at);
 }
 
-static bool has_identity(const struct host *h, const struct roster_node *listed)
-{
-    struct buf der;
-    const bool is_same = identity_cert_load(h->identity.text, &der, NULL) == 0 &&
-                         bytes_equal(buf_view(&der), BYTES(listed->identity.der, listed->identity.len));
-    buf_done(&der);
-    return is_same;
-}
-
 /* The name is not enough, because a restored node leaves a copy with its old identity behind. */
 static bool is_listed(const struct host *h, const struct remote *r)
 {
     const struct roster_node *listed = roster_entry_current(r->shelf, h->name);
     const struct remote_node *known = remote_find(r, h->name);
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     struct roster_entry pending;
     if (listed == NULL || known == NULL || !known->is_voter)
         return false;
 
     if (roster_entry_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &pending, &(struct err){0}) == 0)
-        return !roster_entry_differs(listed, &pending.node, fields);
-    return has_identity(h, listed);
+        return roster_entry_is_listed(listed, &pending.node);
+    return roster_entry_has_identity(listed, h->identity.text);
 }
 
 bool dev_nodes_have(const struct dev_nodes *nodes, const struct remote *r, const char *name)

@@ -34,14 +34,11 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
                            const struct document *inventory, uint8_t key_hash[HASH_LEN], struct err *err)
 {
     char certificate[PATH_MAX], key[PATH_MAX];
-    struct stat st;
-    int a = snprintf(certificate, sizeof(certificate), "%s/device.pem", folder);
-    int b = snprintf(key, sizeof(key), "%s/device.key", folder);
-    if (a < 0 || b < 0 || (size_t)a >= sizeof(certificate) || (size_t)b >= sizeof(key))
-        return err_set(err, ERR_USAGE, "path too long");
+    TRY(file_join(folder, "device.pem", certificate, sizeof(certificate), err));
+    TRY(file_join(folder, "device.key", key, sizeof(key), err));
 
     TRY(file_make_folder(folder, 0700, err));
-    if (stat(certificate, &st) == 0)
+    if (access(certificate, F_OK) == 0)
         return enroll_key_hash(certificate, key_hash, err);
 
     struct device known;

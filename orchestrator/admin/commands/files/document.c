@@ -3,6 +3,8 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/devices.h"
 #include "common/documents/objection.h"
@@ -68,14 +70,10 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
     struct cursor c = {BYTES(file.p + text.len, file.len - text.len)};
     struct bytes line;
     while (cursor_line(&c, &line) == 0) {
-        static const char dash[] = "\xe2\x80\x94 ";
-        if (line.len < sizeof(dash) || memcmp(line.p, dash, sizeof(dash) - 1) != 0)
+        if (!bytes_take_prefix(&line, "\xe2\x80\x94 ") || line.len == 0)
             continue;
 
-        struct bytes name = BYTES(line.p + sizeof(dash) - 1, line.len - (sizeof(dash) - 1));
-        const uint8_t *space = memchr(name.p, ' ', name.len);
-        if (space != NULL)
-            name.len = (size_t)(space - name.p);
+        const struct bytes name = bytes_take_until(&line, ' ');
         if (!bytes_is(name, REPAIR_LINE_NAME) && !bytes_is(name, OBJECTION_LINE_NAME))
             visit(arg, name);
     }

@@ -19,6 +19,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/join/identity_files.h"
 #include "orchestrator/client/path.h"
 #include <stdlib.h>
 #include <string.h>
@@ -94,11 +95,8 @@ static int write_device_ca(struct init *in, void *key, struct err *err)
     snprintf(name, sizeof(name), "%.40s-device-ca", in->c.network);
     TRY(identity_self_signed(key, name, in->now_ms - 600000, in->now_ms + CA_MS, &in->ca, err));
 
-    CLEANUP(buf_done) struct buf pem;
-    buf_init(&pem, 64 * 1024);
-    TRY(identity_cert_to_pem(buf_view(&in->ca), &pem));
     TRY(ceremony_path(&in->c, path, err, "ca/device-ca.pem"));
-    return file_write(path, buf_view(&pem), 0644, err);
+    return identity_files_save_certificate(buf_view(&in->ca), path, err);
 }
 
 static int make_device_ca(struct init *in, struct err *err)

@@ -1,6 +1,7 @@
 /* record_command: `enfilade document record`, which signs an owner's record from files. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/minmax.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/secret_state.h"
 #include "common/documents/team.h"
@@ -65,12 +66,6 @@ static int read_files(struct job *j, struct operands paths, struct err *err)
     return 0;
 }
 
-static void raise_to(uint64_t *bound, uint64_t value)
-{
-    if (value > *bound)
-        *bound = value;
-}
-
 static int make_record(struct job *j, struct err *err)
 {
     const struct document *newest = j->envelopes[0];
@@ -81,11 +76,11 @@ static int make_record(struct job *j, struct err *err)
     if (j->before != NULL)
         TRY(cli_value(text_u64(j->before, "--before", 1, newest->version, &before, err), err));
     if (j->previous != NULL)
-        raise_to(&number, j->previous->version + 1);
+        number = max_u64(number, j->previous->version + 1);
     owner_record_begin(newest->network, e->owner, e->id, e->secret_name, j->previous, number, cli_now_s_ms(), &j->next);
 
-    raise_to(&o->bounds.withdrawn_below, before);
-    raise_to(&o->bounds.removed_below, j->removes ? newest->version + 1 : 0);
+    o->bounds.withdrawn_below = max_u64(o->bounds.withdrawn_below, before);
+    o->bounds.removed_below = max_u64(o->bounds.removed_below, j->removes ? newest->version + 1 : 0);
     if (j->restores)
         o->bounds = j->previous->record.undo;
     if (j->previous != NULL && (j->restores || memcmp(&o->bounds, &o->undo, sizeof(o->undo)) == 0))

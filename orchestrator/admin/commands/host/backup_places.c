@@ -13,8 +13,8 @@
 bool backup_places_next(struct cursor *places, const char *place, struct bytes *ret_label)
 {
     for (struct bytes line; cursor_line(places, &line) == 0;) {
-        if (bytes_start_with(line, place)) {
-            *ret_label = BYTES(line.p + strlen(place), line.len - strlen(place));
+        if (bytes_take_prefix(&line, place)) {
+            *ret_label = line;
             return true;
         }
     }

@@ -38,13 +38,6 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
     return 0;
 }
 
-static int load_roster(struct host *h, struct err *err)
-{
-    if (host_network_is_used(h))
-        return host_network_fetch(h, err);
-    return host_read_documents(h, err);
-}
-
 /* The fingerprint of a node's request looks like a key hash, and a consent with it would never match. */
 static int check_party(const struct host *h, const char *party, struct err *err)
 {
@@ -73,7 +66,7 @@ static int check_party(const struct host *h, const char *party, struct err *err)
 /* An operator can still consent while the other nodes do not answer. */
 static int check_parties(struct host *h, struct err *err)
 {
-    if (h->command->consent.successor == NULL || load_roster(h, &(struct err){0}) != 0)
+    if (h->command->consent.successor == NULL || host_network_read(h, &(struct err){0}) != 0)
         return 0;
 
     for (size_t i = 0; i < h->command->consent.helpers.count; i++)
@@ -91,7 +84,7 @@ static int require_fingerprints(struct host *h, struct err *err)
     if (!lacks_any)
         return check_parties(h, err);
 
-    TRY(load_roster(h, err));
+    TRY(host_network_read(h, err));
     TRY(show_listed(h, h->command->consent.successor, err));
     for (size_t i = 0; i < helpers->count; i++)
         TRY(show_listed(h, helpers->at[i], err));

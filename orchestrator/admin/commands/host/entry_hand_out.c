@@ -4,9 +4,7 @@
 
 int entry_hand_out(struct host *h, struct node_command_result result, const char *next, struct err *err)
 {
-    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
-    if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields))
+    if (roster_entry_is_listed(roster_entry_current(h->loaded.shelf, h->name), &h->me.node))
         return node_command_finish(h->command, result, err, "%s", next);
 
     TRY(host_network_require(h, err));

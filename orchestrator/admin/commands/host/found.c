@@ -153,7 +153,6 @@ static int make_host(struct founding *f, struct err *err)
 static int read_host(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     TRY(host_config_read(h, "node.yaml", err));
     bool is_same = h->is_connected && host_has(h, HOST_OPERATOR_KEY) && str_equal(h->network, o->word) &&
                    str_equal(h->name, o->name);
@@ -162,8 +161,7 @@ static int read_host(struct host *h, struct err *err)
         TRY(host_network_import(h, err));
         TRY(host_read_entry(h, err));
         TRY(roster_entry_apply_options(&h->me, o, err));
-        const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
-        is_same = listed != NULL && !roster_entry_differs(listed, &h->me.node, fields);
+        is_same = roster_entry_is_listed(roster_entry_current(h->loaded.shelf, h->name), &h->me.node);
     }
 
     if (!is_same)

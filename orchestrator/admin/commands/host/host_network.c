@@ -113,6 +113,13 @@ int host_network_fetch(struct host *h, struct err *err)
                    h->name);
 }
 
+int host_network_read(struct host *h, struct err *err)
+{
+    if (host_network_is_used(h))
+        return host_network_fetch(h, err);
+    return host_read_documents(h, err);
+}
+
 /* ---- the end of a founding root */
 
 /* operator.yaml names a link, because the signer may be rewriting that file at the same time. */

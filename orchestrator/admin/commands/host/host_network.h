@@ -17,6 +17,8 @@ MUST_CHECK int host_network_require(const struct host *h, struct err *err);
  * or else those in the documents that the host has. A majority must answer. A host without a pinned root gets one.
  * Errors: those of remote_open and remote_sync; ERR_USAGE if the invitation is for another network. */
 MUST_CHECK int host_network_fetch(struct host *h, struct err *err);
+/* The same on a host that uses the network. Any other host reads its own documents. */
+MUST_CHECK int host_network_read(struct host *h, struct err *err);
 /* Imports those documents. If they replace a founding root, it deletes the founding key and pins the next root. */
 MUST_CHECK int host_network_take(struct host *h, struct err *err);
 /* For a host that has its node.yaml: fetches and takes whatever the nodes that answer have. If the network is not used,

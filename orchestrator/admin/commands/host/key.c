@@ -147,10 +147,7 @@ static int key_run(struct host *h, struct err *err)
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and has no token", h->name);
 
-    if (host_network_is_used(h))
-        TRY(host_network_fetch(h, err));
-    else
-        TRY(host_read_documents(h, err));
+    TRY(host_network_read(h, err));
 
     const struct root *root = &shelf_root(h->loaded.shelf)->root;
     const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, o->host.word);

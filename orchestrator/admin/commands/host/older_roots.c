@@ -27,12 +27,8 @@ static bool is_wanted(const struct remote *r, const struct root_pages *chains, s
     if (count_senders(r, chains, note) < r->majority)
         return false;
 
-    struct document *d = NULL;
-    struct bytes text;
-    const bool is_regular =
-        note_text(note, &text, NULL) == 0 && document_parse(text, "a root", &d, NULL) == 0 && !d->root.is_founding;
-    document_unref(d);
-    return is_regular;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    return document_parse_note(note, "a root", &d, NULL) == 0 && !d->root.is_founding;
 }
 
 static bool add(struct shelf *s, struct bytes note)

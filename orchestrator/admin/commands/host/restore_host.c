@@ -203,9 +203,7 @@ int restore_host_check(const struct host *h, const struct change *c, struct err 
     if (c->created_ms + CLOCK_SKEW_MS < begun_ms || c->documents[CHANGE_RESTORE_ROOT].next->version <= root->version)
         return err_set(err, ERR_STALE, "the change is that of an earlier restore: have it planned again");
 
-    const struct roster_node *listed = roster_find(c->documents[CHANGE_RESTORE_ROSTER].next, bytes_str(h->name));
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
-    if (listed == NULL || roster_entry_differs(listed, &h->me.node, fields))
+    if (!roster_entry_is_listed(roster_find(c->documents[CHANGE_RESTORE_ROSTER].next, bytes_str(h->name)), &h->me.node))
         return err_set(err, ERR_STALE, "the change lacks this entry of %s: have it planned again", h->name);
     return 0;
 }

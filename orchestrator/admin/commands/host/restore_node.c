@@ -68,16 +68,6 @@ static int check_empty(const struct host *h, struct err *err)
     return 0;
 }
 
-/* While the roster has the backup's identity, no other copy has run since. */
-static bool has_listed_identity(const char *from, const struct roster_node *listed)
-{
-    struct buf der;
-    bool same = identity_cert_load(path_in(from, "identity.pem").text, &der, NULL) == 0 &&
-                bytes_equal(buf_view(&der), BYTES(listed->identity.der, listed->identity.len));
-    buf_done(&der);
-    return same;
-}
-
 /* Will the new copy know every entry that the old one signed? */
 static int check_log(const struct host *h, const struct roster_node *listed, bool has_store, struct err *err)
 {
@@ -151,7 +141,9 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
     roster_entry_init(&h->me, listed);
     TRY(roster_entry_apply_options(&h->me, h->command, err));
 
-    *ret_has_store = path_exists(from, "store.tar") && has_listed_identity(from, listed);
+    /* While the roster has the backup's identity, no other copy has run since. */
+    *ret_has_store =
+        path_exists(from, "store.tar") && roster_entry_has_identity(listed, path_in(from, "identity.pem").text);
     return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
 }
 
@@ -294,7 +286,7 @@ static int put_token(struct host *h, const char *from, struct err *err)
 /* A configuration server has no log. It keeps its key, by which workloads know it. */
 static int put_server_key(struct host *h, const char *from, struct err *err)
 {
-    if (!has_listed_identity(from, &h->me.node))
+    if (!roster_entry_has_identity(&h->me.node, path_in(from, "identity.pem").text))
         return host_keys_replace(h, "identity", err);
     TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user, h->identity_key.text, err));
     return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);

@@ -185,8 +185,7 @@ static const struct roster_node *listed_with_same_keys(const struct host *h)
     WORDS_COPY(me.operator_, listed->operator_);
     WORDS_COPY(me.vendor, listed->vendor);
 
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
-    return roster_entry_differs(listed, &me, fields) ? NULL : listed;
+    return roster_entry_is_listed(listed, &me) ? listed : NULL;
 }
 
 /* `node join` may have been meant for another host. */
