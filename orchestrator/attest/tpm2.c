@@ -1,4 +1,5 @@
 /* tpm2: the attesters of format tpm2: any TPM, and Google's with the key that Google certifies. */
+#include "common/base/cleanup.h"
 #include "orchestrator/attest/attest.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/google_chain.h"
@@ -43,15 +44,14 @@ static void tpm2_close(void *attester)
 /* The first is the key's, the others are its issuers'. */
 static int keep_certificates(struct tpm2 *a, const struct cert_bundle *b, struct err *err)
 {
-    struct buf area;
+    CLEANUP(buf_done) struct buf area;
     TPMT_PUBLIC key;
     buf_init(&area, TPM_AREA_MAX);
-    int rc = tpm_ak(a->tpm, &area, err);
-    if (rc == 0)
-        rc = tpm_key_read(buf_view(&area), &key, err);
-    buf_done(&area);
-    if (rc != 0 || cert_bundle_at(b, 0) == NULL)
-        return rc;
+    TRY(tpm_ak(a->tpm, &area, err));
+    TRY(tpm_key_read(buf_view(&area), &key, err));
+
+    if (cert_bundle_at(b, 0) == NULL)
+        return 0;
     if (!tpm_key_is_certified(&key, cert_bundle_at(b, 0)))
         return err_set(err, ERR_CONFIG, "the certificate does not belong to the attestation key");
     cert_bundle_put_der(cert_bundle_at(b, 0), &a->certificate);
@@ -64,13 +64,10 @@ static int keep_certificates(struct tpm2 *a, const struct cert_bundle *b, struct
 
 static int read_certificate(struct tpm *tpm, uint32_t index, struct cert_bundle *b, struct err *err)
 {
-    struct buf data;
+    CLEANUP(buf_done) struct buf data;
     buf_init(&data, TPM_NV_MAX);
-    int rc = tpm_nv_read(tpm, index, &data, err);
-    if (rc == 0)
-        rc = cert_bundle_add(b, buf_view(&data), err);
-    buf_done(&data);
-    return rc;
+    TRY(tpm_nv_read(tpm, index, &data, err));
+    return cert_bundle_add(b, buf_view(&data), err);
 }
 
 /* index: where the key's certificate stands in NV, or 0. */
@@ -199,13 +196,11 @@ static int pack(const struct tpm2 *a, const struct attest_job *job, const struct
 static int tpm2_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
     struct tpm2 *a = attester;
-    struct tpm_quote q;
     TRY(download_chain(a, job->stop, err));
-    int rc = tpm_quote(a->tpm, job->bind, job->registers, &q, err);
-    if (rc == 0)
-        rc = pack(a, job, &q, out, err);
-    tpm_quote_done(&q);
-    return rc;
+
+    CLEANUP(tpm_quote_done) struct tpm_quote q;
+    TRY(tpm_quote(a->tpm, job->bind, job->registers, &q, err));
+    return pack(a, job, &q, out, err);
 }
 
 const struct attester_kind tpm2_attester = {

@@ -9,6 +9,7 @@
 #include "common/documents/status_order.h"
 #include "common/documents/write.h"
 #include "common/evidence/machine_name.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/hold_back.h"
@@ -354,19 +355,17 @@ static int check_names(const struct filling *f, const struct status *last, const
 }
 
 /* Allocates the lists, and copies what stays of `old`. Devices and withdrawals are left to next_revocations.c. */
-static int make_room(struct status *s, const struct status *old, const struct renew_changes *c)
+static void make_room(struct status *s, struct arena *memory, const struct status *old, const struct renew_changes *c)
 {
     size_t halts = old != NULL && !c->lift_halts ? old->halt_count : 0;
     size_t more_halts = 2 * RENEW_CHANGES_MAX + 1;
     for (size_t i = 0; i < c->merged_count; i++)
         more_halts += c->merged[i]->status.halt_count;
 
-    s->documents = calloc(ENTRIES_MAX, sizeof(*s->documents));
-    s->revocations = calloc(STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
-    s->halts = calloc(halts + more_halts, sizeof(*s->halts));
-    s->withdrawals = calloc(STATUS_LISTED_MAX, sizeof(*s->withdrawals));
-    if (s->documents == NULL || s->revocations == NULL || s->halts == NULL || s->withdrawals == NULL)
-        return ERR_NOMEM;
+    s->documents = alloc_in(memory, ENTRIES_MAX, sizeof(*s->documents));
+    s->revocations = alloc_in(memory, STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
+    s->halts = alloc_in(memory, halts + more_halts, sizeof(*s->halts));
+    s->withdrawals = alloc_in(memory, STATUS_LISTED_MAX, sizeof(*s->withdrawals));
 
     if (old != NULL && !c->lift_revocations)
         for (size_t i = 0; i < old->revocation_count; i++)
@@ -375,7 +374,6 @@ static int make_room(struct status *s, const struct status *old, const struct re
     if (halts > 0)
         memcpy(s->halts, old->halts, halts * sizeof(*s->halts));
     s->halt_count = halts;
-    return 0;
 }
 
 /* ---- devices and withdrawals */
@@ -704,8 +702,7 @@ static int fill_status(const struct loader *l, const struct renew_changes *c, co
     static const struct status none;
     const struct status *before = last != NULL ? &last->status : &none;
     struct filling f = {.documents = l, .shelf = l->shelf, .changes = c, .status = &d->status};
-    if (make_room(&d->status, last != NULL ? before : NULL, c) != 0)
-        return err_nomem(err);
+    make_room(&d->status, &d->memory, last != NULL ? before : NULL, c);
 
     d->status.written_level = next_level(l->shelf, c);
     add_documents(&f, last, c);
@@ -780,9 +777,6 @@ int renew_status(const struct loader *l, const struct renew_changes *changes, ui
 
     shelf_preload_parts(s, d.parts);
     parts_unref(d.parts);
-    free(d.status.documents);
-    free(d.status.revocations);
-    free(d.status.halts);
-    free(d.status.withdrawals);
+    arena_done(&d.memory);
     return rc;
 }

@@ -91,15 +91,12 @@ static int renew_one(struct renewal *r, const struct document *d, uint64_t now, 
         return 0;
     TRY(next_version_text(r->documents->shelf, d, now, 0, &text, err));
 
-    int rc = network_precheck_text(buf_view(&text), now, r->documents->is_test_network ? err : &warning);
-    if (warning.code != 0) { /* letting a real network's document expire would stop every secret */
+    const int rc = network_precheck_text(buf_view(&text), now, r->documents->is_test_network ? err : &warning);
+    if (warning.code != 0) /* letting a real network's document expire would stop every secret */
         fprintf(stderr, "enfilade: warning: %s\n", warning.text);
-        rc = 0;
-    }
-
-    if (rc == 0)
-        rc = sign_and_publish(r, d, &text, err);
-    return rc;
+    else
+        TRY(rc);
+    return sign_and_publish(r, d, &text, err);
 }
 
 int renew_due_documents(struct renewal *r, struct err *err)

@@ -57,9 +57,8 @@ void renew_envelopes_print(const struct document *d)
 
 static void print_note(struct bytes note)
 {
-    struct bytes text;
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    if (note_text(note, &text, NULL) == 0 && document_parse(text, "the renewal", &d, NULL) == 0)
+    if (document_parse_note(note, "the renewal", &d, NULL) == 0)
         renew_envelopes_print(d);
 }
 
@@ -120,33 +119,31 @@ static int choose_holder(const struct renewing *r, const struct document *d, str
 static int write_next(struct renewing *r, const struct indexed_envelope *e, struct err *err)
 {
     struct required_signers who;
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     TRY(next_version_signers(r->shelf, e->document, &who, err));
     TRY(next_version_text(r->shelf, e->document, r->now_ms, r->remote != NULL ? lifetime_renewed(e->document) : 0,
                           &note, err));
 
-    int rc = choose_holder(r, e->document, &note, &who, err);
-    size_t unsigned_len = note.len;
-    if (rc == 0 && who.keys == &e->document->signed_by.key && e->document->signed_by.role == TEAM_WRITER)
-        rc = err_set(err, ERR_UNAVAILABLE, "a writer has put it: run `enfilade renew` with the key of a holder");
-    if (rc == 0)
-        rc = keyring_sign(r->keys, &who, &note, err);
-    if (rc == 0 && note.len == unsigned_len)
-        rc = err_set(err, ERR_UNAVAILABLE, "it needs the signature of %s: run `enfilade renew` with that key",
-                     who.keys->name);
+    TRY(choose_holder(r, e->document, &note, &who, err));
+    if (who.keys == &e->document->signed_by.key && e->document->signed_by.role == TEAM_WRITER)
+        return err_set(err, ERR_UNAVAILABLE, "a writer has put it: run `enfilade renew` with the key of a holder");
 
-    if (rc == 0 && r->remote == NULL) /* nodes carry the records over themselves */
-        rc = repair_record_copy_lines(e->document->note, &note, err);
-    if (rc == 0 && r->remote != NULL) {
+    const size_t unsigned_len = note.len;
+    TRY(keyring_sign(r->keys, &who, &note, err));
+    if (note.len == unsigned_len)
+        return err_set(err, ERR_UNAVAILABLE, "it needs the signature of %s: run `enfilade renew` with that key",
+                       who.keys->name);
+
+    if (r->remote != NULL) { /* nodes carry the records over themselves */
         r->batch[r->batch_count++] = note;
+        note = (struct buf){0};
         return 0;
     }
-    if (rc == 0)
-        rc = file_write(e->path, buf_view(&note), 0644, err);
-    if (rc == 0)
-        print_note(buf_view(&note));
-    buf_done(&note);
-    return rc;
+
+    TRY(repair_record_copy_lines(e->document->note, &note, err));
+    TRY(file_write(e->path, buf_view(&note), 0644, err));
+    print_note(buf_view(&note));
+    return 0;
 }
 
 static int renew_one(void *arg, const struct indexed_envelope *e, struct err *err)

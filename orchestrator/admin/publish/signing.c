@@ -22,15 +22,6 @@ const char *signing_name_of(const struct required_signers *who, const uint8_t pu
     return name;
 }
 
-static int name_key(const struct required_signers *who, const uint8_t public[ED25519_PUBLIC_LEN], const char *path,
-                    const char **ret, struct err *err)
-{
-    *ret = signing_name_of(who, public);
-    if (*ret == NULL)
-        return err_set(err, ERR_USAGE, "%s: this key is not allowed to sign this document", path);
-    return 0;
-}
-
 int signing_add_by(struct buf *note, const struct ed25519_signer *signer, const char *name, struct err *err)
 {
     struct buf next;
@@ -50,14 +41,14 @@ int signing_add_by(struct buf *note, const struct ed25519_signer *signer, const 
 int signing_add(struct buf *note, const char *key_path, const char *name, const struct required_signers *who,
                 struct err *err)
 {
-    struct user_key key;
+    CLEANUP(user_key_close) struct user_key key = {0};
     TRY(user_key_open(key_path, &key, err));
 
-    int rc = name == NULL ? name_key(who, key.signer.public, key_path, &name, err) : 0;
-    if (rc == 0)
-        rc = signing_add_by(note, &key.signer, name, err);
-    user_key_close(&key);
-    return rc;
+    if (name == NULL)
+        name = signing_name_of(who, key.signer.public);
+    if (name == NULL)
+        return err_set(err, ERR_USAGE, "%s: this key is not allowed to sign this document", key_path);
+    return signing_add_by(note, &key.signer, name, err);
 }
 
 int signing_add_all(struct buf *note, const struct cli_list *keys, const struct cli_list *names,

@@ -68,14 +68,13 @@ int build_nodes_find_same(struct remote *r, const struct build_statement *s, str
 
 int build_nodes_check_file(struct remote *r, struct bytes file, struct err *err)
 {
-    struct message *batch = NULL;
-    struct build_statement s;
-    int rc = 0;
+    CLEANUP_POINTER(message_free) struct message *batch = NULL;
     TRY(collateral_file_next_batch(&(struct cursor){file}, &batch, err));
-    if (batch->pieces.pieces.count == 1 && build_nodes_read(r, batch->pieces.pieces.at, &s))
-        rc = build_nodes_find_same(r, &s, NULL, err);
-    message_free(batch);
-    return rc;
+
+    struct build_statement s;
+    if (batch->pieces.pieces.count != 1 || !build_nodes_read(r, batch->pieces.pieces.at, &s))
+        return 0;
+    return build_nodes_find_same(r, &s, NULL, err);
 }
 
 int build_nodes_publish(struct remote *r, struct bytes note, size_t *ret_stored, struct err *err)
@@ -123,9 +122,8 @@ int build_nodes_each(const struct build_series *s, build_visit visit, void *arg,
     const struct message question = {.type = MESSAGE_COLLATERAL_LIST_GET,
                                      .collateral_list_get = {.after = bytes_str(s->name)}};
     struct msg_collateral_name names[BUILD_SERIES_MAX];
-    struct message *page = NULL;
+    CLEANUP_POINTER(message_free) struct message *page = NULL;
     size_t count = 0;
-    int rc = 0;
     TRY(remote_ask(s->remote, s->node, &question, MESSAGE_COLLATERAL_LIST, &page, err));
 
     for (size_t i = 0; i < page->collateral_list.labels.count && count < BUILD_SERIES_MAX; i++) {
@@ -134,13 +132,12 @@ int build_nodes_each(const struct build_series *s, build_visit visit, void *arg,
             names[count++].name = name;
     }
 
-    for (size_t i = 0; i < count && rc == 0; i += COLLATERAL_BATCH_MAX) {
+    for (size_t i = 0; i < count; i += COLLATERAL_BATCH_MAX) {
         const size_t batch_count = min_size(count - i, COLLATERAL_BATCH_MAX);
         const struct message batch = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names + i, batch_count}}};
-        rc = visit_batch(s, &batch, visit, arg, err);
+        TRY(visit_batch(s, &batch, visit, arg, err));
     }
-    message_free(page);
-    return rc;
+    return 0;
 }
 
 const char *build_nodes_state(const struct remote *r, const struct build_statement *b)

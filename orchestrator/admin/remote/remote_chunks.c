@@ -127,13 +127,11 @@ int remote_chunks_each(struct remote_chunks *c, size_t node, const struct messag
         packed[count++] = page->secrets.chunks.at[i].text;
 
     for (size_t i = 0; i < count; i++) {
-        struct message *chunk = NULL;
+        CLEANUP_POINTER(message_free) struct message *chunk = NULL;
         TRY(message_unpack(MESSAGE_SECRETS, packed[i], &chunk, err));
-        int rc = take(arg, node, chunk, err);
-        if (rc == 0 && i >= first_new)
+        TRY(take(arg, node, chunk, err));
+        if (i >= first_new)
             add(c, packed[i], chunk->secrets.next, true);
-        message_free(chunk);
-        TRY(rc);
     }
     return 0;
 }

@@ -28,25 +28,22 @@ static int fetch_from(struct remote_rosters *rosters, struct remote_node *node)
 {
     struct message question = {.type = MESSAGE_HISTORY_GET};
     size_t len = 0, count = 0;
-    int rc = 0;
+
     do {
-        struct message *page = NULL;
+        CLEANUP_POINTER(message_free) struct message *page = NULL;
         TRY(remote_ask(rosters->remote, node, &question, MESSAGE_HISTORY, &page, NULL));
+
         count = page->history.rosters.count;
-
-        for (size_t i = 0; i < count && rc == 0; i++) {
+        for (size_t i = 0; i < count; i++) {
             const struct bytes note = page->history.rosters.at[i].text;
+            if (note.len == 0)
+                return ERR_FORMAT;
             len += note.len;
-            if (note.len > 0)
-                keep(rosters, note);
-            else
-                rc = ERR_FORMAT;
+            keep(rosters, note);
         }
-
         question.history_get.skip += count;
-        message_free(page);
-    } while (rc == 0 && count > 0 && question.history_get.skip < ROSTERS_MAX && len < SOURCE_BYTES_MAX);
-    return rc;
+    } while (count > 0 && question.history_get.skip < ROSTERS_MAX && len < SOURCE_BYTES_MAX);
+    return 0;
 }
 
 void remote_rosters_fetch(struct remote_rosters *rosters)

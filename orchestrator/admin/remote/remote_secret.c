@@ -198,19 +198,16 @@ void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLI
 int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
                          uint64_t generation, struct document **ret, struct err *err)
 {
-    struct remote_secret s;
-    int rc = list_secret(r, owner, id, &s, NULL, err);
-    if (rc == 0)
-        rc = fetch_best(r, &s, s.state, generation, err);
+    CLEANUP(remote_secret_done) struct remote_secret s;
+    TRY(list_secret(r, owner, id, &s, NULL, err));
+    TRY(fetch_best(r, &s, s.state, generation, err));
 
     if (generation > 0) /* a rollback leaves the other versions readable */
         s.state.current = s.state.as_of = 0;
     struct document *found = secret_state_current(&s.state, s.envelopes, s.count);
-    if (rc == 0 && found == NULL)
-        rc = err_set(err, ERR_NOT_FOUND, "the nodes have no such envelope");
-    if (rc == 0)
-        *ret = document_ref(found);
+    if (found == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the nodes have no such envelope");
 
-    remote_secret_done(&s);
-    return rc;
+    *ret = document_ref(found);
+    return 0;
 }

@@ -159,15 +159,12 @@ bool remote_config_earlier_key(const char *path, struct path *ret)
 
 static int set_key(const struct remote_config *c, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(config_edit_read(c->path, &text, err));
-    int rc = set_quoted("key", c->key, &text, err);
-    if (rc == 0 && c->earlier_key != NULL)
-        rc = set_quoted(EARLIER_KEY_KEY, c->earlier_key, &text, err);
-    if (rc != 0) {
-        buf_done(&text);
-        return rc;
-    }
+
+    TRY(set_quoted("key", c->key, &text, err));
+    if (c->earlier_key != NULL)
+        TRY(set_quoted(EARLIER_KEY_KEY, c->earlier_key, &text, err));
     return config_edit_write(c->path, &text, err);
 }
 
@@ -183,16 +180,13 @@ static int update(const struct remote_config *c, const struct document *root, st
 int remote_config_write(const struct remote_config *c, struct err *err)
 {
     const struct document *root = c->root != NULL ? c->root : shelf_root(c->shelf);
-    struct buf text;
     if (root == NULL || shelf_roster(c->shelf) == NULL)
         return err_set(err, ERR_DOCUMENTS, "a connected configuration needs the root and the roster");
     if (c->existing != NULL)
         return update(c, root, err);
 
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CONFIG_FILE_MAX);
-    int rc = compose(c, root, &text, err);
-    if (rc == 0)
-        return config_edit_write(c->path, &text, err);
-    buf_done(&text);
-    return rc;
+    TRY(compose(c, root, &text, err));
+    return config_edit_write(c->path, &text, err);
 }

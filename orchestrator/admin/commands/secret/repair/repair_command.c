@@ -98,12 +98,10 @@ static int find_replacements(struct invocation *c, struct err *err)
     for (size_t i = 0; i < c->replacements.count; i++)
         TRY(add_named(c, c->replacements.at[i], err));
 
-    struct change_pending pending = {.count = 0};
-    int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
-    if (rc == 0)
-        add_applying(c, &pending);
-    change_pending_done(&pending);
-    return rc;
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    TRY(change_pending_read(c->remote, c->remote->shelf, &pending, err));
+    add_applying(c, &pending);
+    return 0;
 }
 
 /* ---- a test network */

@@ -258,16 +258,15 @@ static int reserve_generation(struct making *m, struct err *err)
 
 static int upload_payload(struct making *m, struct err *err)
 {
-    struct document *sealed = NULL;
+    CLEANUP_POINTER(document_unref) struct document *sealed = NULL;
     size_t copy_count = 0;
     TRY(document_open(buf_view(&m->note), (struct document_trust){root_of(m), next_policy_of(m)}, m->path, &sealed,
                       err));
-    int rc = remote_payload_upload(*m->terms->remote, sealed, m->payload, transfer_progress_print, &copy_count, err);
-    if (rc == 0 && !m->terms->publishes)
+    TRY(remote_payload_upload(*m->terms->remote, sealed, m->payload, transfer_progress_print, &copy_count, err));
+    if (!m->terms->publishes)
         (void)fprintf(stderr, "enfilade: warning: publish %s within a day, or the nodes delete its large value\n",
                       m->path);
-    document_unref(sealed);
-    return rc;
+    return 0;
 }
 
 static int seal_again(struct making *m, struct err *err)

@@ -46,13 +46,11 @@ static int read_made(const struct attest_made *made, struct measurement_pin *pin
     if (!measurement_pin_supports(f) || has_format(pin, f->name))
         return 0;
 
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(message_unpack(MESSAGE_PIECES, buf_view(&made->data), &m, err));
-    int rc = 0;
-    if (m->pieces.pieces.count > 0)
-        rc = read_piece(m->pieces.pieces.at, f, pin, err);
-    message_free(m);
-    return rc;
+    if (m->pieces.pieces.count == 0)
+        return 0;
+    return read_piece(m->pieces.pieces.at, f, pin, err);
 }
 
 static int check_pcrs(const struct measuring *m, const struct measurement_pin *pin, const struct attest_order *order,
