@@ -1,5 +1,6 @@
 /* walk_report: table and JSON of a walk. */
 #include "orchestrator/cli/walk_report.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/warnings.h"
@@ -246,7 +247,7 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
 int walk_report_write(const struct walk_report *r, const struct enf *e, const char *operation, const struct err *result,
                       const char *path, struct err *err)
 {
-    struct buf b;
+    CLEANUP(buf_done) struct buf b = {0};
     struct json j;
     buf_init(&b, REPORT_MAX);
     json_start(&j, &b);
@@ -274,7 +275,5 @@ int walk_report_write(const struct walk_report *r, const struct enf *e, const ch
     put_notices(&j, e);
     json_close(&j, '}');
     buf_str(&b, "\n");
-    int rc = buf_ok(&b) ? file_write(path, buf_view(&b), 0644, err) : err_set(err, ERR_TOO_LONG, "report too long");
-    buf_done(&b);
-    return rc;
+    return buf_ok(&b) ? file_write(path, buf_view(&b), 0644, err) : err_set(err, ERR_TOO_LONG, "report too long");
 }

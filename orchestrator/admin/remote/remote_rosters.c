@@ -110,8 +110,6 @@ void remote_rosters_done(struct remote_rosters *rosters)
 int remote_rosters_check_log_keys(struct remote *r, const struct document *last, const struct document *next,
                                   struct err *err)
 {
-    struct remote_rosters rosters = {.first = NULL};
-    int rc = past_nodes_check_log_keys(&last->roster, &next->roster, remote_rosters_past(&rosters, r), err);
-    remote_rosters_done(&rosters);
-    return rc;
+    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
+    return past_nodes_check_log_keys(&last->roster, &next->roster, remote_rosters_past(&rosters, r), err);
 }

@@ -1,5 +1,6 @@
 /* current_inventory: fetches the inventory from the nodes for a `device` command, and publishes the next one. */
 #include "orchestrator/admin/commands/files/current_inventory.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
 #include "orchestrator/admin/commands/files/ceremony.h"
@@ -52,7 +53,7 @@ int current_inventory_publish(struct loader *l, struct device_changes changes, s
 {
     const struct document *old = shelf_inventory(l->shelf);
     struct parts *parts = NULL;
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     if (l->remote == NULL)
         return err_set(err, ERR_USAGE, "nothing can be published with --offline: " CARRY);
 
@@ -60,7 +61,5 @@ int current_inventory_publish(struct loader *l, struct device_changes changes, s
     shelf_preload_parts(l->shelf, parts);
     parts_unref(parts);
 
-    int rc = sign_and_publish(l, old, &note, err);
-    buf_done(&note);
-    return rc;
+    return sign_and_publish(l, old, &note, err);
 }

@@ -164,12 +164,10 @@ static int renew_in_network(const struct given *g, struct err *err)
 
 static int renew_file(const struct given *g, const char *certificate, struct err *err)
 {
-    struct document *inventory = NULL;
+    CLEANUP_POINTER(document_unref) struct document *inventory = NULL;
     if (g->inventory != NULL)
         TRY(enroll_read_inventory(g->inventory, &inventory, err));
-    int rc = enroll_renew(g->ca_cert, g->ca_key, certificate, inventory, g->out != NULL ? g->out : certificate, err);
-    document_unref(inventory);
-    return rc;
+    return enroll_renew(g->ca_cert, g->ca_key, certificate, inventory, g->out != NULL ? g->out : certificate, err);
 }
 
 static int renew(void *arguments, struct operands operands, struct err *err)

@@ -456,16 +456,14 @@ static int sign_by(struct signing *g, const struct ed25519_signer *signer, const
 
 static int sign_alone(struct signing *g, struct err *err)
 {
-    struct user_key key;
+    CLEANUP(user_key_close) struct user_key key = {0};
     if (g->key == NULL || g->name == NULL || g->out == NULL)
         return err_set(err, ERR_USAGE,
                        "document sign: --key, --name, IN and OUT are required, because no connected "
                        "configuration belongs to this document's network (see --help)");
 
     TRY(user_key_open(g->key, &key, err));
-    int rc = sign_by(g, &key.signer, g->name, err);
-    user_key_close(&key);
-    return rc;
+    return sign_by(g, &key.signer, g->name, err);
 }
 
 static int sign_and_publish(struct signing *g, struct loader *l, struct err *err)
@@ -505,7 +503,7 @@ static int sign_file(struct signing *g, struct err *err)
                                          .is_offline = g->is_offline,
                                          .suggests_offline = true,
                                          .skips_bad_envelopes = true};
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
 
     TRY(cli_read_to_sign(g->in, &g->file, &g->document, err));
     if (g->document->type == DOCUMENT_CHAIN)
@@ -516,9 +514,7 @@ static int sign_file(struct signing *g, struct err *err)
     if (is_signed_alone || !loader_is_connected(source.config, g->document->network))
         return sign_alone(g, err);
     TRY(loader_open(&source, &documents, err));
-    int rc = sign_and_publish(g, &documents, err);
-    loader_close(&documents);
-    return rc;
+    return sign_and_publish(g, &documents, err);
 }
 
 static int sign(void *arguments, struct operands operands, struct err *err)

@@ -132,11 +132,9 @@ static int sign_and_write(const struct arguments *g, struct loader *l, const str
     if (g->is_cached)
         TRY(next_version_check_consent(l->shelf, d, buf_view(note), err));
 
-    struct buf missing;
+    CLEANUP(buf_done) struct buf missing = {0};
     TRY(next_version_missing_signers(who, buf_view(note), &missing, err));
-    int rc = write_next(g, l, d, buf_view(note), &missing, err);
-    buf_done(&missing);
-    return rc;
+    return write_next(g, l, d, buf_view(note), &missing, err);
 }
 
 /* Any holder of a team renews its envelopes, under their own name. */

@@ -16,7 +16,7 @@ static int write_tokend(const struct host *h, const struct spec_node *n, const s
                         struct err *err)
 {
     struct host_new_token token = {.module = o->module, .workers = 2};
-    struct buf settings = {0};
+    CLEANUP(buf_done) struct buf settings = {0};
     if (o->run_dir != NULL)
         snprintf(token.socket.text, sizeof(token.socket.text), "%s/%s-tokend.sock", o->run_dir, n->name);
 
@@ -24,9 +24,7 @@ static int write_tokend(const struct host *h, const struct spec_node *n, const s
         TRY(config_edit_read(n->token, &settings, err));
     token.settings = buf_view(&settings);
 
-    int rc = host_config_create_token(h, &token, err);
-    buf_done(&settings);
-    return rc;
+    return host_config_create_token(h, &token, err);
 }
 
 static int make_keys(struct host *h, const struct spec_node *n, const struct network_options *o, struct err *err)

@@ -158,15 +158,13 @@ static struct document new_document(const struct init *in, enum document_type ty
 
 static int issue_document(struct init *in, const struct document *d, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(network_precheck(d, in->now_ms, err));
     TRY(document_write(d, &text, err));
     if (d->type == DOCUMENT_ROOT)
         sha256(buf_view(&text), in->root_hash);
 
-    int rc = ceremony_issue(&in->c, &text, err);
-    buf_done(&text);
-    return rc;
+    return ceremony_issue(&in->c, &text, err);
 }
 
 /* The first owner has all names of secrets, except those that begin with another owner's name and a slash. */

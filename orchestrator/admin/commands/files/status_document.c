@@ -145,12 +145,10 @@ static int sign_and_write(const struct given *g, const struct loader *l, const s
 static int sign_status(const struct given *g, const struct loader *l, uint64_t span_ms, struct err *err)
 {
     const struct document *root = shelf_root(l->shelf);
-    struct buf note;
+    CLEANUP(buf_done) struct buf note = {0};
     TRY(renew_status(l, &g->changes, now_ms(), span_ms, &note, err));
 
-    int rc = sign_and_write(g, l, &root->root, &note, err);
-    buf_done(&note);
-    return rc;
+    return sign_and_write(g, l, &root->root, &note, err);
 }
 
 /* ---- with a connected configuration */

@@ -54,10 +54,8 @@ static int fetch_chunks(struct remote *r, struct remote_node *node, const struct
 
 static int check_payload(const struct document *d, const char *directory, struct err *err)
 {
-    struct payload_source source = {.left = 0};
-    int rc = payload_find(d, directory, &source, err);
-    payload_source_done(&source);
-    return rc;
+    CLEANUP(payload_source_done) struct payload_source source = {.left = 0};
+    return payload_find(d, directory, &source, err);
 }
 
 /* A copy from an earlier run is verified again, and replaced if it is incomplete or damaged. */

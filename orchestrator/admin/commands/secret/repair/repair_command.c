@@ -108,13 +108,11 @@ static int find_replacements(struct invocation *c, struct err *err)
 
 static int connect_to_test_network(const char *network, struct path *ret_config, struct err *err)
 {
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
     *ret_config = path_in(network, "repair/client.yaml");
     TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = network}, &documents, err));
-    int rc = remote_config_write(
+    return remote_config_write(
         &(struct remote_config){.path = ret_config->text, .shelf = documents.shelf, .key = "../keys/status.pem"}, err);
-    loader_close(&documents);
-    return rc;
 }
 
 /* The nodes would find the roster, the status and its policies in their directories only after some seconds. A failure

@@ -139,11 +139,9 @@ static int plan(struct making *m, struct err *err)
 
     if (access(m->path, F_OK) != 0 && errno == ENOENT)
         return 0;
-    struct document *present = NULL;
+    CLEANUP_POINTER(document_unref) struct document *present = NULL;
     TRY(read_present(m, &present, err));
-    int rc = check_present(m, present, err);
-    document_unref(present);
-    return rc;
+    return check_present(m, present, err);
 }
 
 /* A server may already hold a different secret under the generation that would be created here. */
