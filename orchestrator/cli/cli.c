@@ -41,18 +41,14 @@ int cli_fail_with(int code, const char *message, bool json)
         return (int)err_exit(code);
     }
     struct buf b;
-    struct json j;
     buf_init(&b, 8192 + 6 * strlen(message) + WARNINGS_JSON_MAX);
-    json_start(&j, &b);
-    json_open(&j, NULL, '{');
+
+    struct json j = json_begin(&b);
     json_text(&j, "error", err_name(code));
     json_text(&j, "text", message);
     json_number(&j, "exit_code", (uint64_t)err_exit(code));
     warnings_take(&j);
-    json_close(&j, '}');
-    const char *text = buf_cstr(&b);
-    fprintf(stderr, "%s\n", text != NULL ? text : "{}");
-    buf_done(&b);
+    json_end_on_stderr(&j);
     return (int)err_exit(code);
 }
 

@@ -112,17 +112,13 @@ void diagnostics_output_begin(struct diagnostics_output *o, bool json)
 {
     buf_init(&o->out, DIAGNOSTICS_OUTPUT_MAX);
     o->json = json ? &o->json_storage : NULL;
-    if (!json)
-        return;
-    json_start(o->json, &o->out);
-    json_open(o->json, NULL, '{');
+    if (json)
+        o->json_storage = json_begin(&o->out);
 }
 
 int diagnostics_output_print(struct diagnostics_output *o)
 {
-    if (o->json != NULL) {
-        json_close(o->json, '}');
-        buf_str(&o->out, "\n");
-    }
+    if (o->json != NULL)
+        json_end(o->json);
     return cli_print(&o->out);
 }

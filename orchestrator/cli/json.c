@@ -2,6 +2,7 @@
 #include "orchestrator/cli/json.h"
 #include <assert.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +48,27 @@ void json_close(struct json *j, char bracket)
     if (json_dump_callback(value, write_out, j->out, JSON_COMPACT | JSON_REAL_PRECISION(9)) != 0)
         j->out->failed = true;
     json_decref(value);
+}
+
+struct json json_begin(struct buf *out)
+{
+    struct json j = {.out = out};
+    json_open(&j, NULL, '{');
+    return j;
+}
+
+void json_end(struct json *j)
+{
+    json_close(j, '}');
+    buf_str(j->out, "\n");
+}
+
+void json_end_on_stderr(struct json *j)
+{
+    json_end(j);
+    const char *text = buf_cstr(j->out);
+    (void)fputs(text != NULL ? text : "{}\n", stderr);
+    buf_done(j->out);
 }
 
 void json_text(struct json *j, const char *key, const char *text)

@@ -11,7 +11,12 @@ struct json {
     void *open[JSON_DEPTH_MAX]; /* json_t of the open objects and arrays, the outermost owned */
     unsigned depth;
 };
-void json_start(struct json *j, struct buf *out);
+/* json_begin opens the outermost object. json_end closes it, and ends the line. */
+struct json json_begin(struct buf *out);
+void json_end(struct json *j);
+void json_end_on_stderr(struct json *j); /* also prints the object, or {} after a failure, and releases its buffer */
+
+void json_start(struct json *j, struct buf *out); /* for any other output */
 /* key is NULL inside arrays and at the top. Every json_open has its json_close. */
 void json_open(struct json *j, const char *key, char bracket);       /* '{' or '[' */
 void json_close(struct json *j, char bracket);                       /* '}' or ']' */

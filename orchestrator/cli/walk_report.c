@@ -187,27 +187,18 @@ static void put_explanation(struct json *j, const struct walk_report *r)
         json_bytes(j, "explanation", buf_view(&r->explanation));
 }
 
-static void print(struct buf *b)
-{
-    const char *text = buf_cstr(b);
-    fprintf(stderr, "%s\n", text != NULL ? text : "{}");
-    buf_done(b);
-}
-
 void walk_report_pass(const struct walk_report *r, bool json)
 {
-    struct buf b;
-    struct json j;
     if (!json || (r->e->notices.count == 0 && r->explanation.len == 0))
         return;
+    struct buf b;
     buf_init(&b, REPORT_MAX);
-    json_start(&j, &b);
-    json_open(&j, NULL, '{');
+
+    struct json j = json_begin(&b);
     put_explanation(&j, r);
     put_notices(&j, r->e);
     warnings_take(&j);
-    json_close(&j, '}');
-    print(&b);
+    json_end_on_stderr(&j);
 }
 
 static int fail_in_text(const struct walk_report *r, const struct err *err)
@@ -225,13 +216,12 @@ static int fail_in_text(const struct walk_report *r, const struct err *err)
 
 int walk_report_fail(const struct walk_report *r, const struct err *err, bool json)
 {
-    struct buf b;
-    struct json j;
     if (!json)
         return fail_in_text(r, err);
+    struct buf b;
     buf_init(&b, REPORT_MAX);
-    json_start(&j, &b);
-    json_open(&j, NULL, '{');
+
+    struct json j = json_begin(&b);
     json_text(&j, "error", err_name(err->code));
     json_text(&j, "text", err->text);
     json_number(&j, "exit_code", (uint64_t)err_exit(err->code));
@@ -239,8 +229,7 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
     put_failures(&j, r);
     put_notices(&j, r->e);
     warnings_take(&j);
-    json_close(&j, '}');
-    print(&b);
+    json_end_on_stderr(&j);
     return (int)err_exit(err->code);
 }
 
@@ -248,10 +237,8 @@ int walk_report_write(const struct walk_report *r, const struct enf *e, const ch
                       const char *path, struct err *err)
 {
     CLEANUP(buf_done) struct buf b = {0};
-    struct json j;
     buf_init(&b, REPORT_MAX);
-    json_start(&j, &b);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&b);
     json_number(&j, "version", 1);
     json_text(&j, "network", e->config->network);
     json_text(&j, "operation", operation);
@@ -273,7 +260,6 @@ int walk_report_write(const struct walk_report *r, const struct enf *e, const ch
     }
     put_failures(&j, r);
     put_notices(&j, e);
-    json_close(&j, '}');
-    buf_str(&b, "\n");
+    json_end(&j);
     return buf_ok(&b) ? file_write(path, buf_view(&b), 0644, err) : err_set(err, ERR_TOO_LONG, "report too long");
 }

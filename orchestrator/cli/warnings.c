@@ -56,14 +56,10 @@ void warnings_flush(void)
     if (held_count == 0)
         return;
 
-    CLEANUP(buf_done) struct buf out;
-    struct json j;
+    struct buf out;
     buf_init(&out, WARNINGS_JSON_MAX);
-    json_start(&j, &out);
-    json_open(&j, NULL, '{');
-    warnings_take(&j);
-    json_close(&j, '}');
 
-    const char *text = buf_cstr(&out);
-    (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
+    struct json j = json_begin(&out);
+    warnings_take(&j);
+    json_end_on_stderr(&j);
 }

@@ -52,31 +52,27 @@ int node_command_finish(const struct node_command *o, struct node_command_result
                                    {"next", next}};
 
     struct buf out;
-    struct json j;
     buf_init(&out, RESULT_MAX);
-    json_start(&j, &out);
-    if (o->json)
-        json_open(&j, NULL, '{');
-
-    for (size_t i = 0; i < COUNT_OF(rows); i++) {
-        if (rows[i][1] != NULL && o->json)
-            json_text(&j, rows[i][0], rows[i][1]);
-        else if (rows[i][1] != NULL && !result.has_lines)
-            buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
-    }
 
     if (o->json) {
+        struct json j = json_begin(&out);
+        for (size_t i = 0; i < COUNT_OF(rows); i++)
+            if (rows[i][1] != NULL)
+                json_text(&j, rows[i][0], rows[i][1]);
         if (result.change != NODE_CHANGE_UNKNOWN)
             json_flag(&j, "changed", result.change == NODE_CHANGED);
         if (result.add_json != NULL)
             result.add_json(result.arg, &j);
-        json_close(&j, '}');
-        buf_str(&out, "\n");
+        json_end(&j);
     } else if (result.has_lines) {
         write_lines(&result, next, &out);
+    } else {
+        for (size_t i = 0; i < COUNT_OF(rows); i++)
+            if (rows[i][1] != NULL)
+                buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
     }
 
-    if (cli_print(&out) != EXIT_DONE || fflush(stdout) != 0)
+    if (cli_print(&out) != EXIT_DONE)
         return err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
     return 0;
 }

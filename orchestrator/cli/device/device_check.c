@@ -427,8 +427,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (g->json) {
         json_close(&r.json, ']');
         json_text(&r.json, "verdict", verdict_names[r.worst]);
-        json_close(&r.json, '}');
-        buf_str(&r.out, "\n");
+        json_end(&r.json);
     }
     buf_done(&r.text);
     if (cli_print(&r.out) != EXIT_DONE)

@@ -256,8 +256,7 @@ static int report(const struct device_options *g, struct bytes bind, const struc
     json_open(&w.json, "pieces", '[');
     int rc = write_pieces(&w, r, err);
     json_close(&w.json, ']');
-    json_close(&w.json, '}');
-    buf_str(out, "\n");
+    json_end(&w.json);
     return rc;
 }
 

@@ -88,12 +88,10 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
                       struct err *err)
 {
     struct buf out;
-    struct json j;
     buf_init(&out, OUTPUT_MAX);
-    json_start(&j, &out);
 
     if (e->json) {
-        json_open(&j, NULL, '{');
+        struct json j = json_begin(&out);
         for (size_t i = 0; i < count; i++)
             json_text(&j, rows[i][0], rows[i][1]);
         if (e->fingerprint[0] != '\0')
@@ -101,8 +99,7 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
         if (caution_of(e)[0] != '\0')
             json_text(&j, "caution", caution_of(e));
         json_flag(&j, "changed", has_changed_files(e));
-        json_close(&j, '}');
-        buf_str(&out, "\n");
+        json_end(&j);
     } else if (text != NULL) {
         buf_str(&out, text);
     } else {
@@ -110,7 +107,7 @@ static int print_rows(const struct enrolment *e, const char *const rows[][2], si
             buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
     }
 
-    if (cli_print(&out) == EXIT_DONE && fflush(stdout) == 0)
+    if (cli_print(&out) == EXIT_DONE)
         return 0;
     return err_set(err, ERR_IO, "the result could not be printed");
 }

@@ -77,11 +77,8 @@ static void print_json(const struct inbox_item *m, const struct approval *a, con
                        struct board_node *const *to, size_t count)
 {
     struct buf out;
-    struct json j;
     buf_init(&out, APPROVAL_MAX);
-    json_start(&j, &out);
-
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&out);
     json_text(&j, "id", m->id);
     json_text(&j, "answer", past_tense[a->kind]);
     if (!inbox_item_is_standing(m))
@@ -94,9 +91,7 @@ static void print_json(const struct inbox_item *m, const struct approval *a, con
         if (to[i]->why.code == 0)
             json_text(&j, NULL, to[i]->node);
     json_close(&j, ']');
-    json_close(&j, '}');
-
-    buf_str(&out, "\n");
+    json_end(&j);
     (void)cli_print(&out);
 }
 

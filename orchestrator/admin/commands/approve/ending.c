@@ -104,11 +104,8 @@ void ending_print(const struct inbox_item *m, const struct ending *e)
 void ending_print_json(const struct inbox_item *m, const struct ending *e)
 {
     struct buf out;
-    struct json j;
     buf_init(&out, DISPLAY_JSON_MAX);
-    json_start(&j, &out);
-
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&out);
     json_text(&j, "id", m->id);
     json_text(&j, "kind", "ending");
     json_text(&j, "ending", walk_end_request_name(e->kind));
@@ -124,8 +121,6 @@ void ending_print_json(const struct inbox_item *m, const struct ending *e)
         json_close(&j, '}');
     }
     json_close(&j, ']');
-    json_close(&j, '}');
-
-    buf_str(&out, "\n");
+    json_end(&j);
     (void)cli_print(&out);
 }

@@ -222,19 +222,15 @@ static int print_settings(const char *directory, bool json)
 {
     const struct path config = path_in(directory, DEV_FILES_CLIENT);
     struct buf out;
-    struct json j;
-
     buf_init(&out, (size_t)16 * PATH_MAX);
     if (json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
+        struct json j = json_begin(&out);
         json_text(&j, "directory", directory);
         json_text(&j, "config", config.text);
-        json_close(&j, '}');
+        json_end(&j);
     } else {
-        buf_printf(&out, "export ENFILADE_CONFIG=%s", shell_word(config.text).text);
+        buf_printf(&out, "export ENFILADE_CONFIG=%s\n", shell_word(config.text).text);
     }
-    buf_str(&out, "\n");
 
     if (!json && isatty(STDOUT_FILENO))
         (void)fprintf(stderr, "enfilade: the network is running; to use it in this shell, run the following line\n");

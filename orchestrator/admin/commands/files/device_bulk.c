@@ -190,15 +190,13 @@ static const struct {
 
 static void put_json(const struct part_row *row, bool is_revoked, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_bytes(&j, "id", part_row_value(row, DEVICE_ID));
     for (size_t i = 0; i < HASH_COUNT; i++)
         if (part_row_value(row, hashes[i].column).len > 0)
             json_hex(&j, hashes[i].name, part_row_value(row, hashes[i].column));
     json_flag(&j, "revoked", is_revoked);
-    json_close(&j, '}');
+    json_end(&j);
 }
 
 static void put_text(const struct part_row *row, bool is_revoked, struct buf *out)
@@ -209,7 +207,7 @@ static void put_text(const struct part_row *row, bool is_revoked, struct buf *ou
         buf_str(out, value.len > 0 ? " " : " -");
         buf_hex(out, value);
     }
-    buf_str(out, is_revoked ? " # revoked" : "");
+    buf_str(out, is_revoked ? " # revoked\n" : "\n");
 }
 
 static void put_sorted(struct bytes rows, const struct document *status, bool json, struct buf *out)
@@ -228,7 +226,6 @@ static void put_sorted(struct bytes rows, const struct document *status, bool js
             put_json(all[i], is_revoked, out);
         else
             put_text(all[i], is_revoked, out);
-        buf_str(out, "\n");
     }
     free(all);
 }

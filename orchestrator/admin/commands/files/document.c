@@ -120,11 +120,9 @@ static void put_signer(void *arg, struct bytes name)
 static int show_json(const struct document *d, struct bytes file)
 {
     struct buf b;
-    struct json j;
     char time[CLOCK_TEXT_LEN + 1];
     buf_init(&b, 4 * 1024 * 1024);
-    json_start(&j, &b);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&b);
 
     json_text(&j, "type", document_type_name(d->type));
     json_text(&j, "network", d->network);
@@ -142,8 +140,7 @@ static int show_json(const struct document *d, struct bytes file)
     json_close(&j, ']');
 
     json_bytes(&j, "text", d->text);
-    json_close(&j, '}');
-    buf_str(&b, "\n");
+    json_end(&j);
     return cli_print(&b);
 }
 

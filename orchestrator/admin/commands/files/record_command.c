@@ -138,9 +138,7 @@ static int print_result(const struct job *j)
     struct buf out;
     buf_init(&out, OUTPUT_MAX + ERR_TEXT_MAX);
     if (j->json) {
-        struct json json;
-        json_start(&json, &out);
-        json_open(&json, NULL, '{');
+        struct json json = json_begin(&out);
         json_number(&json, "number", j->next.version);
         json_number(&json, "removed_below", j->next.record.bounds.removed_below);
         json_number(&json, "withdrawn_below", j->next.record.bounds.withdrawn_below);

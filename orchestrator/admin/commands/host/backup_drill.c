@@ -329,17 +329,14 @@ static void add_lines(struct json *j, const char *key, const struct buf *lines)
 
 static void write_json(const struct backup_check *c, const char *state, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "state", state);
     json_number(&j, "saved_ms", c->damage.saved_ms);
     json_number(&j, "secrets", c->secret_count);
     add_lines(&j, "lost", &c->lost);
     add_lines(&j, "faults", &c->damage.faults);
     add_lines(&j, "notices", &c->damage.notices);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static void write_text(const struct backup_check *c, const char *state, struct buf *out)

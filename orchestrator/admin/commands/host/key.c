@@ -74,18 +74,15 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
 static int print_result(const struct host *h, const struct key_command *o, const char *reference)
 {
     struct buf out;
-    struct json j;
     buf_init(&out, OUTPUT_MAX);
 
     if (o->host.json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
+        struct json j = json_begin(&out);
         json_text(&j, "name", o->host.word);
         json_text(&j, "node", h->name);
         if (!o->remove)
             json_text(&j, "reference", reference);
-        json_close(&j, '}');
-        buf_str(&out, "\n");
+        json_end(&j);
     } else if (!o->remove) {
         node_command_progress(&o->host,
                               "make a new backup of %s, and give the following line to the owner, who runs `enfilade "

@@ -205,9 +205,7 @@ static void write_json_root(const struct document *root, struct json *j)
 
 static void write_json(const struct facts *f, enum node_change change, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "node", f->node);
     json_flag(&j, "enforces", host_tpm_check_enforces(f->check->host));
     json_flag(&j, "shares_user", host_tpm_check_shares_user(f->check->host));
@@ -233,8 +231,7 @@ static void write_json(const struct facts *f, enum node_change change, struct bu
     for (struct bytes successor; cursor_line(&rest, &successor) == 0;)
         json_bytes(&j, NULL, successor);
     json_close(&j, ']');
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 int tpm_check_report_print(const struct host_tpm_check *c, enum node_change change, struct err *err)
@@ -254,7 +251,7 @@ int tpm_check_report_print(const struct host_tpm_check *c, enum node_change chan
 
     host_tpm_list_done(&f.stored);
     buf_done(&f.successors);
-    if (cli_print(&out) != EXIT_DONE || fflush(stdout) != 0)
+    if (cli_print(&out) != EXIT_DONE)
         return err_set(err, ERR_IO, "the command succeeded, but its result could not be printed");
     return 0;
 }

@@ -111,9 +111,7 @@ static size_t count_of(const struct import *im, enum import_action action)
 static void write_json(const struct import_command *c, struct buf *out)
 {
     const struct import *im = &c->import;
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_flag(&j, "dry_run", c->is_dry_run);
     json_text(&j, "format", c->entries.format);
     json_text(&j, "source", c->entries.source);
@@ -134,8 +132,7 @@ static void write_json(const struct import_command *c, struct buf *out)
         json_close(&j, '}');
     }
     json_close(&j, ']');
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static void write_item(const struct import_command *c, const struct import_item *item, struct buf *out)

@@ -123,16 +123,13 @@ static int report(const struct contributing *c)
     }
 
     struct buf out;
-    struct json j;
     buf_init(&out, OUTPUT_MAX + PATH_MAX);
-    json_start(&j, &out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&out);
     json_text(&j, "file", c->out);
     json_number(&j, "secrets", c->request.count);
     json_number(&j, "shares", c->share_count);
     json_number(&j, "altered", c->altered_count);
-    json_close(&j, '}');
-    buf_str(&out, "\n");
+    json_end(&j);
     return cli_print(&out);
 }
 

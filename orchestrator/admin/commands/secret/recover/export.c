@@ -195,8 +195,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     x->directory = operands.at[0];
     buf_init(&x->output, OUTPUT_MAX);
     if (x->options.json) {
-        json_start(&x->j, &x->output);
-        json_open(&x->j, NULL, '{');
+        x->j = json_begin(&x->output);
         json_open(&x->j, "secrets", '[');
     }
 
@@ -205,12 +204,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (x->options.json) {
         json_close(&x->j, ']');
         json_number(&x->j, "recoverable", x->recoverable_count);
-        json_close(&x->j, '}');
+        json_end(&x->j);
     } else {
-        buf_printf(&x->output, "Envelopes copied to %s: %zu. Recovery keys can open %zu of them.", x->directory,
+        buf_printf(&x->output, "Envelopes copied to %s: %zu. Recovery keys can open %zu of them.\n", x->directory,
                    x->count, x->recoverable_count);
     }
-    buf_str(&x->output, "\n");
 
     if (result == 0)
         result = cli_print(&x->output);

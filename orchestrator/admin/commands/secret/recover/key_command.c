@@ -52,15 +52,12 @@ static void json_base64(struct json *j, const char *key, struct bytes data)
 
 static void write_json(const char *name, const struct recovery_private *own, struct bytes mlkem, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "name", name);
     json_base64(&j, "key", BYTES_OF(own->point));
     if (mlkem.len > 0)
         json_base64(&j, "mlkem", mlkem);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static int describe(const char *name, const struct recovery_private *own, bool json, struct err *err)

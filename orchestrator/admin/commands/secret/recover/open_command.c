@@ -245,8 +245,7 @@ static int recover_all(struct opening *o, struct err *err)
 {
     TRY(read_inputs(o, err));
 
-    json_start(&o->j, &o->output);
-    json_open(&o->j, NULL, '{');
+    o->j = json_begin(&o->output);
     json_open(&o->j, "secrets", '[');
     int rc = recovery_request_each(&o->request, recover_one, o, err);
     json_close(&o->j, ']');
@@ -256,8 +255,7 @@ static int recover_all(struct opening *o, struct err *err)
         if (o->answers[i].fault.code != 0)
             report_wrong(o, &o->answers[i]);
     json_close(&o->j, ']');
-    json_close(&o->j, '}');
-    buf_str(&o->output, "\n");
+    json_end(&o->j);
     TRY(rc);
 
     if (o->json && cli_print(&o->output) != EXIT_DONE)

@@ -97,9 +97,7 @@ static void write_text(const struct recovery_request *r, const struct summary *s
 
 static void write_json(const struct recovery_request *r, const struct summary *s, const char *created, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "fingerprint", r->fingerprint);
     json_text(&j, "created", created);
     json_text(&j, "reason", r->reason);
@@ -119,8 +117,7 @@ static void write_json(const struct recovery_request *r, const struct summary *s
         json_close(&j, '}');
     }
     json_close(&j, ']');
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static int print(const struct recovery_request *r, struct summary *s, enum request_summary_form form, FILE *to,

@@ -172,9 +172,7 @@ static void put_leftovers(struct json *j, const char *key, const struct repair_r
 
 static void write_json(const struct repair_report *r, bool is_dry_run, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_flag(&j, "dry_run", is_dry_run);
     json_flag(&j, "needs_level", false);
     json_number(&j, "envelopes", r->envelope_count);
@@ -190,8 +188,7 @@ static void write_json(const struct repair_report *r, bool is_dry_run, struct bu
     put_leftovers(&j, "shares", r, REPAIR_DONE, REPAIR_IMPOSSIBLE);
     put_leftovers(&j, "closed_shares", r, REPAIR_CLOSED, REPAIR_CLOSED);
     put_leftovers(&j, "set_aside_shares", r, REPAIR_SET_ASIDE, REPAIR_SET_ASIDE);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 /* ---- text */

@@ -195,11 +195,9 @@ static int prepare(struct batch *b, struct err *err)
 static void put_line(const struct document *d, const struct next_generation *s, const struct err *failure)
 {
     struct buf line;
-    struct json j;
     buf_init(&line, (size_t)8 * ERR_TEXT_MAX);
 
-    json_start(&j, &line);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&line);
     json_text(&j, "id", d->name);
     json_text(&j, "operation", d->envelope.operation);
     json_text(&j, "outcome", failure != NULL ? "failed" : outcomes[s->outcome]);
@@ -214,8 +212,7 @@ static void put_line(const struct document *d, const struct next_generation *s, 
         json_flag(&j, "exposed", false);
     }
 
-    json_close(&j, '}');
-    buf_str(&line, "\n");
+    json_end(&j);
     (void)cli_print(&line);
 }
 
