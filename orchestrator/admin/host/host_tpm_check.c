@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LIST_WAIT_MS 20000u
 #define RETRIES_WAIT_MS 4000u /* after a failure, the node tries twice more in this time */
 #define POLL_MS 100u
 
@@ -170,7 +169,7 @@ int host_tpm_list_request(const struct host_tpm_check *c, enum tpm_list_request 
 /* Returns whether tokend has made the list. If it has tried in vain, `why` gets its reason. */
 static bool await_list(const struct host_tpm_check *c, struct err *why)
 {
-    for (uint64_t ms = 0; ms < (why->code == 0 ? LIST_WAIT_MS : RETRIES_WAIT_MS); ms += POLL_MS) {
+    for (uint64_t ms = 0; ms < (why->code == 0 ? HOST_TPM_LIST_WAIT_MS : RETRIES_WAIT_MS); ms += POLL_MS) {
         (void)usleep(POLL_MS * 1000);
         CLEANUP(buf_done) struct buf request = {0};
         if (read_named(c, TPM_CHECK_REQUEST, &request) == ERR_NOT_FOUND)

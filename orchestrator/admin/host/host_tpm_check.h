@@ -6,6 +6,8 @@
 #include "orchestrator/admin/host/host.h"
 #include "proto/tpm_check.h"
 
+#define HOST_TPM_LIST_WAIT_MS 20000u /* for tokend to make a list */
+
 struct host_tpm_check {
     const struct host *host;
     struct path directory, socket;

@@ -35,7 +35,9 @@ class Advice(unittest.TestCase):
         until(lambda: {renewing.states(self.net)[node] for node in NODES} == {"refusing"}, 10, "no node is called serving")
         self.assertEqual(self.people.tolerances(), {NAME: -1})
 
+        self.assertRegex(self.net["n1"].run("enfilade node start", code=4, seconds=120).err, "list is damaged.*`enfilade node tpm-check reset`")
         self.people.clear("tpm-check reset")
+        self.assertRegex(self.net.do("n1", "node start").out, "state +serving")
         self.assertEqual((self.people.tolerances(), self.net.opens().out), ({NAME: 1}, VALUE))
         self.assertEqual([command for _, command in self.people.steps if "tpm-check off" in command], [])
         tpm_checks.assert_checked(self.net, *tpm_checks.admitted(self.net, "n1"))
@@ -69,8 +71,9 @@ class Advice(unittest.TestCase):
         net["n2"].run("without_call close_range ENOSYS enfilade node tpm-check reset")
 
         renewing.back_up(net, "n1")
-        started = net["n1"].run(f"enfilade node stop; rm -r {DIRECTORY}; {NO_SECCOMP} enfilade node start", seconds=120)
+        started = net["n1"].run(f"enfilade node stop; rm -r {DIRECTORY}; {NO_SECCOMP} enfilade node start", code=4, seconds=120)
         self.assertRegex(started.out, "state +refusing")
+        self.assertRegex(started.err, "tokend has no list.*`enfilade node tpm-check reset`")
         until(lambda: "refuses a seccomp filter" in "".join(self.texts("node-refusing")), 10, "an upgrade would stop at n1")
         self.assertIn("refuses a seccomp filter", net.do("n1", "node tpm-check reset", code=4).err)
         self.assertEqual(net.opens().out, VALUE)

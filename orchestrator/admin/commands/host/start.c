@@ -62,29 +62,38 @@ static int check_identity(const struct host *h, struct err *err)
     return 0;
 }
 
-static bool lacks_list(const struct host *h)
+/* Returns 0 unless tokend refuses every workload for lack of its list. */
+static int check_list(const struct host *h, struct err *err)
 {
     struct host_tpm_check check;
     if (!h->is_hsm || !host_tpm_check_enforces(h) || host_tpm_check_locate(h, &check, NULL) != 0)
-        return false;
+        return 0;
 
-    CLEANUP(host_tpm_list_done) struct host_tpm_list list = {0};
-    const int rc = host_tpm_list_read(&check, &list, &(struct err){0});
-    return rc == ERR_NOT_FOUND || rc == ERR_INTEGRITY;
+    CLEANUP(host_tpm_list_done) struct host_tpm_list list;
+    return host_tpm_list_read(&check, &list, err);
 }
 
 /* The node needs a majority to catch up, and other operators may start their nodes much later. So the wait is short. */
-static bool await_serving(const struct host *h)
+static bool await_catching_up(const struct host *h)
 {
-    const uint64_t start_ms = clock_system_monotonic_ms();
-    for (unsigned i = 1; !host_command_has_caught_up(h) || lacks_list(h); i++) {
-        if (clock_system_monotonic_ms() - start_ms >= CATCH_UP_MS)
-            return false;
+    const uint64_t until_ms = clock_system_monotonic_ms() + CATCH_UP_MS;
+    for (unsigned i = 1; !host_command_has_caught_up(h); i++) {
         if (i * CATCH_UP_POLL_MS == POLL_MS)
             node_command_progress(h->command, "waiting for %s to catch up with the other nodes, and to serve", h->name);
-        (void)usleep(CATCH_UP_POLL_MS * 1000);
+        if (!clock_pause_before(until_ms, CATCH_UP_POLL_MS))
+            return false;
     }
     return true;
+}
+
+/* tokend gets the documents for its first list only once the node has caught up, so this wait has a time of its own. */
+static int await_list(const struct host *h, struct err *err)
+{
+    const uint64_t until_ms = clock_system_monotonic_ms() + HOST_TPM_LIST_WAIT_MS;
+    while (check_list(h, NULL) != 0)
+        if (!clock_pause_before(until_ms, CATCH_UP_POLL_MS))
+            return check_list(h, err);
+    return 0;
 }
 
 static int start(struct host *h, struct err *err)
@@ -109,7 +118,7 @@ static int start(struct host *h, struct err *err)
         return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                                    h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
 
-    const bool serves = await_serving(h), has_caught_up = serves || host_command_has_caught_up(h);
+    const bool has_caught_up = await_catching_up(h), serves = has_caught_up && await_list(h, &h->refusal) == 0;
     result.state = serves ? "serving" : has_caught_up ? "refusing" : "catching-up";
     if (h->command->status_key && !was_pending)
         return host_network_print_lines(h, result, HOST_NETWORK_SEND_LINES " with --signers", err);
@@ -258,7 +267,7 @@ static int start_while_pending(struct host *h, struct err *err)
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(check_identity(h, err));
     TRY(host_units_start_without_waiting(h, err));
-    (void)await_serving(h); /* a small network needs it to store the request */
+    (void)await_catching_up(h); /* a small network needs it to store the request */
     return 0;
 }
 
@@ -268,10 +277,17 @@ static int start_run(struct host *h, struct err *err)
     TRY(host_network_import(h, err));
     TRY(host_read_entry(h, err));
 
-    if (!host_network_is_used(h))
-        return start(h, err);
-    TRY(start_while_pending(h, err));
-    return start_or_post_entry(h, err);
+    if (host_network_is_used(h))
+        TRY(start_while_pending(h, err));
+    TRY(start_when_admitted(h, err));
+
+    /* A restore or a join has more to do after the start, so only this command fails for a refusal. */
+    if (h->refusal.code == 0)
+        return 0;
+    return err_set(err, ERR_UNAVAILABLE,
+                   "%s runs, but refuses every workload, because %s. Run `enfilade node tpm-check reset`, which makes "
+                   "a new list or says why it cannot",
+                   h->name, h->refusal.text);
 }
 
 static int start_stop(struct host *h, struct err *err)
@@ -293,8 +309,9 @@ const struct command command_node_start = {
     HOST_COMMAND(start_options),
     .description = "The command first imports the newest documents. A host that joined with an invitation fetches them "
                    "itself. If it has no systemd, or with --dir, its programs run in the background.\n\n"
-                   "The exit code is 4 if the node's mirrors do not answer. While the roster lacks the node's entry, a "
-                   "host that joined with an invitation prints its lines again, and any other exits with 4.",
+                   "The exit code is 4 if the node's mirrors do not answer, or if tokend gets no list for its checks. "
+                   "While the roster lacks the node's entry, a host that joined with an invitation prints its lines "
+                   "again, and any other exits with 4.",
     .example = "enfilade node start",
     HOST_DEFAULTS(.on_host = start_run),
     .run = host_command_run,
