@@ -32,7 +32,6 @@ static const struct {
              {"nitro", NITRO_MODULES, false}};
 
 DEFINE_CLEANUP_POINTER(void, dlclose)
-DEFINE_CLEANUP_POINTER(struct client_config, config_free)
 DEFINE_CLEANUP_POINTER(struct access, access_free)
 
 static int put(struct buf *out, const char *kind, const char *path, struct err *err)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 struct given {
     const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *chip;
