@@ -16,12 +16,9 @@ const char *cli_program(const char *name, char path[CLI_PROGRAM_MAX])
         return name;
 
     for (size_t i = 0; i < COUNT_OF(places); i++) {
-        char at[CLI_PROGRAM_MAX];
-        (void)snprintf(at, sizeof(at), "%.*s/%s/%.64s", (int)(slash - self), self, places[i], name);
-        if (access(at, X_OK) == 0) {
-            words_copy(path, CLI_PROGRAM_MAX, at);
+        (void)snprintf(path, CLI_PROGRAM_MAX, "%.*s/%s/%.64s", (int)(slash - self), self, places[i], name);
+        if (access(path, X_OK) == 0)
             return path;
-        }
     }
     return name;
 }

@@ -347,10 +347,9 @@ static int check_attesters(struct report *r, struct attesters *all, const struct
 static const char *default_config(void)
 {
     const char *path = cli_workload_config(NULL);
-    struct client_config *c = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
     const int rc = config_load(path, &c, &(struct err){0});
     const bool is_used = rc == 0 ? c->attester_count > 0 : path_is_file(path) || cli_named_config(NULL) != NULL;
-    config_free(c);
     return is_used ? path : NULL;
 }
 

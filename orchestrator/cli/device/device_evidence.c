@@ -91,14 +91,14 @@ int device_evidence_order(const struct device_options *g, struct attest_order *o
 
 static int add_configured(const char *path, struct attesters *all, struct err *err)
 {
-    struct client_config *c = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
     TRY(config_load(path, &c, err));
-    int rc = c->attester_count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no attester", path);
+    if (c->attester_count == 0)
+        return err_set(err, ERR_CONFIG, "%s names no attester", path);
 
-    for (size_t i = 0; rc == 0 && i < c->attester_count; i++)
-        rc = attesters_add(all, (const char *const *)c->attesters[i], err);
-    config_free(c);
-    return rc;
+    for (size_t i = 0; i < c->attester_count; i++)
+        TRY(attesters_add(all, (const char *const *)c->attesters[i], err));
+    return 0;
 }
 
 static int add_named(const struct device_options *g, struct attesters *all, struct err *err)
@@ -229,18 +229,19 @@ static int write_piece(struct writing *w, const struct msg_piece *piece, struct 
 
 static int write_pieces(struct writing *w, const struct attest_result *r, struct err *err)
 {
-    int rc = file_make_folder(w->g->out, 0755, err);
-    for (size_t i = 0; rc == 0 && i < r->count; i++) {
+    TRY(file_make_folder(w->g->out, 0755, err));
+
+    for (size_t i = 0; i < r->count; i++) {
         if (w->format != r->at[i].format)
             w->count = 0;
         w->format = r->at[i].format;
 
         CLEANUP_POINTER(message_free) struct message *m = NULL;
         TRY(message_unpack(MESSAGE_PIECES, buf_view(&r->at[i].data), &m, err));
-        for (size_t p = 0; rc == 0 && p < m->pieces.pieces.count; p++)
-            rc = write_piece(w, &m->pieces.pieces.at[p], err);
+        for (size_t p = 0; p < m->pieces.pieces.count; p++)
+            TRY(write_piece(w, &m->pieces.pieces.at[p], err));
     }
-    return rc;
+    return 0;
 }
 
 static int report(const struct device_options *g, struct bytes bind, const struct attest_result *r, struct buf *out,
