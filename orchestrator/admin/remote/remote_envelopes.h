@@ -58,11 +58,9 @@ MUST_CHECK int remote_envelopes_state(const struct remote *r, const struct remot
                                       struct secret_state *ret, struct err *err);
 void remote_envelopes_done(struct remote_envelopes *list);
 
-/* Fetches one readable version of a secret, or with generation 0 the current one. *ret is a new reference.
- * ERR_NOT_FOUND. */
+/* Fetches the current version of a secret. *ret is a new reference. ERR_NOT_FOUND. */
 MUST_CHECK int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
-                                    const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation, struct document **ret,
-                                    struct err *err);
+                                    const uint8_t id[ENVELOPE_ID_LEN], struct document **ret, struct err *err);
 
 /* Makes the cache's directory `envelopes` hold the current envelope of every secret, and fetches only those that it
  * lacks. envelope_index_add calls this for a connected loader. */

@@ -138,19 +138,16 @@ static size_t end_of_group(const struct remote_envelopes *list, size_t first)
     return end;
 }
 
-/* Fetches the wanted generation, or with generation 0 the best candidate for the current version in this state. */
-static int fetch_best(struct remote *r, struct remote_secret *s, struct secret_state state, uint64_t generation,
-                      struct err *err)
+/* Fetches the best candidate for the current version in this state. */
+static int fetch_best(struct remote *r, struct remote_secret *s, struct secret_state state, struct err *err)
 {
     struct remote_envelopes wanted = {.at = alloc_zeroed(s->list.count + 1, sizeof(*wanted.at))};
     const size_t count_before = s->count;
     int rc = 0;
-    if (wanted.at == NULL)
-        return err_nomem(err);
 
     for (size_t i = 0; i < s->list.count; i++) {
         const struct secret_version v = {s->list.at[i].generation, s->list.at[i].origin};
-        if (generation > 0 ? v.generation == generation : secret_state_prefers(&state, v, (struct secret_version){0}))
+        if (secret_state_prefers(&state, v, (struct secret_version){0}))
             wanted.at[wanted.count++] = s->list.at[i];
     }
 
@@ -167,11 +164,11 @@ int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLI
                              struct err *err)
 {
     TRY(list_secret(r, owner, id, ret, ret_complete, err));
-    TRY(fetch_best(r, ret, (struct secret_state){.number = 0}, 0, err));
+    TRY(fetch_best(r, ret, (struct secret_state){.number = 0}, err));
     conclude(ret);
 
     if (ret->latest == NULL)
-        TRY(fetch_best(r, ret, without_bounds(&ret->state), 0, err));
+        TRY(fetch_best(r, ret, without_bounds(&ret->state), err));
     conclude(ret);
     return 0;
 }
@@ -196,14 +193,12 @@ void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLI
 }
 
 int remote_envelopes_get(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
-                         uint64_t generation, struct document **ret, struct err *err)
+                         struct document **ret, struct err *err)
 {
     CLEANUP(remote_secret_done) struct remote_secret s;
     TRY(list_secret(r, owner, id, &s, NULL, err));
-    TRY(fetch_best(r, &s, s.state, generation, err));
+    TRY(fetch_best(r, &s, s.state, err));
 
-    if (generation > 0) /* a rollback leaves the other versions readable */
-        s.state.current = s.state.as_of = 0;
     struct document *found = secret_state_current(&s.state, s.envelopes, s.count);
     if (found == NULL)
         return err_set(err, ERR_NOT_FOUND, "the nodes have no such envelope");

@@ -93,15 +93,13 @@ static void load_cached(const struct remote *r, const struct msg_document_versio
     char file[sizeof(FILE_PREFIX FILE_SUFFIX) + NAME_MAX_LEN];
     (void)snprintf(file, sizeof(file), FILE_PREFIX "%.*s" FILE_SUFFIX, PRINTF_BYTES(listed->name));
     CLEANUP(buf_done) struct buf note = {0};
-    struct bytes text;
+    uint8_t hash[HASH_LEN];
     if (file_read(path_in(r->config->documents, file).text, NOTE_MAX, &note, NULL) != 0 ||
-        note_text(buf_view(&note), &text, NULL) != 0)
+        note_hash(buf_view(&note), hash, NULL) != 0)
         return;
 
-    uint8_t hash[HASH_LEN];
     enum shelf_outcome outcome;
     const struct document *d = NULL;
-    sha256(text, hash);
     if (bytes_equal(listed->hash, BYTES_OF(hash)))
         (void)!shelf_restore(r->shelf, buf_view(&note), file, &outcome, &d, NULL);
 }

@@ -223,10 +223,10 @@ static int fetch_own_envelope(const struct loader *l, const char *hex, struct do
 
     const uint8_t *key = l->remote->key->signer.public;
     const struct root *root = &shelf_root(l->shelf)->root;
-    int rc = remote_envelopes_get(l->remote, key, id, 0, ret, err);
+    int rc = remote_envelopes_get(l->remote, key, id, ret, err);
     for (size_t i = 0; rc == ERR_NOT_FOUND && i < root->team_line_count; i++)
         if (memcmp(root->team_lines[i].key.public, key, ED25519_PUBLIC_LEN) == 0)
-            rc = remote_envelopes_get(l->remote, root->team_lines[i].team, id, 0, ret, err);
+            rc = remote_envelopes_get(l->remote, root->team_lines[i].team, id, ret, err);
     if (rc == ERR_NOT_FOUND)
         return err_set(err, rc, "your key owns no envelope %s: its owner must run this command", hex);
     TRY(rc);
