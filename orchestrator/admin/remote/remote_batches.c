@@ -110,10 +110,10 @@ static struct document *recognize(const struct remote *r, struct bytes note, str
 }
 
 /* Nothing verifies an envelope whose policy is gone or no longer lists its owner, nor any other of its layout. */
-static bool has_no_owner(const struct remote *r, struct bytes note, const struct document *fetched_policy)
+static bool has_no_owner(const struct remote *r, struct bytes text, const struct document *fetched_policy)
 {
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    if (document_parse_note(note, "the network", &d, NULL) != 0 || d->type != DOCUMENT_ENVELOPE)
+    if (document_parse(text, "the network", &d, NULL) != 0 || d->type != DOCUMENT_ENVELOPE)
         return false;
 
     const struct bytes name = bytes_str(d->envelope.policy_name);
@@ -247,9 +247,11 @@ static int fetch_policy(struct fetching *f, struct bytes envelope, struct docume
 
 static int take_note(struct fetching *f, const struct source *s, struct bytes note, struct err *err)
 {
+    struct bytes text;
     uint8_t hash[HASH_LEN];
-    if (note_hash(note, hash, NULL) != 0)
+    if (note_text(note, &text, NULL) != 0)
         return 0;
+    sha256(text, hash);
 
     for (size_t k = 0; k < s->question.get_documents.wants.count; k++) {
         const size_t i = s->indexes[k];
@@ -262,7 +264,7 @@ static int take_note(struct fetching *f, const struct source *s, struct bytes no
 
         const bool is_exact = wanted->is_record || wanted->is_sample;
         struct document *d = (is_exact ? recognize : verify)(f->remote, note, policy, wanted);
-        if (d == NULL && wanted->is_sample && has_no_owner(f->remote, note, policy)) {
+        if (d == NULL && wanted->is_sample && has_no_owner(f->remote, text, policy)) {
             f->progress[i].is_done = true;
             f->done_count++;
         }

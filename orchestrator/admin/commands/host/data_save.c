@@ -214,8 +214,10 @@ static void save_payload(struct saving *s, const struct document *d, struct back
 
 static struct document *parse(struct bytes note)
 {
+    struct bytes text;
     struct document *d = NULL;
-    (void)!document_parse_note(note, "the store", &d, NULL);
+    if (note_text(note, &text, NULL) != 0 || document_parse(text, "the store", &d, NULL) != 0)
+        return NULL;
     return d;
 }
 
