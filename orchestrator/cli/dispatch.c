@@ -227,9 +227,8 @@ static int run_command(const struct command_row *row, const struct command *comm
 static bool take_words(const struct command *command, const char *words, int *argc, char **argv)
 {
     CLEANUP(parsed_done) struct parsed p;
-    struct err ignored = {0};
     size_t count = 0;
-    (void)parse(NULL, command, *argc, argv, &p, &ignored); /* the command itself reports wrong options */
+    (void)parse(NULL, command, *argc, argv, &p, &(struct err){0}); /* the command itself reports wrong options */
 
     for (; count < p.operand_count && words[0] != '\0'; count++) {
         const size_t len = strcspn(words, " ");

@@ -109,9 +109,8 @@ struct message *control_get(const char *socket_path, enum message_type type, enu
 
 uint64_t control_status_version(const char *socket_path)
 {
-    struct err ignored = {0};
     CLEANUP_POINTER(message_free)
-    struct message *m = control_get(socket_path, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
+    struct message *m = control_get(socket_path, MESSAGE_STATUS_GET, MESSAGE_STATUS, &(struct err){0});
     for (size_t i = 0; m != NULL && i < m->status.documents.count; i++)
         if (bytes_is(m->status.documents.at[i].type, "status"))
             return m->status.documents.at[i].version;

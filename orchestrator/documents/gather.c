@@ -515,10 +515,9 @@ int gather_documents(const struct gather_request *s, const char *operation, cons
 struct document *gather_other(const struct gather_request *s, const struct client_operation *op)
 {
     struct document *envelope = NULL;
-    struct err ignored = {0};
     name_text hex;
     secret_name_want(op->envelope, op->generation, hex);
-    if (!has_enough(s, op) || find_envelope(s, op, hex, &envelope, &ignored) != 0)
+    if (!has_enough(s, op) || find_envelope(s, op, hex, &envelope, &(struct err){0}) != 0)
         return NULL;
     return envelope;
 }

@@ -45,8 +45,7 @@ static void find_dev_network(struct host *h)
 static bool has_connected_config(const struct host *h)
 {
     CLEANUP_POINTER(config_free) struct client_config *c = NULL;
-    struct err ignored = {0};
-    return config_load(path_in(h->etc.text, "operator.yaml").text, &c, &ignored) == 0 && c->is_connected;
+    return config_load(path_in(h->etc.text, "operator.yaml").text, &c, &(struct err){0}) == 0 && c->is_connected;
 }
 
 /* On a connected host, `node wait` runs in the background and takes the lock whenever the documents change. */

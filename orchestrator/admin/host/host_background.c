@@ -124,10 +124,9 @@ int host_background_check(const struct host *h, enum host_program program, struc
 /* The control socket answers while an HSM node still waits for its mirrors. */
 static bool is_serving(const struct host *h)
 {
-    struct err ignored = {0};
     CLEANUP_POINTER(message_free)
     struct message *m =
-        control_get(path_in(h->state.text, "control").text, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
+        control_get(path_in(h->state.text, "control").text, MESSAGE_STATUS_GET, MESSAGE_STATUS, &(struct err){0});
     return m != NULL && (!h->is_hsm || bytes_is(m->status.ledger, "ready"));
 }
 

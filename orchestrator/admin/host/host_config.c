@@ -349,12 +349,11 @@ int host_config_write_operator(const struct host *h, struct err *err)
     const struct path path = path_in(h->etc.text, "operator.yaml"), cache = host_config_cache(h);
     char nodes[PATH_MAX + 256];
     CLEANUP_POINTER(config_free) struct client_config *old = NULL;
-    struct err ignored = {0};
     struct remote_config c = {.path = path.text, .shelf = h->loaded.shelf, .key = operator_key(h)};
     (void)snprintf(nodes, sizeof(nodes), "nodes: [{node: %s, control: %s/control, config: node.yaml}]\n", h->name,
                    path_from(h->etc.text, &h->state));
 
-    if (config_load(path.text, &old, &ignored) == 0 && old->is_connected) {
+    if (config_load(path.text, &old, &(struct err){0}) == 0 && old->is_connected) {
         c.existing = old;
     } else {
         c.cache = path_from(h->etc.text, &cache);

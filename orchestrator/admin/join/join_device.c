@@ -50,11 +50,10 @@ static bool has_keys_of_row(void *arg, struct bytes body)
 {
     struct search *s = arg;
     struct device d;
-    struct err ignored = {0};
 
     join_workload_done(s->found);
     join_workload_init(s->found);
-    if (join_workload_parse(body, s->network, s->found, &ignored) != 0)
+    if (join_workload_parse(body, s->network, s->found, &(struct err){0}) != 0)
         return false;
 
     /* Anybody can post a request, so only one with exactly the name and the keys of the row is accepted. */

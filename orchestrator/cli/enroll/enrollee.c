@@ -381,13 +381,12 @@ void enrollee_drop_self_signed(struct enrollee *e)
 
 bool enrollee_accepts_certificate(const struct enrollee *e, const struct document *root, struct bytes der)
 {
-    struct err ignored = {0};
     if (!has_own_name_and_key(e, der))
         return false;
 
     for (size_t i = 0; i < root->root.device_ca_count; i++) {
         const struct certificate *ca = &root->root.device_cas[i];
-        if (certificate_check_device(BYTES(ca->der, ca->len), der, &ignored) == 0)
+        if (certificate_check_device(BYTES(ca->der, ca->len), der, &(struct err){0}) == 0)
             return true;
     }
     return false;

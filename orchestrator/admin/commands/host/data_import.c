@@ -173,8 +173,7 @@ static bool needs_change(const struct importing *m, enum document_type type)
 static bool is_stored_policy(const struct importing *m, struct bytes note)
 {
     bool is_known = false;
-    struct err ignored = {0};
-    return ask_for_note(m, "policy", note, &is_known, &ignored) == 0 && is_known;
+    return ask_for_note(m, "policy", note, &is_known, &(struct err){0}) == 0 && is_known;
 }
 
 /* Returns why the node must not get this note, or NULL. The node itself reports a note that is damaged. */

@@ -27,9 +27,9 @@ enum node_change host_command_change(const struct host *h)
 
 bool host_command_has_caught_up(const struct host *h)
 {
-    struct err ignored = {0};
     CLEANUP_POINTER(message_free)
-    struct message *m = control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &ignored);
+    struct message *m =
+        control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &(struct err){0});
     return m != NULL && m->view.is_catching_up == 0;
 }
 

@@ -35,8 +35,7 @@ static bool add(struct shelf *s, struct bytes note)
 {
     enum shelf_outcome outcome;
     const struct document *d = NULL;
-    struct err ignored = {0};
-    return shelf_restore(s, note, "a root", &outcome, &d, &ignored) == 0;
+    return shelf_restore(s, note, "a root", &outcome, &d, &(struct err){0}) == 0;
 }
 
 /* A node sends its roots oldest first. *ret_count is the number of those that were taken. */

@@ -134,11 +134,10 @@ static void send_documents(struct remote *r)
         count += sent[count] != NULL;
     }
 
-    struct err ignored = {.code = 0};
     for (size_t i = 0; i < count; i++)
         notes[i] = document_ref(sent[i])->note;
     (void)!remote_publish(r, &(struct remote_batch){.notes = notes, .count = count, .wait = REMOTE_WAIT_ALL}, NULL,
-                          &ignored);
+                          &(struct err){0});
     for (size_t i = 0; i < count; i++)
         document_unref(sent[i]);
 }
