@@ -334,9 +334,8 @@ int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
     return rc;
 }
 
-static int op_nothing(struct tpm *t, void *arg, struct err *err)
+static int op_nothing(struct tpm *, void *, struct err *)
 {
-    (void)t, (void)arg, (void)err;
     return 0;
 }
 

@@ -244,10 +244,9 @@ static int read_use(struct tpm *t, size_t bank, enum bank_use *ret, struct err *
     return 0;
 }
 
-static int op_check_banks(struct tpm *t, void *arg, struct err *err)
+static int op_check_banks(struct tpm *t, void *, struct err *err)
 {
     enum bank_use usual = BANK_INACTIVE, other = BANK_INACTIVE;
-    (void)arg;
     TRY(read_use(t, BANK_SHA256, &usual, err));
     if (usual == BANK_INACTIVE)
         return err_set(err, ERR_EVIDENCE,

@@ -127,10 +127,9 @@ void loop_pause(uv_loop_t *loop, unsigned ms)
 }
 
 /* The owner of the connection sees an error and closes it by its own rules. */
-static void shut_down(uv_handle_t *handle, void *arg)
+static void shut_down(uv_handle_t *handle, void *)
 {
     uv_os_fd_t fd;
-    (void)arg;
     if (handle->type == UV_TCP && uv_fileno(handle, &fd) == 0)
         (void)shutdown(fd, SHUT_RDWR);
 }

@@ -32,9 +32,8 @@ void warnings_add(const char *format, ...)
         (void)fprintf(stderr, "enfilade: warning: %s\n", text);
 }
 
-void warnings_on_notice(void *arg, const struct enf_notice *notice)
+void warnings_on_notice(void *, const struct enf_notice *notice)
 {
-    (void)arg;
     if (str_equal(notice->what, NOTICES_NEEDS))
         warnings_add("%s", notice->text);
 }

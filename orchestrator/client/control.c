@@ -43,10 +43,9 @@ static void on_message(struct conn *c, void *arg, struct message *m)
     conn_close(c);
 }
 
-static void on_close(struct conn *c, void *arg, const struct err *why)
+static void on_close(struct conn *, void *arg, const struct err *why)
 {
     struct asking *a = arg;
-    (void)c;
     if (a->answer == NULL && a->err.code == 0)
         err_set(&a->err, why->code != 0 ? why->code : ERR_CLOSED, "%s",
                 why->text[0] != '\0' ? why->text : "the node closed the connection");

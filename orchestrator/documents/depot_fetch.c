@@ -116,11 +116,10 @@ struct signer_search {
 };
 
 /* The policy may have another name for the key than client.yaml has, so the name in the signature line is used. */
-static int check_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int check_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
 {
     struct signer_search *s = arg;
     struct note_key key;
-    (void)err;
 
     WORDS_COPY_BYTES(key.name, name);
     memcpy(key.public, s->public, sizeof(key.public));

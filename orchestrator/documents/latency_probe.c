@@ -31,29 +31,23 @@ static void probe_end(struct probe *p, bool down)
     s->busy = --s->open > 0;
 }
 
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *, const struct tls_peer *)
 {
-    (void)c;
-    (void)peer;
     probe_end(arg, false);
 }
 
-static void on_close(void *arg, const struct err *why)
+static void on_close(void *arg, const struct err *)
 {
-    (void)why;
     probe_end(arg, true);
 }
 
-static void on_message(void *arg, struct message *m)
+static void on_message(void *, struct message *m)
 {
-    (void)arg;
     message_free(m);
 }
 
-static bool allowed(void *arg, enum message_type type)
+static bool allowed(void *, enum message_type)
 {
-    (void)arg;
-    (void)type;
     return false;
 }
 

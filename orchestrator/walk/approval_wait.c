@@ -173,10 +173,9 @@ static void hold_end(struct hold *h, enum hold_state state)
     h->state = state;
 }
 
-static void on_close(void *arg, const struct err *why)
+static void on_close(void *arg, const struct err *)
 {
     struct hold *h = arg;
-    (void)why;
     hold_end(h, PAUSED);
     h->is_unreachable = true;
 
@@ -185,13 +184,12 @@ static void on_close(void *arg, const struct err *why)
     step_soon(h->approval_wait);
 }
 
-static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *conn, const struct tls_peer *)
 {
     struct hold *h = arg;
     const struct approval_wait_order *o = &h->approval_wait->order;
     const struct message m = {.type = MESSAGE_AWAIT, .await = {BYTES(o->sid, HASH_LEN), o->stage}};
     struct err err = {0};
-    (void)peer;
 
     conn_deadline(conn, SILENCE_MS, "waiting for updates");
     if (conn_send(conn, &m, &err) != 0)
@@ -237,9 +235,8 @@ static void on_message(void *arg, struct message *m)
     step_soon(h->approval_wait);
 }
 
-static bool allowed(void *arg, enum message_type type)
+static bool allowed(void *, enum message_type type)
 {
-    (void)arg;
     return type == MESSAGE_PENDING || type == MESSAGE_DENY;
 }
 

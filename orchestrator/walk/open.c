@@ -215,10 +215,9 @@ struct opening { /* of the attester */
     struct err err;
 };
 
-static void on_opened(void *arg, const struct attest_result *result, const struct err *why)
+static void on_opened(void *arg, const struct attest_result *, const struct err *why)
 {
     struct opening *o = arg;
-    (void)result;
     o->busy = false;
     if (why != NULL)
         o->err = *why;

@@ -21,10 +21,9 @@ struct walk_quotes {
 };
 
 /* The connection returns to the pool if it is open. */
-static void release(void *arg, const struct err *why)
+static void release(void *arg, const struct err *)
 {
     struct ahead *a = arg;
-    (void)why;
     quote_member_leave(&a->member);
     dial_park(a->dial);
     a->dial = NULL;
@@ -39,16 +38,13 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
         release(a, NULL);
 }
 
-static void on_message(void *arg, struct message *m)
+static void on_message(void *, struct message *m)
 {
-    (void)arg;
     message_free(m);
 }
 
-static bool allowed(void *arg, enum message_type type)
+static bool allowed(void *, enum message_type)
 {
-    (void)arg;
-    (void)type;
     return false;
 }
 

@@ -87,10 +87,9 @@ int precheck_evidence(const struct document *d, struct err *err)
     return 0;
 }
 
-static int check_usable(void *arg, const struct policy_location *at, struct err *err)
+static int check_usable(void *, const struct policy_location *at, struct err *err)
 {
     struct err why = {.code = 0};
-    (void)arg;
     return evidence_check_usable(at->factor, &why) == 0 ? 0 : policy_location_fail(at, NULL, err, "%s", why.text);
 }
 

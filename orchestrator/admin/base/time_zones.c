@@ -221,10 +221,9 @@ int time_zones_write(struct buf *text, const char *source, const struct span *wh
     return 0;
 }
 
-static int find_named_zone(void *ret_is_named, const struct policy_location *at, struct err *err)
+static int find_named_zone(void *ret_is_named, const struct policy_location *at, struct err *)
 {
     const struct time_terms *t = at->factor->terms;
-    (void)err;
     *(bool *)ret_is_named |= at->factor->type == &time_factor && t->zone_name[0] != '\0';
     return 0;
 }

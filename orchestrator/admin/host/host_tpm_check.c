@@ -73,10 +73,9 @@ const char *host_tpm_check_describe(const struct host *h)
 }
 
 /* The node hands over its documents when the socket's date changes, and then asks tokend for its mode. */
-static int touch_socket(void *check, struct err *err)
+static int touch_socket(void *check, struct err *)
 {
     const struct host_tpm_check *c = check;
-    (void)err;
     (void)utimensat(AT_FDCWD, c->socket.text, NULL, AT_SYMLINK_NOFOLLOW);
     return 0;
 }

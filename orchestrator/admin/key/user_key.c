@@ -16,10 +16,9 @@
 enum file_kind { FILE_PEM, FILE_SSH_PRIVATE, FILE_SSH_PUBLIC, FILE_URI };
 
 #ifdef WITHOUT_TOKENS
-int user_key_open_uri(const char *uri, struct user_key *ret, struct err *err)
+int user_key_open_uri(const char *uri, struct user_key *, struct err *err)
 {
     (void)uri;
-    (void)ret;
     return err_set(err, ERR_USAGE, "this program was built without libp11-kit-dev, so it cannot use tokens");
 }
 
@@ -143,9 +142,8 @@ static bool is_shared(const char *key)
     return a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
-static void close_borrowed(void *holder)
+static void close_borrowed(void *)
 {
-    (void)holder;
 }
 
 int user_key_open_shared(const char *key, struct user_key *ret, struct err *err)

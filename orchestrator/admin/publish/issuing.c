@@ -116,9 +116,8 @@ int issuing_publish(struct loader *l, const struct document *old, struct bytes n
     return replace_file(l, old, held, err);
 }
 
-static int serve_in(void *documents, const char *directory, struct err *err)
+static int serve_in(void *documents, const char *directory, struct err *)
 {
-    (void)err;
     active_versions_serve(documents, directory);
     return 0;
 }

@@ -453,9 +453,8 @@ static int revoke_device(struct revoking *r, const char *id)
     return next_revocations_device(&r->next, id);
 }
 
-static bool has_older(void *arg, const struct envelope_header *c)
+static bool has_older(void *, const struct envelope_header *c)
 {
-    (void)arg;
     return c->generation > 1;
 }
 

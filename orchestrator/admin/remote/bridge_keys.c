@@ -38,10 +38,9 @@ struct copy_search {
     bool is_found;
 };
 
-static int look_for_copy(void *arg, struct document *d, struct err *err)
+static int look_for_copy(void *arg, struct document *d, struct err *)
 {
     struct copy_search *search = arg;
-    (void)err;
     if (has_kind(d, SECRET_KIND_DECRYPTING) && is_copy_of(d->envelope.secret_name, search->name))
         search->is_found = true;
     return 0;

@@ -28,10 +28,9 @@ static void disconnect(struct asked *a)
     a->probes->is_busy = --a->probes->awaited > 0;
 }
 
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *, const struct tls_peer *)
 {
     struct asked *a = arg;
-    (void)c, (void)peer;
     a->result->has_answered = true;
     a->result->is_silent = false;
     disconnect(a);

@@ -213,10 +213,9 @@ static int compare_records(const void *x, const void *y)
     return compare_record(&(*(struct document *const *)x)->record, y);
 }
 
-static int add_record(void *arg, struct document *record, struct err *err)
+static int add_record(void *arg, struct document *record, struct err *)
 {
     struct remote_envelopes *list = arg;
-    (void)err;
     list->records[list->record_count++] = document_ref(record);
     return 0;
 }

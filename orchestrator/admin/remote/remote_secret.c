@@ -9,10 +9,9 @@
 
 #define EARLY_SOURCES 2u /* nodes that are asked for the documents before the list says which are wanted */
 
-static int add_envelope(void *arg, struct document *envelope, struct err *err)
+static int add_envelope(void *arg, struct document *envelope, struct err *)
 {
     struct remote_secret *s = arg;
-    (void)err;
     s->envelopes[s->count++] = document_ref(envelope);
     return 0;
 }

@@ -191,10 +191,9 @@ static int list_for_agent(struct buf *out, const char *path, struct err *err)
     return list(out, access->client, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    (void)operands;
     if (a->config != NULL && a->agent != NULL)
         return cli_usage("agent files: give either --config or --agent");
 

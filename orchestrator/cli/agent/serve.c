@@ -246,10 +246,9 @@ struct arguments {
     bool json, allows_swap;
 };
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct arguments *given = arguments;
-    (void)operands;
 
     if (given->allows_swap)
         secret_allow_swap();

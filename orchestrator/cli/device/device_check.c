@@ -395,12 +395,11 @@ static void read_workload(const char *config, struct report *r)
     config_free(c);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct device_options *g = arguments;
     struct attest_order order;
     CLEANUP_POINTER(attesters_free) struct attesters *all = NULL;
-    (void)operands;
     if (g->config == NULL && g->kind == NULL && g->set.count == 0)
         choose_attester(g);
     TRY(device_evidence_order(g, &order, err));

@@ -261,10 +261,9 @@ static int report(const struct device_options *g, struct bytes bind, const struc
     return rc;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct device_options *g = arguments;
-    (void)operands;
     if (g->out == NULL)
         return err_set(err, ERR_USAGE, "device evidence: give --out DIR");
 

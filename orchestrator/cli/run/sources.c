@@ -41,9 +41,8 @@ bool sources_are_open(const struct sources *all)
     return true;
 }
 
-static void on_notice(void *arg, const struct enf_notice *notice)
+static void on_notice(void *, const struct enf_notice *notice)
 {
-    (void)arg;
     walk_report_print_notice(notice);
 }
 

@@ -194,10 +194,9 @@ static bool has_surely_expired(const struct remote *r, const struct tls_peer *pe
     return peer->not_after_ms < now_ms() && (status == NULL || peer->not_after_ms < status->issued_ms);
 }
 
-static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *, const struct tls_peer *peer)
 {
     struct remote_connection *c = arg;
-    (void)conn;
     c->remote->private->is_waiting = false;
     if (c->remote->private->tolerates_clock && has_surely_expired(c->remote, peer)) {
         fail(c, ERR_CLOCK, "its certificate expired before the newest status was signed; check its clock");

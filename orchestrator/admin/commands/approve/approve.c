@@ -42,10 +42,9 @@ static bool has_silent_node(const struct board_client *r)
     return false;
 }
 
-static int do_list(struct approve_run *d, struct err *err)
+static int do_list(struct approve_run *d, struct err *)
 {
     size_t mine = 0;
-    (void)err;
     print_warnings(d);
     if (d->as_json) {
         display_print_json(d->inbox.items, d->inbox.count, true);
@@ -373,12 +372,11 @@ int approve_standing(void *arguments, struct operands operands, struct err *err)
     return with_inbox(d, operands, do_standing, err);
 }
 
-int approve_key(void *arguments, struct operands operands, struct err *err)
+int approve_key(void *arguments, struct operands, struct err *err)
 {
     struct approve_run *d = arguments;
     struct note_key key;
     struct buf out;
-    (void)operands;
     if (d->name == NULL)
         return err_set(err, ERR_USAGE, "approve key needs --name NAME");
 

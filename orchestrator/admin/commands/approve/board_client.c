@@ -54,15 +54,13 @@ static void ask(struct board_node *s, const struct message *m, enum message_type
         on_close(s, &err);
 }
 
-static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
+static void on_ready(void *arg, struct conn *, const struct tls_peer *)
 {
     struct board_node *s = arg;
     struct board_client *r = s->client;
     const struct message m = {
         .type = MESSAGE_WATCH,
         .watch = {BYTES_OF(r->user_key->signer.public), r->pass_ends_ms, signature_view(&r->pass)}};
-    (void)conn;
-    (void)peer;
     r->has_reached_node = true;
     ask(s, &m, MESSAGE_BOARD);
 }

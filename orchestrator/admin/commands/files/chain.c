@@ -47,10 +47,9 @@ static void print_chain(const struct document *d)
     }
 }
 
-static int chain_show(void *arguments, struct operands operands, struct err *err)
+static int chain_show(void *, struct operands operands, struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    (void)arguments;
     TRY(load_chain(operands.at[0], &d, err));
     print_chain(d);
     return 0;
@@ -311,11 +310,10 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     return rc;
 }
 
-static int chain_make(void *arguments, struct operands operands, struct err *err)
+static int chain_make(void *arguments, struct operands, struct err *err)
 {
     struct request *r = arguments;
     struct buf text;
-    (void)operands;
     if (r->operation == NULL)
         return cli_usage("chain generate: --operation is needed");
 

@@ -108,12 +108,11 @@ static int local_files(const struct given *g, struct err *err)
     return enrol_one(g, NULL, old, &d, out, err);
 }
 
-static int enroll_local(void *arguments, struct operands operands, struct err *err)
+static int enroll_local(void *arguments, struct operands, struct err *err)
 {
     const struct given *g = arguments;
     bool files = g->out != NULL || g->ca_cert != NULL || g->ca_key != NULL || g->inventory != NULL;
     bool all = g->out != NULL && g->ca_cert != NULL && g->ca_key != NULL && g->inventory != NULL;
-    (void)operands;
     if (g->id == NULL || (g->network != NULL ? files : !all))
         return cli_usage("device enroll local: give --id, and either --network or all of --out, --ca-cert, --ca-key "
                          "and --inventory");

@@ -230,10 +230,9 @@ static void put_sorted(struct bytes rows, const struct document *status, bool js
     free(all);
 }
 
-static int list(void *arguments, struct operands operands, struct err *err)
+static int list(void *arguments, struct operands, struct err *err)
 {
     struct given *g = arguments;
-    (void)operands;
     g->only_reads = true;
     if (!has_one_target(g))
         return cli_usage("device list: give either --network or --inventory");
@@ -313,12 +312,11 @@ static int compact(const struct given *g, struct start *s, struct compaction *co
     return 0;
 }
 
-static int run_compact(void *arguments, struct operands operands, struct err *err)
+static int run_compact(void *arguments, struct operands, struct err *err)
 {
     const struct given *g = arguments;
     struct start s = {.inventory = NULL};
     struct compaction compaction = {.status = NULL};
-    (void)operands;
     if (!has_one_target(g))
         return cli_usage("device compact: give --network, or --inventory and --out");
 

@@ -44,11 +44,10 @@ static struct bytes text_of(struct bytes file)
 /* ---- show */
 
 /* A text in another language is signed as Punycode, which nobody can read. */
-static int print_approval_text(void *out, const struct policy_location *at, struct err *err)
+static int print_approval_text(void *out, const struct policy_location *at, struct err *)
 {
     unicode_line_text shown;
     const struct approvals_terms *t = at->factor->terms;
-    (void)err;
     if (at->factor->type == &approvals_factor && !str_equal(unicode_line_show(t->text, shown), t->text))
         fprintf(out, "# in stage %s, approvers read %s as: %s\n", at->stage->name, t->text, shown);
     return 0;
@@ -79,10 +78,9 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
     }
 }
 
-static void print_signer(void *arg, struct bytes name)
+static void print_signer(void *, struct bytes name)
 {
     struct buf printable;
-    (void)arg;
     buf_init(&printable, 4 * name.len);
     buf_printable(&printable, name);
     printf("# signed by %.*s (not verified)\n", PRINTF_BYTES(printable));
@@ -293,12 +291,11 @@ const struct command command_document_key = {
     .run = make_key,
 };
 
-static int show_vkey(void *arguments, struct operands operands, struct err *err)
+static int show_vkey(void *arguments, struct operands, struct err *err)
 {
     const struct key_arguments *a = arguments;
     struct user_key key;
     struct note_key vkey;
-    (void)operands;
     if (a->name == NULL || a->key == NULL)
         return cli_usage("document vkey: --name and --key are required");
 

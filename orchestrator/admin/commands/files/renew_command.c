@@ -92,11 +92,10 @@ static int renew_forever(const struct arguments *a, uint64_t every_ms)
     }
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct arguments *a = arguments;
     uint64_t every_ms = 0;
-    (void)operands;
     bool has_keys = a->keys != NULL || (a->network == NULL && loader_is_connected(cli_config(a->config), NULL));
     bool has_config = a->config != NULL || a->is_offline;
     if ((a->network != NULL) == has_keys || (a->network != NULL && has_config))

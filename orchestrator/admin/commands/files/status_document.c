@@ -310,12 +310,11 @@ static int add_withdrawal(struct given *g, struct err *err)
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct given *g = arguments;
     struct renew_changes *c = &g->changes;
     uint64_t span_ms = STATUS_SPAN_MS, level = 0;
-    (void)operands;
     if (g->network == NULL && g->out == NULL && access(cli_config(g->config), F_OK) != 0)
         return cli_usage(
             "document status: give --network, or --key, --name and --out, or run `enfilade connect` first");

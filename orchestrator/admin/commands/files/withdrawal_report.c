@@ -21,11 +21,10 @@ static bool has_unwithdrawn_generations(void *arg, const struct envelope_header 
     return t->status == NULL || !revoked_is_withdrawn(t->status, c->owner, c->id, c->generation - 1);
 }
 
-static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
+static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *)
 {
     struct visit_stats *t = arg;
     const struct document *d = e->document;
-    (void)err;
     if (t->new_count < SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: withdrawing envelope %s (operation %s) before version %" PRIu64 "\n", d->name,
                       d->envelope.operation, d->version);

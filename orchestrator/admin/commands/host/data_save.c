@@ -470,9 +470,8 @@ static bool has_uptime_passed(const char *mark)
     return uptime_ms - since_ms >= UPTIME_MS;
 }
 
-static int delete_if_due(void *arg, const char *path, const char *name, struct err *err)
+static int delete_if_due(void *arg, const char *path, const char *name, struct err *)
 {
-    (void)err;
     struct saving *s = arg;
     if (!is_named_by_hash(name))
         return 0;

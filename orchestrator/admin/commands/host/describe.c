@@ -60,10 +60,9 @@ static void write_cell(struct bytes value, struct buf *out)
         buf_hex(out, value);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct given *g = arguments;
-    (void)operands;
     if (g->id == NULL || g->key == NULL || (g->ak != NULL && g->tcti == NULL))
         return err_set(err, ERR_USAGE, "device describe: --id and --key are required, and --ak requires --tcti");
 

@@ -71,11 +71,10 @@ struct dependents {
     struct buf *names;
 };
 
-static int add_dependent(void *arg, const struct stored_version *v, struct err *err)
+static int add_dependent(void *arg, const struct stored_version *v, struct err *)
 {
     struct dependents *d = arg;
     const struct envelope *e = &v->envelope->envelope;
-    (void)err;
     if (!envelope_has_member(e, d->node) || (d->count > 0 && memcmp(d->last_id, e->id, ENVELOPE_ID_LEN) == 0))
         return 0;
 

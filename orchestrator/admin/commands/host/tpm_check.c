@@ -65,9 +65,8 @@ static int reset_list(struct host *h, const struct host_tpm_check *c, struct err
     return tpm_check_report_print(c, NODE_CHANGED, err);
 }
 
-static int show(struct host *h, const struct host_tpm_check *c, struct err *err)
+static int show(struct host *, const struct host_tpm_check *c, struct err *err)
 {
-    (void)h;
     return tpm_check_report_print(c, NODE_CHANGE_UNKNOWN, err);
 }
 

@@ -69,13 +69,12 @@ static bool is_at_majority(const struct remote *r, const struct remote_envelopes
 }
 
 /* A list is only a claim, so a secret is kept only if its envelope verifies. */
-static int keep_current(void *import, const struct stored_version *v, struct err *err)
+static int keep_current(void *import, const struct stored_version *v, struct err *)
 {
     const struct import *im = import;
     const struct document *d = v->envelope;
     struct import_item *item =
         bsearch(d->envelope.secret_name, im->items, im->entries->count, sizeof(*item), compare_name);
-    (void)err;
     if (item == NULL || item->action == IMPORT_SKIP || v->listed->holder_count < im->settings.remote->majority)
         return 0;
 

@@ -274,10 +274,9 @@ static int repair(struct invocation *c, struct err *err)
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct invocation *c = arguments;
-    (void)operands;
     if (c->wishes.is_dry_run && c->update != NULL)
         return err_set(err, ERR_USAGE, "repair: --dry-run changes no files, so it takes no --update");
     if (c->update != NULL && !path_is_directory(c->update))

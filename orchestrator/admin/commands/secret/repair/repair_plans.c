@@ -73,13 +73,12 @@ static void mark_slot(const struct search *s, const struct chain_world *w, size_
     }
 }
 
-static int mark_envelope(void *arg, struct document *d, struct err *err)
+static int mark_envelope(void *arg, struct document *d, struct err *)
 {
     const struct search *search = arg;
     const struct shelf *shelf = search->plans->remote->shelf;
     const struct chain_world w = {shelf_policy_in_force(shelf, bytes_str(d->envelope.policy_name)), d,
                                   shelf_roster(shelf), shelf_status(shelf)};
-    (void)err;
     if (w.policy == NULL)
         return 0;
 

@@ -84,10 +84,9 @@ static bool count_other(void *arg, const struct envelope_header *c)
     return !is_other;
 }
 
-static int count_job(void *arg, const struct indexed_envelope *e, struct err *err)
+static int count_job(void *arg, const struct indexed_envelope *e, struct err *)
 {
     struct batch *b = arg;
-    (void)err;
     b->count++;
     for (size_t i = 0; i < b->terms.overrides.count; i++)
         b->is_member[i] |= envelope_has_member(&e->document->envelope, b->terms.overrides.at[i].node);

@@ -52,10 +52,9 @@ static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct er
 }
 
 /* What the envelope of a key opens to. */
-static int read_public_half(void *arg, struct secret *room, size_t *ret_len, struct err *err)
+static int read_public_half(void *arg, struct secret *room, size_t *ret_len, struct err *)
 {
     const struct work *w = arg;
-    (void)err;
     *ret_len = key_type_to_spki(w->key.type, w->key.public, secret_write(room));
     return 0;
 }
@@ -349,10 +348,9 @@ static const char *misuse(const struct given *g)
     return NULL;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct given *g = arguments;
-    (void)operands;
     if (misuse(g) != NULL)
         return err_set(err, ERR_USAGE, "seal: %s (see --help)", misuse(g));
     return seal_out(g);

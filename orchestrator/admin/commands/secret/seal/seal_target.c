@@ -47,11 +47,10 @@ static bool is_wanted(void *arg, const struct envelope_header *c)
            (s->id == NULL || memcmp(c->id, s->id, ENVELOPE_ID_LEN) == 0);
 }
 
-static int on_envelope(void *arg, const struct indexed_envelope *found, struct err *err)
+static int on_envelope(void *arg, const struct indexed_envelope *found, struct err *)
 {
     struct search *s = arg;
     const struct envelope *e = &found->document->envelope;
-    (void)err;
     if (s->id != NULL)
         s->generation = e->generation;
     else if (str_equal(e->operation, s->request->operation) && name_of(s->config, e->id) == NULL)
