@@ -115,6 +115,8 @@ static int parse(const struct command_row *row, const struct command *command, i
                          .options = calloc((size_t)argc + 1, sizeof(const char *))};
     if (p->arguments == NULL || p->operands == NULL || p->options == NULL)
         return err_nomem(err);
+    if (command->defaults != NULL)
+        memcpy(p->arguments, command->defaults, command->arguments_size);
 
     struct cli_option table[COMMAND_OPTIONS_MAX + 2];
     ABORT_UNLESS(command->option_count <= COMMAND_OPTIONS_MAX);
@@ -225,9 +227,8 @@ static int run_command(const struct command_row *row, const struct command *comm
 static bool take_words(const struct command *command, const char *words, int *argc, char **argv)
 {
     CLEANUP(parsed_done) struct parsed p;
-    struct err ignored = {0};
     size_t count = 0;
-    (void)parse(NULL, command, *argc, argv, &p, &ignored); /* the command itself reports wrong options */
+    (void)parse(NULL, command, *argc, argv, &p, &(struct err){0}); /* the command itself reports wrong options */
 
     for (; count < p.operand_count && words[0] != '\0'; count++) {
         const size_t len = strcspn(words, " ");

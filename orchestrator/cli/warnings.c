@@ -32,9 +32,8 @@ void warnings_add(const char *format, ...)
         (void)fprintf(stderr, "enfilade: warning: %s\n", text);
 }
 
-void warnings_on_notice(void *arg, const struct enf_notice *notice)
+void warnings_on_notice(void *, const struct enf_notice *notice)
 {
-    (void)arg;
     if (str_equal(notice->what, NOTICES_NEEDS))
         warnings_add("%s", notice->text);
 }
@@ -56,14 +55,10 @@ void warnings_flush(void)
     if (held_count == 0)
         return;
 
-    CLEANUP(buf_done) struct buf out;
-    struct json j;
+    struct buf out;
     buf_init(&out, WARNINGS_JSON_MAX);
-    json_start(&j, &out);
-    json_open(&j, NULL, '{');
-    warnings_take(&j);
-    json_close(&j, '}');
 
-    const char *text = buf_cstr(&out);
-    (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
+    struct json j = json_begin(&out);
+    warnings_take(&j);
+    json_end_on_stderr(&j);
 }

@@ -43,10 +43,9 @@ static void on_message(struct conn *c, void *arg, struct message *m)
     conn_close(c);
 }
 
-static void on_close(struct conn *c, void *arg, const struct err *why)
+static void on_close(struct conn *, void *arg, const struct err *why)
 {
     struct asking *a = arg;
-    (void)c;
     if (a->answer == NULL && a->err.code == 0)
         err_set(&a->err, why->code != 0 ? why->code : ERR_CLOSED, "%s",
                 why->text[0] != '\0' ? why->text : "the node closed the connection");
@@ -109,9 +108,8 @@ struct message *control_get(const char *socket_path, enum message_type type, enu
 
 uint64_t control_status_version(const char *socket_path)
 {
-    struct err ignored = {0};
     CLEANUP_POINTER(message_free)
-    struct message *m = control_get(socket_path, MESSAGE_STATUS_GET, MESSAGE_STATUS, &ignored);
+    struct message *m = control_get(socket_path, MESSAGE_STATUS_GET, MESSAGE_STATUS, &(struct err){0});
     for (size_t i = 0; m != NULL && i < m->status.documents.count; i++)
         if (bytes_is(m->status.documents.at[i].type, "status"))
             return m->status.documents.at[i].version;

@@ -44,11 +44,8 @@ static void find_dev_network(struct host *h)
 
 static bool has_connected_config(const struct host *h)
 {
-    struct client_config *c = NULL;
-    struct err ignored = {0};
-    bool is_connected = config_load(path_in(h->etc.text, "operator.yaml").text, &c, &ignored) == 0 && c->is_connected;
-    config_free(c);
-    return is_connected;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
+    return config_load(path_in(h->etc.text, "operator.yaml").text, &c, &(struct err){0}) == 0 && c->is_connected;
 }
 
 /* On a connected host, `node wait` runs in the background and takes the lock whenever the documents change. */
@@ -91,10 +88,10 @@ int host_locate(const struct node_command *o, const char *directory, bool is_new
     return 0;
 }
 
-int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err)
+int host_open(const struct node_command *o, struct host *ret, struct err *err)
 {
-    TRY(host_locate(o, o->dir, is_new, ret, err));
-    TRY(take_lock(ret, o->waits_for_lock, err));
+    TRY(host_locate(o, o->dir, o->access == HOST_CREATE, ret, err));
+    TRY(take_lock(ret, o->access == HOST_WAIT, err));
     ret->is_connected = has_connected_config(ret);
     return 0;
 }
@@ -234,11 +231,10 @@ int host_read_entry(struct host *h, struct err *err)
 
 int host_save_entry(struct host *h, struct err *err)
 {
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
 
-    if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
+    if (roster_entry_is_listed(listed, &h->me.node) && !host_has(h, HOST_PENDING))
         return 0;
     return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, err);
 }

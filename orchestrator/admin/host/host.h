@@ -36,6 +36,7 @@ struct host {
     struct path given;              /* the directory of --documents, or HOST_FETCHED; "" if there is none */
     uint8_t files_before[HASH_LEN]; /* see host_command_change */
     bool has_started_node;
+    struct err refusal; /* why the node refuses every workload after its start; the code is 0 if nothing shows that */
 
     /* The defaults, or what node.yaml says. */
     name_text network, name;
@@ -52,7 +53,7 @@ struct host {
 MUST_CHECK int host_locate(const struct node_command *o, const char *directory, bool is_new, struct host *ret,
                            struct err *err);
 /* The same for the host that the options name. It also locks the host against other commands, or returns ERR_BUSY. */
-MUST_CHECK int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err);
+MUST_CHECK int host_open(const struct node_command *o, struct host *ret, struct err *err);
 void host_close(struct host *h);
 bool host_has(const struct host *h, const char *file);
 /* Loads the host's documents and those in `given` into `loaded`. Writes nothing. */

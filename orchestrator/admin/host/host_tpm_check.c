@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LIST_WAIT_MS 20000u
 #define RETRIES_WAIT_MS 4000u /* after a failure, the node tries twice more in this time */
 #define POLL_MS 100u
 
@@ -74,10 +73,9 @@ const char *host_tpm_check_describe(const struct host *h)
 }
 
 /* The node hands over its documents when the socket's date changes, and then asks tokend for its mode. */
-static int touch_socket(void *check, struct err *err)
+static int touch_socket(void *check, struct err *)
 {
     const struct host_tpm_check *c = check;
-    (void)err;
     (void)utimensat(AT_FDCWD, c->socket.text, NULL, AT_SYMLINK_NOFOLLOW);
     return 0;
 }
@@ -170,7 +168,7 @@ int host_tpm_list_request(const struct host_tpm_check *c, enum tpm_list_request 
 /* Returns whether tokend has made the list. If it has tried in vain, `why` gets its reason. */
 static bool await_list(const struct host_tpm_check *c, struct err *why)
 {
-    for (uint64_t ms = 0; ms < (why->code == 0 ? LIST_WAIT_MS : RETRIES_WAIT_MS); ms += POLL_MS) {
+    for (uint64_t ms = 0; ms < (why->code == 0 ? HOST_TPM_LIST_WAIT_MS : RETRIES_WAIT_MS); ms += POLL_MS) {
         (void)usleep(POLL_MS * 1000);
         CLEANUP(buf_done) struct buf request = {0};
         if (read_named(c, TPM_CHECK_REQUEST, &request) == ERR_NOT_FOUND)
@@ -212,10 +210,9 @@ int host_tpm_list_replace(const struct host_tpm_check *c, enum tpm_list_request 
 
 static bool parse_list(struct host_tpm_list *l)
 {
-    struct bytes text;
-    if (tpm_list_parse(buf_view(&l->file), &l->list) != 0 || note_text(l->list.root, &text, NULL) != 0)
+    if (tpm_list_parse(buf_view(&l->file), &l->list) != 0)
         return false;
-    return document_parse(text, "the list's root", &l->root, NULL) == 0 && l->root->type == DOCUMENT_ROOT;
+    return document_parse_note(l->list.root, "the list's root", &l->root, NULL) == 0 && l->root->type == DOCUMENT_ROOT;
 }
 
 int host_tpm_list_read(const struct host_tpm_check *c, struct host_tpm_list *ret, struct err *err)

@@ -6,6 +6,7 @@
 #include "common/documents/roster_attestation.h"
 #include "common/documents/roster_keys.h"
 #include "common/net/address.h"
+#include "common/net/identity.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/client/join/join_request.h"
 #include <assert.h>
@@ -85,15 +86,14 @@ int roster_entry_read(const char *path, const char *network, struct roster_entry
 {
     CLEANUP(buf_done) struct buf file;
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    int rc = cli_read_typed(path, &file, &d, err);
-    if (rc == 0 && (d->type != DOCUMENT_ROSTER || d->roster.count != 1))
-        rc = err_set(err, ERR_CONFIG, "%s is not an entry as `enfilade node join` writes it", path);
-    if (rc == 0 && !str_equal(d->network, network))
-        rc = err_set(err, ERR_CONFIG, "%s is for network %s, not %s", path, d->network, network);
-    if (rc == 0)
-        roster_entry_init(ret, &d->roster.nodes[0]);
+    TRY(cli_read_typed(path, &file, &d, err));
+    if (d->type != DOCUMENT_ROSTER || d->roster.count != 1)
+        return err_set(err, ERR_CONFIG, "%s is not an entry as `enfilade node join` writes it", path);
+    if (!str_equal(d->network, network))
+        return err_set(err, ERR_CONFIG, "%s is for network %s, not %s", path, d->network, network);
 
-    return rc;
+    roster_entry_init(ret, &d->roster.nodes[0]);
+    return 0;
 }
 
 int roster_entry_write(struct roster_entry *l, const char *network, const char *path, struct err *err)
@@ -158,6 +158,19 @@ bool roster_entry_differs(const struct roster_node *a, const struct roster_node 
             words_copy(ret_fields + len, ROSTER_ENTRY_CHANGES_MAX - len, fields[i].name);
     }
     return ret_fields[0] != '\0';
+}
+
+bool roster_entry_is_listed(const struct roster_node *listed, const struct roster_node *n)
+{
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
+    return listed != NULL && !roster_entry_differs(listed, n, fields);
+}
+
+bool roster_entry_has_identity(const struct roster_node *n, const char *path)
+{
+    CLEANUP(buf_done) struct buf der;
+    return identity_cert_load(path, &der, NULL) == 0 &&
+           bytes_equal(buf_view(&der), BYTES(n->identity.der, n->identity.len));
 }
 
 /* Each step of a rotation keeps one set of keys, but a restore of the network may have undone a whole rotation. */

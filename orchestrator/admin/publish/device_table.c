@@ -6,6 +6,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/normalize.h"
+#include "common/base/split.h"
 #include "common/documents/parts_build.h"
 #include <ctype.h>
 #include <string.h>
@@ -44,15 +45,12 @@ static struct bytes strip(struct bytes cell)
 
 static struct bytes first_line(struct bytes text)
 {
-    struct bytes line;
-    return cursor_line(&(struct cursor){text}, &line) == 0 ? line : text;
+    return bytes_take_until(&text, '\n');
 }
 
-static uint8_t separator_of(struct bytes line)
+static uint8_t separator_of(struct bytes text)
 {
-    const uint8_t *comment = line.len > 0 ? memchr(line.p, '#', line.len) : NULL;
-    if (comment != NULL)
-        line.len = (size_t)(comment - line.p);
+    const struct bytes line = bytes_take_until(&text, '#');
 
     for (const char *s = ",;\t"; *s != '\0'; s++)
         if (line.len > 0 && memchr(line.p, *s, line.len) != NULL)
@@ -390,13 +388,12 @@ int device_table_parse(struct bytes typed, const char *path, bool needs_keys, st
 
     CLEANUP(buf_done) struct buf text = {0};
     struct err why = {0};
-    int rc;
-    if (normalize_text(typed, &text, NULL, &why) == 0)
-        rc = read_lines(&t, buf_view(&text), path, err);
-    else
-        rc = err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+    if (normalize_text(typed, &text, NULL, &why) != 0)
+        return err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+
+    TRY(read_lines(&t, buf_view(&text), path, err));
     *ret_count = t.count;
-    return rc;
+    return 0;
 }
 
 int device_table_read(const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count, struct err *err)

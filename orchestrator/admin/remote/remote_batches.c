@@ -112,19 +112,14 @@ static struct document *recognize(const struct remote *r, struct bytes note, str
 /* Nothing verifies an envelope whose policy is gone or no longer lists its owner, nor any other of its layout. */
 static bool has_no_owner(const struct remote *r, struct bytes text, const struct document *fetched_policy)
 {
-    struct document *d = NULL;
-    if (document_parse(text, "the network", &d, NULL) != 0)
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    if (document_parse(text, "the network", &d, NULL) != 0 || d->type != DOCUMENT_ENVELOPE)
         return false;
 
-    bool has_none = false;
-    if (d->type == DOCUMENT_ENVELOPE) {
-        const struct bytes name = bytes_str(d->envelope.policy_name);
-        has_none = policy_owners_find(fetched_policy, d->envelope.owner) == NULL &&
-                   policy_owners_find(shelf_find(r->shelf, DOCUMENT_POLICY, name), d->envelope.owner) == NULL &&
-                   policy_owners_find(shelf_policy_in_force(r->shelf, name), d->envelope.owner) == NULL;
-    }
-    document_unref(d);
-    return has_none;
+    const struct bytes name = bytes_str(d->envelope.policy_name);
+    return policy_owners_find(fetched_policy, d->envelope.owner) == NULL &&
+           policy_owners_find(shelf_find(r->shelf, DOCUMENT_POLICY, name), d->envelope.owner) == NULL &&
+           policy_owners_find(shelf_policy_in_force(r->shelf, name), d->envelope.owner) == NULL;
 }
 
 struct document *remote_batches_recognize(const struct remote *r, struct bytes note,

@@ -347,10 +347,9 @@ static int check_attesters(struct report *r, struct attesters *all, const struct
 static const char *default_config(void)
 {
     const char *path = cli_workload_config(NULL);
-    struct client_config *c = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
     const int rc = config_load(path, &c, &(struct err){0});
     const bool is_used = rc == 0 ? c->attester_count > 0 : path_is_file(path) || cli_named_config(NULL) != NULL;
-    config_free(c);
     return is_used ? path : NULL;
 }
 
@@ -396,12 +395,11 @@ static void read_workload(const char *config, struct report *r)
     config_free(c);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct device_options *g = arguments;
     struct attest_order order;
     CLEANUP_POINTER(attesters_free) struct attesters *all = NULL;
-    (void)operands;
     if (g->config == NULL && g->kind == NULL && g->set.count == 0)
         choose_attester(g);
     TRY(device_evidence_order(g, &order, err));
@@ -427,8 +425,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (g->json) {
         json_close(&r.json, ']');
         json_text(&r.json, "verdict", verdict_names[r.worst]);
-        json_close(&r.json, '}');
-        buf_str(&r.out, "\n");
+        json_end(&r.json);
     }
     buf_done(&r.text);
     if (cli_print(&r.out) != EXIT_DONE)

@@ -13,17 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Release *ret also after an error. */
 static int load_chain(const char *path, struct document **ret, struct err *err)
 {
-    struct buf text;
-    int rc = cli_read_typed(path, &text, ret, err);
-    buf_done(&text);
-    if (rc == 0 && (*ret)->type != DOCUMENT_CHAIN) {
-        document_unref(*ret);
-        *ret = NULL;
-        rc = err_set(err, ERR_USAGE, "%s is not a chain", path);
-    }
-    return rc;
+    CLEANUP(buf_done) struct buf text;
+    TRY(cli_read_typed(path, &text, ret, err));
+    if ((*ret)->type != DOCUMENT_CHAIN)
+        return err_set(err, ERR_USAGE, "%s is not a chain", path);
+    return 0;
 }
 
 static void print_chain(const struct document *d)
@@ -50,13 +47,11 @@ static void print_chain(const struct document *d)
     }
 }
 
-static int chain_show(void *arguments, struct operands operands, struct err *err)
+static int chain_show(void *, struct operands operands, struct err *err)
 {
-    struct document *d = NULL;
-    (void)arguments;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(load_chain(operands.at[0], &d, err));
     print_chain(d);
-    document_unref(d);
     return 0;
 }
 
@@ -108,10 +103,9 @@ static struct bytes secret_of(const struct document *chain)
 {
     struct cursor c = {chain->text};
     struct bytes line;
-    const size_t label_len = strlen(SECRET_NAME_LINE);
     while (cursor_line(&c, &line) == 0)
-        if (bytes_start_with(line, SECRET_NAME_LINE))
-            return BYTES(line.p + label_len, line.len - label_len);
+        if (bytes_take_prefix(&line, SECRET_NAME_LINE))
+            return line;
     return bytes_str(chain->chain.operation);
 }
 
@@ -316,11 +310,10 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     return rc;
 }
 
-static int chain_make(void *arguments, struct operands operands, struct err *err)
+static int chain_make(void *arguments, struct operands, struct err *err)
 {
     struct request *r = arguments;
     struct buf text;
-    (void)operands;
     if (r->operation == NULL)
         return cli_usage("chain generate: --operation is needed");
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 struct given {
     const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *chip;
@@ -34,14 +35,11 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
                            const struct document *inventory, uint8_t key_hash[HASH_LEN], struct err *err)
 {
     char certificate[PATH_MAX], key[PATH_MAX];
-    struct stat st;
-    int a = snprintf(certificate, sizeof(certificate), "%s/device.pem", folder);
-    int b = snprintf(key, sizeof(key), "%s/device.key", folder);
-    if (a < 0 || b < 0 || (size_t)a >= sizeof(certificate) || (size_t)b >= sizeof(key))
-        return err_set(err, ERR_USAGE, "path too long");
+    TRY(file_join(folder, "device.pem", certificate, sizeof(certificate), err));
+    TRY(file_join(folder, "device.key", key, sizeof(key), err));
 
     TRY(file_make_folder(folder, 0700, err));
-    if (stat(certificate, &st) == 0)
+    if (access(certificate, F_OK) == 0)
         return enroll_key_hash(certificate, key_hash, err);
 
     struct device known;
@@ -79,55 +77,42 @@ static int enrol_one(const struct given *g, struct ceremony *c, const struct doc
     return device_bulk_write_next(old, g->inventory, changes, out, err);
 }
 
-static int enrol_in_network(const struct given *g, struct ceremony *c, struct device *d, struct err *err)
-{
-    char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
-    TRY(ceremony_folder(c, "devices", err));
-    TRY(ceremony_path(c, folder, err, "devices/%s", g->id));
-    TRY(ceremony_path(c, ca_cert, err, "ca/device-ca.pem"));
-    TRY(ceremony_path(c, ca_key, err, "ca/device-ca.key"));
-
-    const struct document *inventory = shelf_inventory(c->shelf);
-    TRY(device_identity(folder, ca_cert, ca_key, g->id, inventory, d->key_hash, err));
-    return enrol_one(g, c, NULL, d, NULL, err);
-}
-
-static int local_network(const struct given *g, struct err *err)
+static int enrol_in_network(const struct given *g, struct err *err)
 {
     struct device d = {.chip_id_len = 0};
     TRY(prove_and_name(g, &d, err)); /* this is slow, so it runs before the directory is locked */
 
-    struct ceremony c;
+    CLEANUP(ceremony_close) struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = enrol_in_network(g, &c, &d, err);
-    ceremony_close(&c);
-    return rc;
+
+    char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
+    TRY(ceremony_folder(&c, "devices", err));
+    TRY(ceremony_path(&c, folder, err, "devices/%s", g->id));
+    TRY(ceremony_path(&c, ca_cert, err, "ca/device-ca.pem"));
+    TRY(ceremony_path(&c, ca_key, err, "ca/device-ca.key"));
+
+    TRY(device_identity(folder, ca_cert, ca_key, g->id, shelf_inventory(c.shelf), d.key_hash, err));
+    return enrol_one(g, &c, NULL, &d, NULL, err);
 }
 
 static int local_files(const struct given *g, struct err *err)
 {
     struct device d = {.chip_id_len = 0};
-    struct document *old = NULL;
+    CLEANUP_POINTER(document_unref) struct document *old = NULL;
     char out[PATH_MAX];
-    int n = snprintf(out, sizeof(out), "%s/inventory.yaml", g->out);
-    if (n < 0 || (size_t)n >= sizeof(out))
-        return err_set(err, ERR_USAGE, "path too long");
+    TRY(file_join(g->out, "inventory.yaml", out, sizeof(out), err));
 
     TRY(prove_and_name(g, &d, err));
     TRY(enroll_read_inventory(g->inventory, &old, err));
-    int rc = device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err);
-    if (rc == 0)
-        rc = enrol_one(g, NULL, old, &d, out, err);
-    document_unref(old);
-    return rc;
+    TRY(device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err));
+    return enrol_one(g, NULL, old, &d, out, err);
 }
 
-static int enroll_local(void *arguments, struct operands operands, struct err *err)
+static int enroll_local(void *arguments, struct operands, struct err *err)
 {
     const struct given *g = arguments;
     bool files = g->out != NULL || g->ca_cert != NULL || g->ca_key != NULL || g->inventory != NULL;
     bool all = g->out != NULL && g->ca_cert != NULL && g->ca_key != NULL && g->inventory != NULL;
-    (void)operands;
     if (g->id == NULL || (g->network != NULL ? files : !all))
         return cli_usage("device enroll local: give --id, and either --network or all of --out, --ca-cert, --ca-key "
                          "and --inventory");
@@ -135,7 +120,7 @@ static int enroll_local(void *arguments, struct operands operands, struct err *e
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     if (files)
         return local_files(g, err);
-    return local_network(g, err);
+    return enrol_in_network(g, err);
 }
 
 static const struct command_option local_options[] = {
@@ -179,12 +164,10 @@ static int renew_in_network(const struct given *g, struct err *err)
 
 static int renew_file(const struct given *g, const char *certificate, struct err *err)
 {
-    struct document *inventory = NULL;
+    CLEANUP_POINTER(document_unref) struct document *inventory = NULL;
     if (g->inventory != NULL)
         TRY(enroll_read_inventory(g->inventory, &inventory, err));
-    int rc = enroll_renew(g->ca_cert, g->ca_key, certificate, inventory, g->out != NULL ? g->out : certificate, err);
-    document_unref(inventory);
-    return rc;
+    return enroll_renew(g->ca_cert, g->ca_key, certificate, inventory, g->out != NULL ? g->out : certificate, err);
 }
 
 static int renew(void *arguments, struct operands operands, struct err *err)

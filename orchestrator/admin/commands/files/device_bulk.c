@@ -97,18 +97,13 @@ static void start_close(struct start *s)
 int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
                            const char *out, struct err *err)
 {
-    struct parts *parts = NULL;
-    struct buf text;
-
+    CLEANUP_POINTER(parts_unref) struct parts *parts = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(next_inventory(old, &changes, now_ms(), current_inventory_span_ms(old), &text, &parts, err));
-    parts_search_near(parts, old_path);
-    int rc = document_files_save_parts(parts, out, err);
-    if (rc == 0)
-        rc = file_write(out, buf_view(&text), 0644, err);
 
-    parts_unref(parts);
-    buf_done(&text);
-    return rc;
+    parts_search_near(parts, old_path);
+    TRY(document_files_save_parts(parts, out, err));
+    return file_write(out, buf_view(&text), 0644, err);
 }
 
 static int make_next(const struct given *g, struct start *s, struct device_changes changes, struct err *err)
@@ -136,23 +131,17 @@ static bool has_one_target(const struct given *g)
 static int enroll_many(void *arguments, struct operands operands, struct err *err)
 {
     const struct given *g = arguments;
-    struct start s = {.inventory = NULL};
-    struct buf rows;
-    size_t count = 0;
     if (!has_one_target(g))
         return cli_usage("device enroll many: give either --network or both --inventory and --out");
 
-    int rc = device_table_read(operands.at[0], true, &rows, &count, err);
-    if (rc == 0) {
-        fprintf(stderr, "enfilade: enrolling %zu workload%s\n", count, count == 1 ? "" : "s");
-        rc = start_open(g, &s, err);
-    }
-    if (rc == 0)
-        rc = make_next(g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g->new_keys}, err);
+    CLEANUP(buf_done) struct buf rows;
+    size_t count = 0;
+    TRY(device_table_read(operands.at[0], true, &rows, &count, err));
+    fprintf(stderr, "enfilade: enrolling %zu workload%s\n", count, count == 1 ? "" : "s");
 
-    start_close(&s);
-    buf_done(&rows);
-    return rc;
+    CLEANUP(start_close) struct start s = {.inventory = NULL};
+    TRY(start_open(g, &s, err));
+    return make_next(g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g->new_keys}, err);
 }
 
 static const struct command_option enroll_options[] = {
@@ -201,15 +190,13 @@ static const struct {
 
 static void put_json(const struct part_row *row, bool is_revoked, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_bytes(&j, "id", part_row_value(row, DEVICE_ID));
     for (size_t i = 0; i < HASH_COUNT; i++)
         if (part_row_value(row, hashes[i].column).len > 0)
             json_hex(&j, hashes[i].name, part_row_value(row, hashes[i].column));
     json_flag(&j, "revoked", is_revoked);
-    json_close(&j, '}');
+    json_end(&j);
 }
 
 static void put_text(const struct part_row *row, bool is_revoked, struct buf *out)
@@ -220,7 +207,7 @@ static void put_text(const struct part_row *row, bool is_revoked, struct buf *ou
         buf_str(out, value.len > 0 ? " " : " -");
         buf_hex(out, value);
     }
-    buf_str(out, is_revoked ? " # revoked" : "");
+    buf_str(out, is_revoked ? " # revoked\n" : "\n");
 }
 
 static void put_sorted(struct bytes rows, const struct document *status, bool json, struct buf *out)
@@ -239,43 +226,32 @@ static void put_sorted(struct bytes rows, const struct document *status, bool js
             put_json(all[i], is_revoked, out);
         else
             put_text(all[i], is_revoked, out);
-        buf_str(out, "\n");
     }
     free(all);
 }
 
-static int put_list(const struct given *g, struct start *s, struct buf *out, struct err *err)
-{
-    TRY(start_open(g, s, err));
-    if (s->status != NULL)
-        TRY(parts_load_all(s->status->parts, err));
-
-    CLEANUP(buf_done) struct buf rows;
-    buf_init(&rows, PARTS_PACKED_MAX);
-    TRY(devices_each(s->inventory, pack, &rows, err));
-    if (!buf_ok(&rows))
-        return err_nomem(err);
-    put_sorted(buf_view(&rows), s->status, g->json, out);
-    return 0;
-}
-
-static int list(void *arguments, struct operands operands, struct err *err)
+static int list(void *arguments, struct operands, struct err *err)
 {
     struct given *g = arguments;
-    struct start s = {.inventory = NULL};
-    struct buf out;
-    (void)operands;
     g->only_reads = true;
     if (!has_one_target(g))
         return cli_usage("device list: give either --network or --inventory");
 
+    CLEANUP(start_close) struct start s = {.inventory = NULL};
+    TRY(start_open(g, &s, err));
+    if (s.status != NULL)
+        TRY(parts_load_all(s.status->parts, err));
+
+    CLEANUP(buf_done) struct buf rows;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    TRY(devices_each(s.inventory, pack, &rows, err));
+    if (!buf_ok(&rows))
+        return err_nomem(err);
+
+    struct buf out;
     buf_init(&out, 2 * PARTS_PACKED_MAX);
-    int rc = put_list(g, &s, &out, err);
-    start_close(&s);
-    if (rc == 0)
-        return cli_print(&out);
-    buf_done(&out);
-    return rc;
+    put_sorted(buf_view(&rows), s.status, g->json, &out);
+    return cli_print(&out);
 }
 
 static const struct command_option list_options[] = {
@@ -336,12 +312,11 @@ static int compact(const struct given *g, struct start *s, struct compaction *co
     return 0;
 }
 
-static int run_compact(void *arguments, struct operands operands, struct err *err)
+static int run_compact(void *arguments, struct operands, struct err *err)
 {
     const struct given *g = arguments;
     struct start s = {.inventory = NULL};
     struct compaction compaction = {.status = NULL};
-    (void)operands;
     if (!has_one_target(g))
         return cli_usage("device compact: give --network, or --inventory and --out");
 

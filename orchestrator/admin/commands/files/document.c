@@ -3,6 +3,8 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
+#include "common/base/split.h"
 #include "common/base/unicode_line.h"
 #include "common/documents/devices.h"
 #include "common/documents/objection.h"
@@ -42,11 +44,10 @@ static struct bytes text_of(struct bytes file)
 /* ---- show */
 
 /* A text in another language is signed as Punycode, which nobody can read. */
-static int print_approval_text(void *out, const struct policy_location *at, struct err *err)
+static int print_approval_text(void *out, const struct policy_location *at, struct err *)
 {
     unicode_line_text shown;
     const struct approvals_terms *t = at->factor->terms;
-    (void)err;
     if (at->factor->type == &approvals_factor && !str_equal(unicode_line_show(t->text, shown), t->text))
         fprintf(out, "# in stage %s, approvers read %s as: %s\n", at->stage->name, t->text, shown);
     return 0;
@@ -68,23 +69,18 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
     struct cursor c = {BYTES(file.p + text.len, file.len - text.len)};
     struct bytes line;
     while (cursor_line(&c, &line) == 0) {
-        static const char dash[] = "\xe2\x80\x94 ";
-        if (line.len < sizeof(dash) || memcmp(line.p, dash, sizeof(dash) - 1) != 0)
+        if (!bytes_take_prefix(&line, "\xe2\x80\x94 ") || line.len == 0)
             continue;
 
-        struct bytes name = BYTES(line.p + sizeof(dash) - 1, line.len - (sizeof(dash) - 1));
-        const uint8_t *space = memchr(name.p, ' ', name.len);
-        if (space != NULL)
-            name.len = (size_t)(space - name.p);
+        const struct bytes name = bytes_take_until(&line, ' ');
         if (!bytes_is(name, REPAIR_LINE_NAME) && !bytes_is(name, OBJECTION_LINE_NAME))
             visit(arg, name);
     }
 }
 
-static void print_signer(void *arg, struct bytes name)
+static void print_signer(void *, struct bytes name)
 {
     struct buf printable;
-    (void)arg;
     buf_init(&printable, 4 * name.len);
     buf_printable(&printable, name);
     printf("# signed by %.*s (not verified)\n", PRINTF_BYTES(printable));
@@ -122,11 +118,9 @@ static void put_signer(void *arg, struct bytes name)
 static int show_json(const struct document *d, struct bytes file)
 {
     struct buf b;
-    struct json j;
     char time[CLOCK_TEXT_LEN + 1];
     buf_init(&b, 4 * 1024 * 1024);
-    json_start(&j, &b);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&b);
 
     json_text(&j, "type", document_type_name(d->type));
     json_text(&j, "network", d->network);
@@ -144,8 +138,7 @@ static int show_json(const struct document *d, struct bytes file)
     json_close(&j, ']');
 
     json_bytes(&j, "text", d->text);
-    json_close(&j, '}');
-    buf_str(&b, "\n");
+    json_end(&j);
     return cli_print(&b);
 }
 
@@ -162,19 +155,15 @@ static struct document *read_quietly(const char *path, struct err *err)
 
 static int show_since(const struct document *d, const char *path, const char *since, struct err *err)
 {
-    struct document *old = read_quietly(since, err);
+    CLEANUP_POINTER(document_unref) struct document *old = read_quietly(since, err);
     if (old == NULL)
         return err->code;
 
     parts_search_near(d->parts, path);
     bool is_comparable = old->type == d->type && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS);
-    int rc;
-    if (is_comparable)
-        rc = parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err);
-    else
-        rc = err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
-    document_unref(old);
-    return rc;
+    if (!is_comparable)
+        return err_set(err, ERR_USAGE, "--since compares two inventories, or two statuses");
+    return parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, err);
 }
 
 struct showing {
@@ -209,17 +198,13 @@ static int show_document(const struct showing *a, const struct document *d, cons
 static int show(void *arguments, struct operands operands, struct err *err)
 {
     const struct showing *a = arguments;
-    struct buf file;
-    struct document *d = NULL;
     if (a->since != NULL && (a->json || a->hash_only))
         return cli_usage("document show: --since cannot be combined with --json or --hash");
 
-    int result = cli_read_typed(operands.at[0], &file, &d, err);
-    if (result == 0)
-        result = show_document(a, d, operands.at[0], buf_view(&file), err);
-    document_unref(d);
-    buf_done(&file);
-    return result;
+    CLEANUP(buf_done) struct buf file;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(cli_read_typed(operands.at[0], &file, &d, err));
+    return show_document(a, d, operands.at[0], buf_view(&file), err);
 }
 
 static const struct command_option show_options[] = {
@@ -306,12 +291,11 @@ const struct command command_document_key = {
     .run = make_key,
 };
 
-static int show_vkey(void *arguments, struct operands operands, struct err *err)
+static int show_vkey(void *arguments, struct operands, struct err *err)
 {
     const struct key_arguments *a = arguments;
     struct user_key key;
     struct note_key vkey;
-    (void)operands;
     if (a->name == NULL || a->key == NULL)
         return cli_usage("document vkey: --name and --key are required");
 
@@ -341,7 +325,7 @@ const struct command command_document_vkey = {
  * --config was given, and a warning otherwise. */
 static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
 {
-    struct loader s;
+    CLEANUP(loader_close) struct loader s;
     struct err why = {0};
     bool is_open =
         loader_open(&(struct loader_source){.config = cli_config(config), .is_offline = true}, &s, &why) == 0;
@@ -351,17 +335,13 @@ static int fit_network(const struct document *policy, const char *source, const 
 
     int rc = precheck_names(policy, source, roster != NULL ? &roster->roster : NULL, root != NULL ? &root->root : NULL,
                             &why);
-    if (rc != 0 && config != NULL) {
-        *err = why;
-    } else {
-        if (rc != 0 || (!is_open && config != NULL))
-            fprintf(stderr, "enfilade: warning: %s\n", why.text);
-        fault_tolerance_print(policy, own);
-    }
+    if (rc != 0 && config != NULL)
+        return err_set(err, rc, "%s", why.text);
 
-    if (is_open)
-        loader_close(&s);
-    return config != NULL ? rc : 0;
+    if (rc != 0 || (!is_open && config != NULL))
+        fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    fault_tolerance_print(policy, own);
+    return 0;
 }
 
 static bool precedes(const struct document *old, const struct document *d)
@@ -470,16 +450,14 @@ static int sign_by(struct signing *g, const struct ed25519_signer *signer, const
 
 static int sign_alone(struct signing *g, struct err *err)
 {
-    struct user_key key;
+    CLEANUP(user_key_close) struct user_key key = {0};
     if (g->key == NULL || g->name == NULL || g->out == NULL)
         return err_set(err, ERR_USAGE,
                        "document sign: --key, --name, IN and OUT are required, because no connected "
                        "configuration belongs to this document's network (see --help)");
 
     TRY(user_key_open(g->key, &key, err));
-    int rc = sign_by(g, &key.signer, g->name, err);
-    user_key_close(&key);
-    return rc;
+    return sign_by(g, &key.signer, g->name, err);
 }
 
 static int sign_and_publish(struct signing *g, struct loader *l, struct err *err)
@@ -519,7 +497,7 @@ static int sign_file(struct signing *g, struct err *err)
                                          .is_offline = g->is_offline,
                                          .suggests_offline = true,
                                          .skips_bad_envelopes = true};
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
 
     TRY(cli_read_to_sign(g->in, &g->file, &g->document, err));
     if (g->document->type == DOCUMENT_CHAIN)
@@ -530,9 +508,7 @@ static int sign_file(struct signing *g, struct err *err)
     if (is_signed_alone || !loader_is_connected(source.config, g->document->network))
         return sign_alone(g, err);
     TRY(loader_open(&source, &documents, err));
-    int rc = sign_and_publish(g, &documents, err);
-    loader_close(&documents);
-    return rc;
+    return sign_and_publish(g, &documents, err);
 }
 
 static int sign(void *arguments, struct operands operands, struct err *err)
@@ -620,15 +596,13 @@ static int verify(void *arguments, struct operands operands, struct err *err)
     const struct verifying *a = arguments;
     const struct loader_source source = {
         .config = a->config, .accepts_minority = true, .paths = operands.at, .path_count = operands.count};
-    struct loader documents;
-
+    CLEANUP(loader_close) struct loader documents;
     TRY(loader_open(&source, &documents, err));
-    int rc = verify_parts(&documents, err);
-    if (rc == 0)
-        for (size_t i = 0; i < operands.count; i++)
-            printf("%s: ok\n", operands.at[i]);
-    loader_close(&documents);
-    return rc;
+    TRY(verify_parts(&documents, err));
+
+    for (size_t i = 0; i < operands.count; i++)
+        printf("%s: ok\n", operands.at[i]);
+    return 0;
 }
 
 static const struct command_option verify_options[] = {OPTION_CONFIG(struct verifying, config)};

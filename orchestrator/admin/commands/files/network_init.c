@@ -11,6 +11,7 @@
 #include "common/documents/write.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/base/precheck.h"
 #include "orchestrator/admin/base/template.h"
@@ -18,6 +19,7 @@
 #include "orchestrator/admin/host/host_config.h"
 #include "orchestrator/admin/join/enroll.h"
 #include "orchestrator/cli/warnings.h"
+#include "orchestrator/client/join/identity_files.h"
 #include "orchestrator/client/path.h"
 #include <stdlib.h>
 #include <string.h>
@@ -93,11 +95,8 @@ static int write_device_ca(struct init *in, void *key, struct err *err)
     snprintf(name, sizeof(name), "%.40s-device-ca", in->c.network);
     TRY(identity_self_signed(key, name, in->now_ms - 600000, in->now_ms + CA_MS, &in->ca, err));
 
-    CLEANUP(buf_done) struct buf pem;
-    buf_init(&pem, 64 * 1024);
-    TRY(identity_cert_to_pem(buf_view(&in->ca), &pem));
     TRY(ceremony_path(&in->c, path, err, "ca/device-ca.pem"));
-    return file_write(path, buf_view(&pem), 0644, err);
+    return identity_files_save_certificate(buf_view(&in->ca), path, err);
 }
 
 static int make_device_ca(struct init *in, struct err *err)
@@ -159,15 +158,13 @@ static struct document new_document(const struct init *in, enum document_type ty
 
 static int issue_document(struct init *in, const struct document *d, struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(network_precheck(d, in->now_ms, err));
     TRY(document_write(d, &text, err));
     if (d->type == DOCUMENT_ROOT)
         sha256(buf_view(&text), in->root_hash);
 
-    int rc = ceremony_issue(&in->c, &text, err);
-    buf_done(&text);
-    return rc;
+    return ceremony_issue(&in->c, &text, err);
 }
 
 /* The first owner has all names of secrets, except those that begin with another owner's name and a slash. */
@@ -280,8 +277,6 @@ static void put_default_policy(const struct spec *s, struct buf *out)
 
 static int fill_template(struct init *in, struct values *v, struct buf *ret_text, struct err *err)
 {
-    if (v == NULL)
-        return err_nomem(err);
     TRY(fill_values(in, v, err));
 
     CLEANUP(buf_done) struct buf file, plain = {0};
@@ -297,10 +292,10 @@ static int fill_template(struct init *in, struct values *v, struct buf *ret_text
 
 static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
 {
-    struct values *v = calloc(1, sizeof(*v));
+    struct values *v = alloc_zeroed(1, sizeof(*v));
     int rc = fill_template(in, v, ret_text, err);
 
-    for (size_t i = 0; v != NULL && i < in->spec.owner_count; i++)
+    for (size_t i = 0; i < in->spec.owner_count; i++)
         buf_done(&v->owner[i]);
     free(v);
     if (rc != 0)
@@ -403,9 +398,7 @@ static int make_all(struct init *in, struct err *err)
 static int create(const char *directory, const struct spec *s, const struct network_options *o,
                   const struct cli_list *set, const struct tpm_proof_options *tpm, struct err *err)
 {
-    struct init *in = calloc(1, sizeof(*in));
-    if (in == NULL)
-        return err_nomem(err);
+    struct init *in = alloc_zeroed(1, sizeof(*in));
 
     in->c.folder = directory;
     in->spec = *s;

@@ -48,19 +48,14 @@ static int renew_round(const struct arguments *a, struct err *err)
                                          .is_offline = a->is_offline,
                                          .suggests_offline = true,
                                          .locks = true};
-    struct loader documents;
-    struct keyring ring;
-
+    CLEANUP(loader_close) struct loader documents;
     TRY(loader_open(&source, &documents, err));
     if (documents.skipped.code != 0)
         loader_print_skipped(&documents.skipped);
 
-    int rc = keyring_open_for(&documents, a->network != NULL ? path_in(a->network, "keys").text : a->keys, &ring, err);
-    if (rc == 0)
-        rc = renew_loaded(a, &documents, &ring, err);
-    keyring_close(&ring);
-    loader_close(&documents);
-    return rc;
+    CLEANUP(keyring_close) struct keyring ring;
+    TRY(keyring_open_for(&documents, a->network != NULL ? path_in(a->network, "keys").text : a->keys, &ring, err));
+    return renew_loaded(a, &documents, &ring, err);
 }
 
 /* ---- --every */
@@ -97,11 +92,10 @@ static int renew_forever(const struct arguments *a, uint64_t every_ms)
     }
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct arguments *a = arguments;
     uint64_t every_ms = 0;
-    (void)operands;
     bool has_keys = a->keys != NULL || (a->network == NULL && loader_is_connected(cli_config(a->config), NULL));
     bool has_config = a->config != NULL || a->is_offline;
     if ((a->network != NULL) == has_keys || (a->network != NULL && has_config))

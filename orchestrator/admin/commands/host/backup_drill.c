@@ -188,10 +188,9 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
     buf_done(&keys);
 }
 
-static int notice_key_backup(void *notices, const char *path, const char *name, struct err *err)
+static int notice_key_backup(void *notices, const char *path, const char *name, struct err *)
 {
     (void)name;
-    (void)err;
     if (is_key_backup(path))
         buf_printf(notices, "%s is a key backup, and was not checked: give that directory to --check\n", path);
     return 0;
@@ -329,17 +328,14 @@ static void add_lines(struct json *j, const char *key, const struct buf *lines)
 
 static void write_json(const struct backup_check *c, const char *state, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "state", state);
     json_number(&j, "saved_ms", c->damage.saved_ms);
     json_number(&j, "secrets", c->secret_count);
     add_lines(&j, "lost", &c->lost);
     add_lines(&j, "faults", &c->damage.faults);
     add_lines(&j, "notices", &c->damage.notices);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static void write_text(const struct backup_check *c, const char *state, struct buf *out)
@@ -376,29 +372,24 @@ int backup_drill(const struct node_command *o, const char *directory, struct err
     const bool has_keys = is_key_backup(directory);
     const struct path data = path_in(directory, BACKUP_DATA);
 
-    struct backup_check c = {.secret_count = 0};
-    int rc = 0;
-    if (has_keys && !path_is_directory(data.text)) {
+    CLEANUP(backup_check_done) struct backup_check c = {.secret_count = 0};
+
+    if (!has_keys) {
+        TRY(backup_check(directory, NULL, &c, err));
+        TRY(backup_directory_each_backup(directory, notice_key_backup, &c.damage.notices, err));
+    } else if (path_is_directory(data.text)) {
+        TRY(check_data_with_keys(o, directory, &c, err));
+    } else {
         buf_init(&c.damage.faults, BACKUP_LIST_MAX);
         buf_init(&c.damage.notices, BACKUP_LIST_MAX);
         if (path_exists(directory, BACKUP_KEYS))
             buf_str(&c.damage.faults, "the backup has no data: its directory " BACKUP_DATA " is missing\n");
         else /* a backup of release 0.3 has none */
             buf_str(&c.damage.notices, "the backup has only keys, and no data\n");
-    } else if (has_keys) {
-        rc = check_data_with_keys(o, directory, &c, err);
-    } else {
-        rc = backup_check(directory, NULL, &c, err);
     }
 
-    if (rc == 0 && has_keys)
+    if (has_keys)
         check_keys(&(struct host){.command = o}, directory, &c);
-    if (rc == 0 && !has_keys)
-        rc = backup_directory_each_backup(directory, notice_key_backup, &c.damage.notices, err);
-
     check_date(&c.damage, has_keys);
-    if (rc == 0)
-        rc = report(&c, o->json);
-    backup_check_done(&c);
-    return rc;
+    return report(&c, o->json);
 }

@@ -38,13 +38,6 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
     return 0;
 }
 
-static int load_roster(struct host *h, struct err *err)
-{
-    if (host_network_is_used(h))
-        return host_network_fetch(h, err);
-    return host_read_documents(h, err);
-}
-
 /* The fingerprint of a node's request looks like a key hash, and a consent with it would never match. */
 static int check_party(const struct host *h, const char *party, struct err *err)
 {
@@ -73,7 +66,7 @@ static int check_party(const struct host *h, const char *party, struct err *err)
 /* An operator can still consent while the other nodes do not answer. */
 static int check_parties(struct host *h, struct err *err)
 {
-    if (h->command->consent.successor == NULL || load_roster(h, &(struct err){0}) != 0)
+    if (h->command->consent.successor == NULL || host_network_read(h, &(struct err){0}) != 0)
         return 0;
 
     for (size_t i = 0; i < h->command->consent.helpers.count; i++)
@@ -91,7 +84,7 @@ static int require_fingerprints(struct host *h, struct err *err)
     if (!lacks_any)
         return check_parties(h, err);
 
-    TRY(load_roster(h, err));
+    TRY(host_network_read(h, err));
     TRY(show_listed(h, h->command->consent.successor, err));
     for (size_t i = 0; i < helpers->count; i++)
         TRY(show_listed(h, helpers->at[i], err));
@@ -131,11 +124,6 @@ static int consent_run(struct host *h, struct err *err)
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return host_command_run(arguments, operands.at[0], HOST_WAIT, consent_run, err);
-}
-
 static const struct command_option options[] = {
     OPTION_FLAG(struct node_command, consent.show, "show",
                 "Print this node's NAME=KEY_HASH, which the other operators need, and whether its host enforces "
@@ -164,5 +152,6 @@ const struct command command_node_consent = {
         "Consent to a successor for only one node at a time. Withdrawing a consent does not take back shares that have "
         "moved. tokend keeps the consents in its consent_dir, which no backup includes.",
     .example = "enfilade node consent --replace n2 --successor \"n5=$key_hash\"",
-    .run = run,
+    HOST_DEFAULTS(.on_host = consent_run, .access = HOST_WAIT),
+    .run = host_command_run,
 };

@@ -153,7 +153,6 @@ static int make_host(struct founding *f, struct err *err)
 static int read_host(struct host *h, struct err *err)
 {
     const struct node_command *o = h->command;
-    char fields[ROSTER_ENTRY_CHANGES_MAX];
     TRY(host_config_read(h, "node.yaml", err));
     bool is_same = h->is_connected && host_has(h, HOST_OPERATOR_KEY) && str_equal(h->network, o->word) &&
                    str_equal(h->name, o->name);
@@ -162,8 +161,7 @@ static int read_host(struct host *h, struct err *err)
         TRY(host_network_import(h, err));
         TRY(host_read_entry(h, err));
         TRY(roster_entry_apply_options(&h->me, o, err));
-        const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
-        is_same = listed != NULL && !roster_entry_differs(listed, &h->me.node, fields);
+        is_same = roster_entry_is_listed(roster_entry_current(h->loaded.shelf, h->name), &h->me.node);
     }
 
     if (!is_same)
@@ -223,7 +221,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
         TRY(join_defaults_name("--name", host_name, err));
         o->name = host_name;
     }
-    return host_command_run(o, operands.at[0], HOST_CREATE, found_run, err);
+    return host_command_run(o, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -246,5 +244,6 @@ const struct command command_network_found = {
         "prints the invitation for nodes, key holders and workloads. The first change passes the roles to their "
         "holders, and the founding key is then deleted. It needs --address, --region and --operator.",
     .example = "enfilade network found acme --address 10.0.0.10 --region east --operator alice",
+    HOST_DEFAULTS(.on_host = found_run, .access = HOST_CREATE),
     .run = run,
 };

@@ -27,11 +27,10 @@ enum node_change host_command_change(const struct host *h)
 
 bool host_command_has_caught_up(const struct host *h)
 {
-    struct err ignored = {0};
-    struct message *m = control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &ignored);
-    bool is_caught_up = m != NULL && m->view.is_catching_up == 0;
-    message_free(m);
-    return is_caught_up;
+    CLEANUP_POINTER(message_free)
+    struct message *m =
+        control_get(path_in(h->state.text, "control").text, MESSAGE_VIEW_GET, MESSAGE_VIEW, &(struct err){0});
+    return m != NULL && m->view.is_catching_up == 0;
 }
 
 static bool is_installed(const char *program)
@@ -62,13 +61,13 @@ static const char *with_port(const char *address, const char *port, char text[AD
     return text;
 }
 
-int host_command_run(struct node_command *o, const char *word, enum host_access access,
-                     int (*on_host)(struct host *h, struct err *err), struct err *err)
+int host_command_run(void *arguments, struct operands operands, struct err *err)
 {
+    struct node_command *o = arguments;
     if (o->invitation != NULL && o->documents != NULL)
         return err_set(err, ERR_USAGE, "give either an INVITATION or --documents");
 
-    if (access == HOST_CREATE && !is_installed("enfilade-node"))
+    if (o->access == HOST_CREATE && !is_installed("enfilade-node"))
         return err_set(err, ERR_CONFIG,
                        "this command sets up a node, but enfilade-node is neither next to this program nor in PATH. "
                        "The archive does not contain it: install the package enfilade-node, and run the command again");
@@ -76,19 +75,15 @@ int host_command_run(struct node_command *o, const char *word, enum host_access 
     o->never_waits = o->wait != NULL && str_equal(o->wait, "0") && o->invitation != NULL;
     if (o->wait != NULL && !o->never_waits)
         TRY(cli_span(o->wait, "wait", &o->wait_ms, err));
-    o->word = word;
-    o->waits_for_lock = access == HOST_WAIT;
+    if (o->word == NULL)
+        o->word = operands.at[0];
 
     static char address[ADDRESS_MAX], listen[ADDRESS_MAX];
     o->address = with_port(o->address, DEFAULT_PORT, address);
     o->listen = with_port(o->listen, o->address != NULL ? strrchr(o->address, ':') : DEFAULT_PORT, listen);
 
-    struct host h;
-    int rc = host_open(o, access == HOST_CREATE, &h, err);
-    if (rc == 0) {
-        hash_files(&h, h.files_before);
-        rc = on_host(&h, err);
-    }
-    host_close(&h);
-    return rc;
+    CLEANUP(host_close) struct host h;
+    TRY(host_open(o, &h, err));
+    hash_files(&h, h.files_before);
+    return o->on_host(&h, err);
 }

@@ -74,18 +74,15 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
 static int print_result(const struct host *h, const struct key_command *o, const char *reference)
 {
     struct buf out;
-    struct json j;
     buf_init(&out, OUTPUT_MAX);
 
     if (o->host.json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
+        struct json j = json_begin(&out);
         json_text(&j, "name", o->host.word);
         json_text(&j, "node", h->name);
         if (!o->remove)
             json_text(&j, "reference", reference);
-        json_close(&j, '}');
-        buf_str(&out, "\n");
+        json_end(&j);
     } else if (!o->remove) {
         node_command_progress(&o->host,
                               "make a new backup of %s, and give the following line to the owner, who runs `enfilade "
@@ -147,10 +144,7 @@ static int key_run(struct host *h, struct err *err)
     if (!h->is_hsm)
         return err_set(err, ERR_USAGE, "%s is a configuration server, and has no token", h->name);
 
-    if (host_network_is_used(h))
-        TRY(host_network_fetch(h, err));
-    else
-        TRY(host_read_documents(h, err));
+    TRY(host_network_read(h, err));
 
     const struct root *root = &shelf_root(h->loaded.shelf)->root;
     const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, o->host.word);
@@ -192,7 +186,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 
     if (o->use == NULL)
         o->use = "sign";
-    return host_command_run(&o->host, operands.at[0], HOST_WAIT, key_run, err);
+    return host_command_run(&o->host, operands, err);
 }
 
 static const struct command_option options[] = {
@@ -237,5 +231,6 @@ const struct command command_node_key = {
         "older one would restore the key without protection. `enfilade network status` on this host lists the "
         "unprotected keys whose policy has templates.",
     .example = "enfilade node key shop/release --policy release --type p384",
+    .defaults = &(const struct key_command){.host = {.on_host = key_run, .access = HOST_WAIT}},
     .run = run,
 };

@@ -27,20 +27,15 @@ static bool is_wanted(const struct remote *r, const struct root_pages *chains, s
     if (count_senders(r, chains, note) < r->majority)
         return false;
 
-    struct document *d = NULL;
-    struct bytes text;
-    const bool is_regular =
-        note_text(note, &text, NULL) == 0 && document_parse(text, "a root", &d, NULL) == 0 && !d->root.is_founding;
-    document_unref(d);
-    return is_regular;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    return document_parse_note(note, "a root", &d, NULL) == 0 && !d->root.is_founding;
 }
 
 static bool add(struct shelf *s, struct bytes note)
 {
     enum shelf_outcome outcome;
     const struct document *d = NULL;
-    struct err ignored = {0};
-    return shelf_restore(s, note, "a root", &outcome, &d, &ignored) == 0;
+    return shelf_restore(s, note, "a root", &outcome, &d, &(struct err){0}) == 0;
 }
 
 /* A node sends its roots oldest first. *ret_count is the number of those that were taken. */

@@ -98,25 +98,21 @@ static int find_replacements(struct invocation *c, struct err *err)
     for (size_t i = 0; i < c->replacements.count; i++)
         TRY(add_named(c, c->replacements.at[i], err));
 
-    struct change_pending pending = {.count = 0};
-    int rc = change_pending_read(c->remote, c->remote->shelf, &pending, err);
-    if (rc == 0)
-        add_applying(c, &pending);
-    change_pending_done(&pending);
-    return rc;
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    TRY(change_pending_read(c->remote, c->remote->shelf, &pending, err));
+    add_applying(c, &pending);
+    return 0;
 }
 
 /* ---- a test network */
 
 static int connect_to_test_network(const char *network, struct path *ret_config, struct err *err)
 {
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
     *ret_config = path_in(network, "repair/client.yaml");
     TRY(loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = network}, &documents, err));
-    int rc = remote_config_write(
+    return remote_config_write(
         &(struct remote_config){.path = ret_config->text, .shelf = documents.shelf, .key = "../keys/status.pem"}, err);
-    loader_close(&documents);
-    return rc;
 }
 
 /* The nodes would find the roster, the status and its policies in their directories only after some seconds. A failure
@@ -138,11 +134,10 @@ static void send_documents(struct remote *r)
         count += sent[count] != NULL;
     }
 
-    struct err ignored = {.code = 0};
     for (size_t i = 0; i < count; i++)
         notes[i] = document_ref(sent[i])->note;
     (void)!remote_publish(r, &(struct remote_batch){.notes = notes, .count = count, .wait = REMOTE_WAIT_ALL}, NULL,
-                          &ignored);
+                          &(struct err){0});
     for (size_t i = 0; i < count; i++)
         document_unref(sent[i]);
 }
@@ -279,10 +274,9 @@ static int repair(struct invocation *c, struct err *err)
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct invocation *c = arguments;
-    (void)operands;
     if (c->wishes.is_dry_run && c->update != NULL)
         return err_set(err, ERR_USAGE, "repair: --dry-run changes no files, so it takes no --update");
     if (c->update != NULL && !path_is_directory(c->update))

@@ -139,11 +139,9 @@ static int plan(struct making *m, struct err *err)
 
     if (access(m->path, F_OK) != 0 && errno == ENOENT)
         return 0;
-    struct document *present = NULL;
+    CLEANUP_POINTER(document_unref) struct document *present = NULL;
     TRY(read_present(m, &present, err));
-    int rc = check_present(m, present, err);
-    document_unref(present);
-    return rc;
+    return check_present(m, present, err);
 }
 
 /* A server may already hold a different secret under the generation that would be created here. */
@@ -258,16 +256,15 @@ static int reserve_generation(struct making *m, struct err *err)
 
 static int upload_payload(struct making *m, struct err *err)
 {
-    struct document *sealed = NULL;
+    CLEANUP_POINTER(document_unref) struct document *sealed = NULL;
     size_t copy_count = 0;
     TRY(document_open(buf_view(&m->note), (struct document_trust){root_of(m), next_policy_of(m)}, m->path, &sealed,
                       err));
-    int rc = remote_payload_upload(*m->terms->remote, sealed, m->payload, transfer_progress_print, &copy_count, err);
-    if (rc == 0 && !m->terms->publishes)
+    TRY(remote_payload_upload(*m->terms->remote, sealed, m->payload, transfer_progress_print, &copy_count, err));
+    if (!m->terms->publishes)
         (void)fprintf(stderr, "enfilade: warning: publish %s within a day, or the nodes delete its large value\n",
                       m->path);
-    document_unref(sealed);
-    return rc;
+    return 0;
 }
 
 static int seal_again(struct making *m, struct err *err)
@@ -394,11 +391,10 @@ static int make(struct making *m, struct bytes note, struct err *err)
 }
 
 /* Takes the name of the owner's key from the signature, because the policy may not be available yet. */
-static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
 {
     struct note_key *owner = arg, named = *owner;
     (void)text;
-    (void)err;
     WORDS_COPY_BYTES(named.name, name);
     if (note_line_signature(&named, name, blob).len > 0)
         *owner = named;

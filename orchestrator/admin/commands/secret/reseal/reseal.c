@@ -84,10 +84,9 @@ static bool count_other(void *arg, const struct envelope_header *c)
     return !is_other;
 }
 
-static int count_job(void *arg, const struct indexed_envelope *e, struct err *err)
+static int count_job(void *arg, const struct indexed_envelope *e, struct err *)
 {
     struct batch *b = arg;
-    (void)err;
     b->count++;
     for (size_t i = 0; i < b->terms.overrides.count; i++)
         b->is_member[i] |= envelope_has_member(&e->document->envelope, b->terms.overrides.at[i].node);
@@ -195,11 +194,9 @@ static int prepare(struct batch *b, struct err *err)
 static void put_line(const struct document *d, const struct next_generation *s, const struct err *failure)
 {
     struct buf line;
-    struct json j;
     buf_init(&line, (size_t)8 * ERR_TEXT_MAX);
 
-    json_start(&j, &line);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&line);
     json_text(&j, "id", d->name);
     json_text(&j, "operation", d->envelope.operation);
     json_text(&j, "outcome", failure != NULL ? "failed" : outcomes[s->outcome]);
@@ -214,8 +211,7 @@ static void put_line(const struct document *d, const struct next_generation *s, 
         json_flag(&j, "exposed", false);
     }
 
-    json_close(&j, '}');
-    buf_str(&line, "\n");
+    json_end(&j);
     (void)cli_print(&line);
 }
 
