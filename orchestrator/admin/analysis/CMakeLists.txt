@@ -20,7 +20,6 @@ target_sources(enf_admin PRIVATE
   lint_factors.c
   lint_majority.c
   lint_nodes.c
-  lint_passable.c
   lint_promises.c
   lint_quantum.c
   lint_repair.c
@@ -41,6 +40,7 @@ target_sources(enf_admin PRIVATE
   policy_fit.c
   policy_fleet.c
   policy_layout.c
+  policy_leaves.c
   policy_prefix.c
   policy_prefixes.c
   policy_shape.c
