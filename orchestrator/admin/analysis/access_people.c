@@ -7,6 +7,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/publish/members.h"
 #include <stdlib.h>
@@ -56,10 +57,10 @@ static void add_keys(struct access_people *p, const struct note_key *keys, size_
     }
 }
 
-static void add_signers(struct access_people *p, const struct policy_stage *stage)
+static void add_signers(struct access_people *p, const struct policy *policy)
 {
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
-    const size_t count = factors_leaves(&stage->factors, leaves);
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(policy, leaves);
     for (size_t i = 0; i < count; i++) {
         if (leaves[i]->type == &vouched_factor) {
             const struct vouched_terms *t = leaves[i]->terms;
@@ -83,8 +84,7 @@ static void add_policy(struct access_people *p, const struct policy *policy)
         for (size_t k = 0; k < policy->approver_sets[i].count; k++)
             add_keys(p, &policy->approver_sets[i].people[k].key, 1);
 
-    for (size_t i = 0; i < policy->stage_count; i++)
-        add_signers(p, &policy->stages[i]);
+    add_signers(p, policy);
     for (size_t i = 0; i < policy->recovery.count; i++)
         add(p, policy->recovery.keys[i].name, NULL);
 }

@@ -5,8 +5,8 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
-#include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include <jansson.h>
 #include <string.h>
 
@@ -96,20 +96,11 @@ static bool accepts(const struct factor *leaf, const char *subject)
 
 bool access_subjects_include(const struct policy *p, const char *subject)
 {
-    for (size_t s = 0; s < p->stage_count; s++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(&p->stages[s].factors, leaves);
-        for (size_t i = 0; i < count; i++)
-            if (accepts(leaves[i], subject))
-                return true;
-    }
-    return false;
-}
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(p, leaves);
 
-static bool is_passable(const struct policy *p, bool (*may_meet)(const struct factor *, const void *), const void *arg)
-{
-    for (size_t i = 0; i < p->template_count; i++)
-        if (lint_template_is_passable(&p->templates[i], may_meet, arg))
+    for (size_t i = 0; i < count; i++)
+        if (accepts(leaves[i], subject))
             return true;
     return false;
 }
@@ -122,7 +113,7 @@ static bool needs_no_subject(const struct factor *leaf, const void *arg)
 
 bool access_subjects_are_required(const struct policy *p)
 {
-    return !is_passable(p, needs_no_subject, NULL);
+    return !policy_leaves_pass(p, needs_no_subject, NULL);
 }
 
 struct description access_subjects_describe(const char *subject)
@@ -153,7 +144,7 @@ int access_subjects_check_name(const struct policy *p, const char *secret_name, 
 {
     for (size_t i = 0; i < p->stage_count; i++) {
         const struct explanation places = own_secrets_places(&p->stages[i].factors, "CALLER/db");
-        if (places.expected[0] != '\0' && !is_passable(p, has_caller, secret_name))
+        if (places.expected[0] != '\0' && !policy_leaves_pass(p, has_caller, secret_name))
             return err_set(err, ERR_POLICY,
                            "no caller could open '%s' under policy %s: name it like %s, or give another --policy",
                            secret_name, p->name, places.expected);

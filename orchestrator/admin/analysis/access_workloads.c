@@ -7,9 +7,9 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
-#include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include <stdio.h>
 #include <strings.h>
 
@@ -108,7 +108,7 @@ static bool admits(const struct policy *p, const struct envelope *envelope, stru
     caller.secret_name = envelope != NULL ? envelope->secret_name : NULL;
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++)
         if ((envelope == NULL || envelope_sharing(envelope, t->name) != NULL) &&
-            lint_template_is_passable(t, may_meet, &caller))
+            policy_leaves_pass_template(t, may_meet, &caller))
             return true;
     return false;
 }

@@ -10,6 +10,7 @@
 #include "common/factors/own_secrets.h"
 #include "common/factors/time.h"
 #include "common/factors/tree.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,18 +98,6 @@ static const struct raw_case *source_of(struct reading *g, bool is_given)
     return g->own;
 }
 
-static const struct factor *find_leaf(const struct policy *p, bool (*is_it)(const struct factor *leaf))
-{
-    for (size_t s = 0; s < p->stage_count; s++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        size_t count = factors_leaves(&p->stages[s].factors, leaves);
-        for (size_t i = 0; i < count; i++)
-            if (is_it(leaves[i]))
-                return leaves[i];
-    }
-    return NULL;
-}
-
 static bool is_time(const struct factor *leaf)
 {
     return leaf->type == &time_factor;
@@ -180,11 +169,11 @@ static int read_case_time(struct reading *g, struct hypothetical *to)
     const char *text = source_of(g, g->own->time != NULL)->time;
     struct span when = time_zones_span(g->policy);
     if (text == NULL)
-        return find_leaf(&g->policy->policy, is_time) != NULL ? missing(g, "time") : 0;
+        return policy_leaves_include(&g->policy->policy, is_time) ? missing(g, "time") : 0;
 
     if (clock_parse(text, &to->at_ms) != 0)
         return read_weekday(g, text, &to->at_ms);
-    if ((to->at_ms < when.from_ms || to->at_ms >= when.until_ms) && find_leaf(&g->policy->policy, is_zoned) != NULL)
+    if ((to->at_ms < when.from_ms || to->at_ms >= when.until_ms) && policy_leaves_include(&g->policy->policy, is_zoned))
         return read_fail(&g->r, ERR_FORMAT, "time",
                          "the policy is not valid then, so it has no time zone offsets for that time; a weekday like "
                          "\"tue 09:30 Europe/Berlin\" always works");
@@ -195,7 +184,7 @@ static int read_case_address(struct reading *g, struct hypothetical *to)
 {
     const char *text = source_of(g, g->own->address != NULL)->address;
     if (text == NULL)
-        return find_leaf(&g->policy->policy, is_network) != NULL ? missing(g, "address") : 0;
+        return policy_leaves_include(&g->policy->policy, is_network) ? missing(g, "address") : 0;
     if (!network_address_parse(text, to->address))
         return read_fail(&g->r, ERR_FORMAT, "address", "must be one address, like 10.1.2.3 or \"fd00::1\"");
     return 0;
@@ -205,7 +194,7 @@ static int read_case_secret(struct reading *g, struct hypothetical *to)
 {
     const char *name = source_of(g, g->own->secret != NULL)->secret;
     if (name == NULL)
-        return find_leaf(&g->policy->policy, is_own_secrets) != NULL ? missing(g, "secret") : 0;
+        return policy_leaves_include(&g->policy->policy, is_own_secrets) ? missing(g, "secret") : 0;
     if (!secret_name_is_valid(name))
         return read_fail(&g->r, ERR_FORMAT, "secret", SECRET_NAME_RULE);
     WORDS_COPY(to->secret_name, name);

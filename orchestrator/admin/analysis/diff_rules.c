@@ -194,12 +194,7 @@ static void compare_apart(const struct pass *p, const struct policy_template *a,
 /* Quota counters are keyed by the names of the template and the stage. */
 static void note_lost_quota(const struct pass *p, const struct policy_stage *gone)
 {
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
-    size_t count = factors_leaves(&gone->factors, leaves);
-    bool has_quota = false;
-    for (size_t i = 0; i < count; i++)
-        has_quota |= quota_of(leaves[i]) != NULL;
-    if (has_quota && p->is_forward)
+    if (p->is_forward && factors_have_type(&gone->factors, &quota_factor))
         diagnostics_note(p->r, TOPIC_CHANGED, "quota", "", "if it was renamed, its quotas start at zero");
 }
 

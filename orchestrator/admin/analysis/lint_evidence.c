@@ -8,6 +8,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/vendor_advice.h"
 #include "orchestrator/cli/description.h"
 
@@ -62,7 +63,7 @@ static bool is_met_by_other_software(const struct factor *leaf, const void *arg)
 
 void lint_guests(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
-    if (guest_check_policy(s->policy, NULL) != 0 || !lint_template_is_passable(t, is_met_by_other_software, NULL))
+    if (guest_check_policy(s->policy, NULL) != 0 || !policy_leaves_pass_template(t, is_met_by_other_software, NULL))
         return;
 
     const struct factor *leaves[FACTOR_LEAVES_MAX];
@@ -93,22 +94,9 @@ static int count_chip(void *chips, const struct device *d)
     return 0;
 }
 
-static bool is_not_tied_by_chip(const struct factor *leaf, const void *arg)
+static bool is_tied_by_chip(const struct factor *leaf)
 {
-    (void)arg;
-    return evidence_of(leaf) == NULL || evidence_of(leaf)->chips == NULL || reference_needs_enrolment(leaf->terms);
-}
-
-static bool compares_chips(const struct policy *p)
-{
-    for (size_t s = 0; s < p->stage_count; s++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        size_t count = factors_leaves(&p->stages[s].factors, leaves);
-        for (size_t i = 0; i < count; i++)
-            if (!is_not_tied_by_chip(leaves[i], NULL))
-                return true;
-    }
-    return false;
+    return evidence_of(leaf) != NULL && evidence_of(leaf)->chips != NULL && !reference_needs_enrolment(leaf->terms);
 }
 
 static bool asks_vouchers(const struct policy *p)
@@ -122,7 +110,7 @@ static bool asks_vouchers(const struct policy *p)
 void lint_chips(const struct policy_context *s, struct diagnostics *r)
 {
     struct chips c = {.untied = 0};
-    if (s->inventory == NULL || !compares_chips(&s->policy->policy))
+    if (s->inventory == NULL || !policy_leaves_include(&s->policy->policy, is_tied_by_chip))
         return;
 
     if (devices_each(s->inventory, count_chip, &c, NULL) != 0)

@@ -8,6 +8,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/network.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/vendor_advice.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/admin/base/precheck.h"
@@ -93,10 +94,7 @@ static bool is_not_of(const struct factor *leaf, const void *type)
 
 bool lint_always_needs_approvals(const struct policy *p)
 {
-    for (size_t i = 0; i < p->template_count; i++)
-        if (lint_template_is_passable(&p->templates[i], is_not_of, &approvals_factor))
-            return false;
-    return true;
+    return !policy_leaves_pass(p, is_not_of, &approvals_factor);
 }
 
 static bool is_met_by_anyone(const struct factor *leaf, const void *arg)
@@ -141,7 +139,7 @@ static void report_approvers(const struct policy *p, const struct policy_templat
     for (size_t i = 0; i < t->stage_count; i++)
         asks |= approvals_in(&t->stages[i].factors) != NULL;
 
-    if (lint_template_is_passable(t, is_not_of, &approvals_factor)) {
+    if (policy_leaves_pass_template(t, is_not_of, &approvals_factor)) {
         if (asks)
             diagnostics_note(r, TOPIC_WEAKEST, "no-approval", "", "a workload can pass without any approval");
         return;
@@ -152,12 +150,12 @@ static void report_approvers(const struct policy *p, const struct policy_templat
             const struct note_key *who = &p->approver_sets[set].people[i].key;
             if (is_in_earlier_set(p, set, who->public))
                 continue;
-            if (lint_template_is_passable(t, is_met_by_one_approver, who->public))
+            if (policy_leaves_pass_template(t, is_met_by_one_approver, who->public))
                 diagnostics_warn(r, TOPIC_ALONE, "approver", who->name,
                                  "approver %s alone can give all required approvals", who->name);
 
             r->cause = LINT_APPROVER;
-            if (!lint_template_is_passable(t, is_met_without_approver, who->public))
+            if (!policy_leaves_pass_template(t, is_met_without_approver, who->public))
                 diagnostics_warn(r, TOPIC_FAILURE, "approver", who->name,
                                  "nothing opens while approver %s is unavailable", who->name);
             r->cause = LINT_OTHER;
@@ -168,21 +166,21 @@ static void report_approvers(const struct policy *p, const struct policy_templat
 static void report_gaps(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool is_confirmed = false;
-    if (!is_empty(s, t) && lint_template_is_passable(t, is_not_of, &evidence_factor))
+    if (!is_empty(s, t) && policy_leaves_pass_template(t, is_not_of, &evidence_factor))
         diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
                          "a workload can pass without evidence: no stage checks which software uses its key");
 
     if (guest_check_policy(s->policy, NULL) == 0)
         diagnostics_note(r, TOPIC_WEAKEST, "guests", "",
                          "workloads that are not enrolled are admitted on their evidence alone");
-    else if (lint_template_is_passable(t, is_met_by_unenrolled, NULL))
+    else if (policy_leaves_pass_template(t, is_met_by_unenrolled, NULL))
         diagnostics_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
             "a workload that is not in the inventory can pass with a device CA's certificate, and cannot be revoked");
 
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         is_confirmed |= r->stage->audit != AUDIT_LOCAL;
-        if (lint_stage_is_passable(r->stage, is_met_by_anyone, NULL))
+        if (policy_leaves_pass_stage(r->stage, is_met_by_anyone, NULL))
             diagnostics_warn(r, TOPIC_FACTORS, "anybody", "",
                              "a caller can pass it without proving its identity or its software");
     }

@@ -17,11 +17,6 @@ void lint_guests(const struct policy_context *s, const struct policy_template *t
 void lint_tokens(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r);
 void lint_chips(const struct policy_context *s, struct diagnostics *r);
 
-typedef bool (*lint_leaf_test)(const struct factor *leaf, const void *arg);
-/* These functions return whether the factors pass if exactly the leaves that is_met accepts are met. */
-bool lint_stage_is_passable(const struct policy_stage *stage, lint_leaf_test is_met, const void *arg);
-bool lint_template_is_passable(const struct policy_template *t, lint_leaf_test is_met, const void *arg);
-
 /* Returns false only if it is certain that no choice of the sharing's members meets the template. Needs the roster. */
 bool lint_can_walk(const struct policy_context *s, const struct policy_template *t,
                    const struct envelope_sharing *sharing);

@@ -10,6 +10,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/cli/description.h"
 #include <ctype.h>
 #include <string.h>
@@ -240,8 +241,8 @@ static void report_own_secrets(const struct own_secrets_terms *own, struct diagn
 {
     if (own->token != NULL)
         report_own_subject(own, r);
-    else if (lint_stage_is_passable(r->stage, is_met_with_token, own) &&
-             !lint_stage_is_passable(r->stage, is_met_without_token, own))
+    else if (policy_leaves_pass_stage(r->stage, is_met_with_token, own) &&
+             !policy_leaves_pass_stage(r->stage, is_met_without_token, own))
         diagnostics_warn(r, TOPIC_FACTORS, "own-subject", "",
                          "own_secrets has no `subject`, so only an enrolled workload can meet it, and no pod or job "
                          "with just a token: add the token's subject, with a * for the caller's name");
@@ -264,13 +265,13 @@ void lint_tokens(const struct policy_context *s, const struct policy_template *t
             report_token(s, leaves[i]->terms, r);
         }
 
-        if (has_spiffe && lint_stage_is_passable(r->stage, is_not_a_ca, NULL))
+        if (has_spiffe && policy_leaves_pass_stage(r->stage, is_not_a_ca, NULL))
             diagnostics_warn(r, TOPIC_FACTORS, "spiffe-ca", "",
                              "every device CA can issue a certificate with any SPIFFE id: add `device_ca`");
     }
 
     r->stage = NULL;
-    if (has_token && lint_template_is_passable(t, needs_no_hardware, NULL))
+    if (has_token && policy_leaves_pass_template(t, needs_no_hardware, NULL))
         diagnostics_warn(r, TOPIC_WEAKEST, "token-only", "",
                          "a signed token proves no TEE: nodes rely on its issuer, and on everybody who can ask the "
                          "issuer for a token with that subject");

@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/word_list.h"
+#include "common/documents/audit_levels.h"
 #include "common/factors/approvals.h"
 #include "common/walk/committee.h"
 #include "orchestrator/admin/analysis/members.h"
@@ -37,14 +38,6 @@ static bool separates_operators(const struct policy_template *t)
     return separates;
 }
 
-static bool is_logged_only_locally(const struct policy_template *t)
-{
-    for (size_t i = 0; i < t->stage_count; i++)
-        if (t->stages[i].audit != AUDIT_LOCAL)
-            return false;
-    return true;
-}
-
 /* With three operators, two stages of one node each let one of them destroy a secret, and a single stage does not. */
 static bool survives_less(const struct policy_template *t, const struct document *roster,
                           const struct policy_shape *best)
@@ -67,7 +60,7 @@ bool policy_fit_is_weaker(const struct document *policy, const struct document *
 
     if (best->separates_operators && !separates_operators(t))
         return true;
-    if (best->is_confirmed && is_logged_only_locally(t))
+    if (best->is_confirmed && audit_levels_strongest(audit_levels_of(t->stages, t->stage_count)) == AUDIT_LOCAL)
         return true;
     return count_nodes(t) < count_shape_nodes(best) || survives_less(t, roster, best);
 }

@@ -6,6 +6,7 @@
 #include "common/evidence/machine_name.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 
 /* Returns NULL unless the factor has that key. */
 static const struct value_list *roots_of(const struct factor *f)
@@ -48,20 +49,9 @@ size_t policy_fleet_each_key(const struct factor *f, void (*visit)(void *arg, co
     return count;
 }
 
-static bool has_leaf(const struct policy *p, bool (*matches)(const struct factor *leaf))
-{
-    for (size_t i = 0; i < p->stage_count; i++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        for (size_t k = factors_leaves(&p->stages[i].factors, leaves); k-- > 0;)
-            if (matches(leaves[k]))
-                return true;
-    }
-    return false;
-}
-
 bool policy_fleet_is_in(const struct policy *p)
 {
-    return has_leaf(p, policy_fleet_is_factor);
+    return policy_leaves_include(p, policy_fleet_is_factor);
 }
 
 static bool needs_enrolment(const struct factor *leaf)
@@ -72,5 +62,5 @@ static bool needs_enrolment(const struct factor *leaf)
 bool policy_fleet_is_mixed(const struct document *policy)
 {
     return policy_fleet_is_in(&policy->policy) &&
-           (guest_check_policy(policy, NULL) != 0 || has_leaf(&policy->policy, needs_enrolment));
+           (guest_check_policy(policy, NULL) != 0 || policy_leaves_include(&policy->policy, needs_enrolment));
 }

@@ -9,6 +9,7 @@
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/client/remote/remote.h"
 #include <stdlib.h>
@@ -204,16 +205,15 @@ void describe_certificates(const struct change *c, const struct access_network *
 /* Without `device_ca`, a SPIFFE id may come from any CA. */
 static bool loses_ca(const struct root *before, const struct root *after, const struct document *policy)
 {
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const struct factor *leaves[POLICY_LEAVES_MAX];
     bool names_cas = false;
-    for (size_t stage = 0; stage < policy->policy.stage_count; stage++)
-        for (size_t i = factors_leaves(&policy->policy.stages[stage].factors, leaves); i-- > 0;) {
-            if (leaves[i]->type != &device_ca_factor)
-                continue;
-            if (removes_ca(before, after, leaves[i]->terms))
-                return true;
-            names_cas = true;
-        }
+    for (size_t i = policy_leaves(&policy->policy, leaves); i-- > 0;) {
+        if (leaves[i]->type != &device_ca_factor)
+            continue;
+        if (removes_ca(before, after, leaves[i]->terms))
+            return true;
+        names_cas = true;
+    }
     return !names_cas && removes_ca(before, after, NULL);
 }
 

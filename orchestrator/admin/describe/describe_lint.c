@@ -9,8 +9,8 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/lint.h"
-#include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/describe/describe_compared.h"
@@ -269,13 +269,7 @@ static bool is_settled(const struct compared *both, const struct compared_policy
     const struct policy *policy = &p->version[AFTER]->policy;
     if (status == NULL || !str_equal(m->code, "no-evidence"))
         return false;
-    if (p->has_named_unchecked)
-        return true;
-
-    for (size_t i = 0; i < policy->template_count; i++)
-        if (lint_template_is_passable(&policy->templates[i], is_met_without_evidence, status))
-            return false;
-    return true;
+    return p->has_named_unchecked || !policy_leaves_pass(policy, is_met_without_evidence, status);
 }
 
 static int describe_one(const struct compared *both, const struct compared_policy *p, struct warnings k,

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
@@ -185,12 +186,10 @@ static void mark_candidates(const struct network_file *f, const struct document 
     if (policy_devices_admission(policy, "") == DEVICE_ADMITTED)
         mark_names(f, "", marks);
 
-    for (size_t stage = 0; stage < policy->policy.stage_count; stage++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(&policy->policy.stages[stage].factors, leaves);
-        for (size_t i = 0; i < count; i++)
-            mark_leaf(f, leaves[i], marks);
-    }
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(&policy->policy, leaves);
+    for (size_t i = 0; i < count; i++)
+        mark_leaf(f, leaves[i], marks);
 }
 
 /* Returns whether `for` names this prefix in each of the owner's workloads that the policy admits. */

@@ -12,6 +12,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
@@ -565,13 +566,12 @@ static void find_document_faults(struct survey *s)
 
 static const char *command_line_gap_of(const struct policy *p)
 {
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(p, leaves);
+
     const char *gap = NULL;
-    for (size_t stage = 0; stage < p->stage_count; stage++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(&p->stages[stage].factors, leaves);
-        for (size_t i = 0; i < count && gap == NULL; i++)
-            gap = evidence_of(leaves[i]) != NULL ? boot_pcrs_command_line_gap(leaves[i]->terms) : NULL;
-    }
+    for (size_t i = 0; i < count && gap == NULL; i++)
+        gap = evidence_of(leaves[i]) != NULL ? boot_pcrs_command_line_gap(leaves[i]->terms) : NULL;
     return gap;
 }
 
