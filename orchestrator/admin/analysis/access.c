@@ -100,21 +100,8 @@ int access_examine(struct access *a, const struct document *sealed, const struct
     return find_former(a, sealed, effective, &a->former, err);
 }
 
-static struct envelope_stage stage_of(struct access *a, const struct seal_stage *chosen)
-{
-    struct envelope_stage stage = {.need = chosen->need, .count = chosen->count};
-    stage.members = alloc_in(&a->memory, stage.count, sizeof(*stage.members));
-    for (size_t i = 0; i < stage.count; i++) {
-        const struct roster_node *n = former_nodes_find_hsm(a->network->roster, chosen->nodes[i]);
-        stage.members[i].slot = (unsigned)i + 1;
-        WORDS_COPY(stage.members[i].node, n->name);
-        memcpy(stage.members[i].seal, roster_keys_newest_seal(n), EC_POINT_LEN);
-    }
-    return stage;
-}
-
 /* All secrets of a policy get the same members while the nodes are up. Key attestations are assumed to verify. */
-static bool choose_next_members(struct access *a, const struct document *policy, struct envelope *ret)
+static const struct document *choose_next_members(struct access *a, const struct document *policy)
 {
     const struct roster *roster = a->network->roster;
     bool *is_attested = alloc_in(&a->memory, roster->count + 1, sizeof(*is_attested));
@@ -126,22 +113,10 @@ static bool choose_next_members(struct access *a, const struct document *policy,
                                             .status = a->network->status,
                                             .is_attested = is_attested};
     struct seal_stage chosen[STAGES_ALL_MAX];
-    if (members_choose(&request, chosen, &ret->stage_count, &(struct err){.code = 0}) != 0)
-        return false;
-
-    ret->stages = alloc_in(&a->memory, ret->stage_count, sizeof(*ret->stages));
-    for (size_t i = 0; i < ret->stage_count; i++)
-        ret->stages[i] = stage_of(a, &chosen[i]);
-
-    ret->sharing_count = a->policy->template_count;
-    ret->sharings = alloc_in(&a->memory, ret->sharing_count, sizeof(*ret->sharings));
-    for (size_t i = 0; i < ret->sharing_count; i++) {
-        const struct policy_template *t = &a->policy->templates[i];
-        WORDS_COPY(ret->sharings[i].template, t->name);
-        ret->sharings[i].stages = &ret->stages[t->stages - a->policy->stages];
-        ret->sharings[i].stage_count = t->stage_count;
-    }
-    return true;
+    size_t count = 0;
+    if (members_choose(&request, chosen, &count, &(struct err){.code = 0}) != 0)
+        return NULL;
+    return members_envelope(request.roster, chosen, count, &a->memory);
 }
 
 int access_open(const struct access_network *n, const struct document *policy, struct access *ret, struct err *err)
@@ -153,8 +128,8 @@ int access_open(const struct access_network *n, const struct document *policy, s
     }
     TRY(access_people_open(n->root, n->roster, policy, &ret->people, err));
 
-    struct document *next = alloc_in(&ret->memory, 1, sizeof(*next));
-    if (n->roster == NULL || n->status == NULL || !choose_next_members(ret, policy, &next->envelope))
+    const struct document *next = n->roster != NULL && n->status != NULL ? choose_next_members(ret, policy) : NULL;
+    if (next == NULL)
         return 0;
     ret->next = &next->envelope;
     return find_former(ret, next, ret->next, &ret->next_former, err);

@@ -1,22 +1,12 @@
 /* lint_majority: reports what `audit: majority` tolerates, and where a large network's committees defeat it. */
 #include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
 
-static size_t count_mirrors(const struct roster *all)
-{
-    if (all == NULL)
-        return 0;
-
-    size_t count = 0;
-    for (size_t i = 0; i < all->count; i++)
-        count += (all->nodes[i].roles & NODE_MIRROR) != 0;
-    return count;
-}
-
 void lint_majority_liars(const struct roster *all, struct diagnostics *r)
 {
-    size_t count = count_mirrors(all);
+    size_t count = members_count_nodes(all, NODE_MIRROR);
     if (count < 2) {
         diagnostics_note(r, TOPIC_FACTORS, "majority", "",
                          "audit: majority needs q of a node's W mirrors, just over half, and tolerates 2q - W - 1 "
@@ -53,7 +43,7 @@ static const char *find_vital_region(const struct roster *all, const struct rost
 
 bool lint_majority_committees(const struct roster *all, struct diagnostics *r)
 {
-    if (count_mirrors(all) <= COMMITTEE_MAX + 1)
+    if (members_count_nodes(all, NODE_MIRROR) <= COMMITTEE_MAX + 1)
         return false;
 
     struct description which = {""};

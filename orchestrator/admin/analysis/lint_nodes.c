@@ -113,11 +113,10 @@ static bool can_confirm(const struct question *q, enum audit_level level)
 {
     const struct roster *all = q->context->roster;
     struct tolerance l = {.margin = 0};
-    size_t mirrors = 0, available = 0;
-    for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
-        mirrors += (n->roles & NODE_MIRROR) != 0;
+    const size_t mirrors = members_count_nodes(all, NODE_MIRROR);
+    size_t available = 0;
+    for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++)
         available += (n->roles & NODE_MIRROR) != 0 && is_available(q, n);
-    }
 
     if (mirrors > COMMITTEE_MAX + 1)
         return true;

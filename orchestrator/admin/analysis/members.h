@@ -50,4 +50,10 @@ size_t members_largest_group(const struct document *roster, const struct seal_st
  * a node's rank does not depend on the other nodes. */
 void members_rank(const struct policy *policy, const struct roster_node *node, uint8_t ret[HASH_LEN]);
 
+/* Returns the envelope that a put with these members would store, without shares. It is allocated in `memory`. */
+struct document *members_envelope(const struct document *roster, const struct seal_stage *stages, size_t count,
+                                  struct arena *memory);
+
+size_t members_count_nodes(const struct roster *roster, enum node_role role); /* 0 if roster is NULL */
+
 #endif

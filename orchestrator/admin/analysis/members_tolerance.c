@@ -17,8 +17,39 @@ static struct envelope_stage make_stage(const struct document *roster, const str
         WORDS_COPY(stage.members[i].node, node->name);
         memcpy(stage.members[i].seal, roster_keys_newest_seal(node), EC_POINT_LEN);
         stage.members[i].profile = node->profile;
+        stage.members[i].slot = (unsigned)i + 1;
     }
     return stage;
+}
+
+struct document *members_envelope(const struct document *roster, const struct seal_stage *stages, size_t count,
+                                  struct arena *memory)
+{
+    struct document *d = alloc_in(memory, 1, sizeof(*d));
+    d->type = DOCUMENT_ENVELOPE;
+
+    struct envelope *e = &d->envelope;
+    e->stages = alloc_in(memory, count, sizeof(*e->stages));
+    e->sharings = alloc_in(memory, count, sizeof(*e->sharings));
+    e->stage_count = count;
+
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !str_equal(stages[i].template, stages[i - 1].template))
+            e->sharings[e->sharing_count++].stages = &e->stages[i];
+
+        struct envelope_sharing *sharing = &e->sharings[e->sharing_count - 1];
+        WORDS_COPY(sharing->template, stages[i].template);
+        sharing->stages[sharing->stage_count++] = make_stage(roster, &stages[i], memory);
+    }
+    return d;
+}
+
+size_t members_count_nodes(const struct roster *roster, enum node_role role)
+{
+    size_t count = 0;
+    for (size_t i = 0; roster != NULL && i < roster->count; i++)
+        count += (roster->nodes[i].roles & role) != 0;
+    return count;
 }
 
 /* A node does not mirror itself, and one that is leaving is about to be no mirror. */
@@ -33,25 +64,12 @@ static size_t count_mirrors(const struct members_request *r)
 struct tolerance members_count_spares(const struct members_request *r, const struct seal_stage *stages, size_t count)
 {
     CLEANUP(arena_done) struct arena memory = {0};
-    struct document d = {.type = DOCUMENT_ENVELOPE};
-    struct envelope *e = &d.envelope;
-    e->stages = alloc_in(&memory, count, sizeof(*e->stages));
-    e->sharings = alloc_in(&memory, count, sizeof(*e->sharings));
-    e->stage_count = count;
-
-    for (size_t i = 0; i < count; i++) {
-        if (i == 0 || !str_equal(stages[i].template, stages[i - 1].template))
-            e->sharings[e->sharing_count++].stages = &e->stages[i];
-
-        struct envelope_sharing *sharing = &e->sharings[e->sharing_count - 1];
-        WORDS_COPY(sharing->template, stages[i].template);
-        sharing->stages[sharing->stage_count++] = make_stage(r->roster, &stages[i], &memory);
-    }
+    const struct document *d = members_envelope(r->roster, stages, count, &memory);
 
     struct tolerance least = {.margin = 0};
     tolerance_add_mirrors(&least, tolerance_audit_level(r->policy), count_mirrors(r), count_mirrors(r));
 
-    const struct tolerance_question q = {{.roster = r->roster}, r->policy, .envelope = &d};
+    const struct tolerance_question q = {{.roster = r->roster}, r->policy, .envelope = d};
     const struct tolerance of_members = tolerance_of_envelope(&q, NULL);
     tolerance_add(&least, &of_members);
     return least;

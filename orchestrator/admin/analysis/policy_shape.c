@@ -32,14 +32,6 @@ static bool has_apart(const struct policy_shape *shape)
     return shape->separates_operators && shape->needs[shape->stage_count - 1] == 1;
 }
 
-static bool has_mirrors(const struct roster *roster)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < roster->count; i++)
-        count += (roster->nodes[i].roles & NODE_MIRROR) != 0;
-    return count > 1;
-}
-
 /* Sets the shape's is_confirmed and survives_ members. Errors: ERR_POLICY if the roster has too few nodes for it,
  * ERR_NOMEM. */
 static int try_shape(struct members_request request, struct seal_stage *members, struct policy_shape *shape)
@@ -52,7 +44,7 @@ static int try_shape(struct members_request request, struct seal_stage *members,
         .policy = {.templates = &template, .template_count = 1, .stages = stages, .stage_count = shape->stage_count}};
     size_t count = 0;
 
-    shape->is_confirmed = has_mirrors(&request.roster->roster);
+    shape->is_confirmed = members_count_nodes(&request.roster->roster, NODE_MIRROR) > 1;
     for (size_t i = 0; i < shape->stage_count; i++)
         stages[i] = (struct policy_stage){.need = shape->needs[i],
                                           .min_operators = min_operators(shape, i),
@@ -93,7 +85,7 @@ int policy_shape_choose(const struct document *roster, const struct document *st
 
     if (rc == ERR_NOMEM)
         return err_nomem(err);
-    best.is_confirmed = has_mirrors(&roster->roster);
+    best.is_confirmed = members_count_nodes(&roster->roster, NODE_MIRROR) > 1;
     *ret = best;
     return 0;
 }

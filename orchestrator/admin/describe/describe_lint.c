@@ -9,6 +9,7 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/lint.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
@@ -305,10 +306,7 @@ static int describe_one(const struct compared *both, const struct compared_polic
 static void describe_small_network(const struct compared *both, struct change_words *w)
 {
     const struct document *roster = change_find(both->change, both->change->phase_count, DOCUMENT_ROSTER, "");
-    size_t hsm_count = 0;
-    for (size_t i = 0; i < roster->roster.count; i++)
-        hsm_count += (roster->roster.nodes[i].roles & NODE_HSM) != 0;
-    if (w->is_brief && hsm_count == 1)
+    if (w->is_brief && members_count_nodes(&roster->roster, NODE_HSM) == 1)
         return;
 
     struct policy_shape best;

@@ -2,17 +2,14 @@
 #include "common/base/minmax.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include <inttypes.h>
 
 static uint64_t count_hsms(const struct change *c, size_t phases)
 {
-    const struct roster *roster = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
-    uint64_t count = 0;
-    for (size_t i = 0; i < roster->count; i++)
-        count += (roster->nodes[i].roles & NODE_HSM) != 0;
-    return count;
+    return members_count_nodes(&change_find(c, phases, DOCUMENT_ROSTER, "")->roster, NODE_HSM);
 }
 
 /* Returns the most openings that the quotas which count like `kind` allow, or UINT64_MAX. */

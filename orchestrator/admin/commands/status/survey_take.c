@@ -1,5 +1,6 @@
 /* survey_take: takes the parts of a survey in order, and collects the expiry dates. */
 #include "orchestrator/admin/commands/status/survey_take.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/change/change_record.h"
@@ -103,8 +104,7 @@ int survey_take(struct remote *r, const struct cli_list *without, struct old_wor
     *ret = (struct survey){.remote = r, .old_workloads = old};
     TRY(survey_nodes_take(ret, without, err));
     ret->is_development = spec_is_development(r->network, &ret->roster->roster);
-    for (size_t i = 0; i < ret->node_count; i++)
-        ret->hsm_count += (ret->nodes[i].entry->roles & NODE_HSM) != 0;
+    ret->hsm_count = members_count_nodes(&ret->roster->roster, NODE_HSM);
 
     if (has_answer(ret)) {
         survey_secrets_take(ret);
