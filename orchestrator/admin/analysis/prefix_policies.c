@@ -76,10 +76,7 @@ const struct document *prefix_policies_find(const struct prefix_policies *s, con
 
 const struct root_owner *prefix_policies_find_prefix(const struct prefix_policies *s, const char *prefix)
 {
-    for (size_t i = 0; i < s->root->owner_count; i++)
-        if (str_equal(s->root->owners[i].prefix, prefix))
-            return &s->root->owners[i];
-    return NULL;
+    return root_find_prefix(s->root, prefix);
 }
 
 size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN])
@@ -97,7 +94,7 @@ static const struct root_owner *find_first(const struct prefix_policies *s, cons
         if (!root_owner_has_key(&root->owners[i], key))
             continue;
 
-        const struct root_owner *present = prefix_policies_find_prefix(s, root->owners[i].prefix);
+        const struct root_owner *present = root_find_prefix(s->root, root->owners[i].prefix);
         if (root_owner_has_key(present, key))
             return present;
     }
@@ -196,6 +193,12 @@ const struct document *prefix_policies_own(const struct prefix_policies *s, cons
         highest = rank;
     }
     return best;
+}
+
+const struct document *prefix_policies_own_of(const struct prefix_policies *s, const char *prefix)
+{
+    const struct root_owner *o = root_find_prefix(s->root, prefix);
+    return o != NULL ? prefix_policies_own(s, o) : NULL;
 }
 
 bool prefix_policies_is_old(const struct prefix_policies *s, const struct document *policy, const struct root_owner *o)

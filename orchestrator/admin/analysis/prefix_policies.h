@@ -71,4 +71,7 @@ bool prefix_policies_may_serve(const struct prefix_policies *s, const struct pre
 /* Is this policy halted by its name, or removed? A removal begins with such a halt. */
 bool prefix_policies_is_halted(const struct document *status, const char *policy);
 
+/* The same as prefix_policies_own for a prefix that the root may lack. */
+const struct document *prefix_policies_own_of(const struct prefix_policies *s, const char *prefix);
+
 #endif

@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/roster_keys.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -203,14 +204,6 @@ static bool drops_any(const struct note_key *before, size_t before_count, const 
     return false;
 }
 
-static bool has_owner(const struct root *r, const struct root_owner *o)
-{
-    for (size_t i = 0; i < r->owner_count; i++)
-        if (str_equal(r->owners[i].prefix, o->prefix) && change_keys_include(&r->owners[i].key, 1, o->key.public))
-            return true;
-    return false;
-}
-
 bool change_guard_root_drops_key(const struct root *before, const struct root *next)
 {
     for (enum role role = 0; role < ROLE_COUNT; role++)
@@ -218,7 +211,7 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
             return true;
 
     for (size_t i = 0; i < before->owner_count; i++)
-        if (!has_owner(next, &before->owners[i]))
+        if (!root_owner_has_key(root_find_prefix(next, before->owners[i].prefix), before->owners[i].key.public))
             return true;
 
     return change_team_removes(before, next, NULL) ||

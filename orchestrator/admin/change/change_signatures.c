@@ -159,9 +159,8 @@ static const struct root_owner *find_claimed(const struct root *root, const stru
                                              const struct note_key *owner)
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
-    const struct root_owner *o = root_owner_of(root, claim.text);
-    const bool is_found = claim.is_claimed && o != NULL && str_equal(o->prefix, claim.text);
-    return is_found && change_keys_include(&o->key, 1, owner->public) ? o : NULL;
+    const struct root_owner *o = root_find_prefix(root, claim.text);
+    return claim.is_claimed && root_owner_has_key(o, owner->public) ? o : NULL;
 }
 
 bool change_can_sign_later(const struct change *c, const struct change_document *d, const struct root_owner *claimed)

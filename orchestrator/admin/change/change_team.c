@@ -1,5 +1,6 @@
 /* change_team: compares the lines about teams in a change's roots. */
 #include "orchestrator/admin/change/change_team.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include <string.h>
@@ -29,10 +30,7 @@ bool change_team_has_lines(const struct root *root, const uint8_t team[ED25519_P
 
 bool change_team_exists(const struct root *root, const struct team_line *line)
 {
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (team_line_is_of(line, root->owners[i].key.public, root->owners[i].prefix))
-            return true;
-    return false;
+    return root_owner_has_key(root_find_prefix(root, line->prefix), line->team);
 }
 
 /* ---- the root */

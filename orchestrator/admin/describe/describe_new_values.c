@@ -12,12 +12,6 @@ static const struct document *roster_on(const struct compared *k, enum side side
     return change_find(k->change, side == BEFORE ? 0 : k->change->phase_count, DOCUMENT_ROSTER, "");
 }
 
-static const struct document *own_policy(const struct compared *k, enum side side, const char *prefix)
-{
-    const struct root_owner *o = prefix_policies_find_prefix(&k->in_force[side], prefix);
-    return o != NULL ? prefix_policies_own(&k->in_force[side], o) : NULL;
-}
-
 static bool can_be_fitted(const struct compared *k, const struct document *policy)
 {
     const struct document *roster = roster_on(k, AFTER), *status = k->network[AFTER].status;
@@ -31,7 +25,8 @@ static bool can_be_fitted(const struct compared *k, const struct document *polic
 /* `groups` is {KEY: [BEFORE, AFTER, CAN BE FITTED, [PREFIX]]}. */
 static void compare_prefix(const struct compared *k, const char *prefix, json_t *groups)
 {
-    const struct document *was = own_policy(k, BEFORE, prefix), *is = own_policy(k, AFTER, prefix);
+    const struct document *was = prefix_policies_own_of(&k->in_force[BEFORE], prefix),
+                          *is = prefix_policies_own_of(&k->in_force[AFTER], prefix);
     if (was == NULL || is == NULL || (was == is && roster_on(k, BEFORE) == roster_on(k, AFTER)))
         return;
 

@@ -177,8 +177,7 @@ static void describe_edit(struct compared_policy *old, const struct compared_pol
 
 static const struct compared_policy *find_own(const struct compared *k, enum side side, const char *prefix)
 {
-    const struct root_owner *o = prefix_policies_find_prefix(&k->in_force[side], prefix);
-    const struct document *own = o != NULL ? prefix_policies_own(&k->in_force[side], o) : NULL;
+    const struct document *own = prefix_policies_own_of(&k->in_force[side], prefix);
     for (size_t i = 0; own != NULL && i < k->policy_count; i++)
         if (k->policies[i].version[side] == own)
             return &k->policies[i];

@@ -172,7 +172,7 @@ static void describe_other_policy(const struct compared *k, const struct root_ow
 static void describe_prefix_for_put(const struct compared *k, const struct root_owner *o, struct change_words *w)
 {
     const struct prefix_policies *before = &k->in_force[BEFORE], *after = &k->in_force[AFTER];
-    const bool is_new = !root_owner_has_key(prefix_policies_find_prefix(before, o->prefix), o->key.public);
+    const bool is_new = !root_owner_has_key(root_find_prefix(before->root, o->prefix), o->key.public);
     if (is_new && count_policies(after, o->key.public) == 1 && prefix_policies_own(after, o) == NULL)
         change_words_add(w, WORDS_WARNINGS, "The names %s* have no policy of their own, so `put` needs --policy.",
                          o->prefix);

@@ -246,7 +246,7 @@ static void describe_step(const struct compared *both, const struct compared_pol
         return;
 
     for (EACH_MEMBER(i, p->prefixes[AFTER])) {
-        const struct root_owner *o = prefix_policies_find_prefix(&both->in_force[BEFORE], json_object_iter_key(i));
+        const struct root_owner *o = root_find_prefix(both->in_force[BEFORE].root, json_object_iter_key(i));
         if (o != NULL && policy_owners_find(p->version[AFTER], o->key.public) != NULL)
             change_words_add(w, WORDS_AFTERWARDS,
                              "If the prefix %s* was added after the enrolment of %s, run `enfilade enroll` there, so "

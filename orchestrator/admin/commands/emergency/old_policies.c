@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/word_list.h"
 #include "common/documents/policy_owners.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/client/remote/remote_policies.h"
 
@@ -30,7 +31,7 @@ int old_policies_load(struct loader *l, const struct renew_changes *halted, stru
 static const struct root_owner *find_prefix(const struct prefix_policies *open, const struct document *policy)
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
-    const struct root_owner *o = claim.is_claimed ? prefix_policies_find_prefix(open, claim.text) : NULL;
+    const struct root_owner *o = claim.is_claimed ? root_find_prefix(open->root, claim.text) : NULL;
     return o != NULL && policy_owners_find(policy, o->key.public) != NULL ? o : NULL;
 }
 

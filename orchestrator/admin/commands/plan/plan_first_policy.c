@@ -3,6 +3,7 @@
 #include "common/documents/devices.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/pcr_alternatives.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_body.h"
@@ -76,7 +77,7 @@ static int copy_policy(struct planning *p, const struct document *from, const st
 static int copy_policies(struct planning *p, const struct prefix_policies *before, const struct root_owner *owner,
                          struct err *err)
 {
-    const struct root_owner *former = prefix_policies_find_prefix(before, owner->prefix);
+    const struct root_owner *former = root_find_prefix(before->root, owner->prefix);
     if (former == NULL || change_keys_include(&former->key, 1, owner->key.public))
         return 0;
 
@@ -329,14 +330,14 @@ static int check_kept(const struct planning *p, const struct root_owner *o, cons
 static int plan_prefix(struct planning *p, const struct prefix_policies *before, struct prefix_policies *after,
                        const struct file_owner *wanted, struct err *err)
 {
-    const struct root_owner *o = prefix_policies_find_prefix(after, wanted->parsed_prefix);
-    const struct root_owner *former = prefix_policies_find_prefix(before, wanted->parsed_prefix);
+    const struct root_owner *o = root_find_prefix(after->root, wanted->parsed_prefix);
+    const struct root_owner *former = root_find_prefix(before->root, wanted->parsed_prefix);
     if (o == NULL)
         return 0;
 
     /* A command never gives a prefix a policy that its new key happens to have. The author of a file may mean that. */
     const struct document *own = prefix_policies_own(after, o);
-    const bool has_new_key = former == NULL || !change_keys_include(&former->key, 1, o->key.public);
+    const bool has_new_key = !root_owner_has_key(former, o->key.public);
     if (prefix_policies_count_claims(after, o) > 0 || (own != NULL && (plan_has_files(p) || !has_new_key)))
         return check_kept(p, o, own, former == NULL, err);
 

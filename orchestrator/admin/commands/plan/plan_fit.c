@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
@@ -15,7 +16,7 @@ static int find_own(struct planning *p, const char *prefix, struct planned_polic
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     plan_targets_open_policies(p, &s);
     *ret = plan_targets_resolve(p, &s, prefix);
-    return *ret != NULL ? 0 : plan_targets_explain_absence(p, &s, prefix_policies_find_prefix(&s, prefix), "", err);
+    return *ret != NULL ? 0 : plan_targets_explain_absence(p, &s, root_find_prefix(s.root, prefix), "", err);
 }
 
 /* A name that was never enrolled stays, because it may be meant for a machine that is still to come. */

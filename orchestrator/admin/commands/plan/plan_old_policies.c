@@ -2,6 +2,7 @@
  */
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "common/base/cleanup.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
 #include "orchestrator/admin/commands/plan/plan_signers.h"
@@ -30,7 +31,7 @@ json_t *plan_old_policies_find(const struct planning *p, json_t *prefixes)
     json_t *found = json_object();
     for (size_t i = 0; i < all.count; i++) {
         const struct document *old = all.at[i].document;
-        const struct root_owner *o = prefix_policies_find_prefix(&all, all.at[i].claim.text);
+        const struct root_owner *o = root_find_prefix(all.root, all.at[i].claim.text);
         if (o == NULL || json_object_get(prefixes, o->prefix) == NULL || !prefix_policies_is_old(&all, old, o))
             continue;
 

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "common/base/cleanup.h"
 #include "common/documents/revoked.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_first.h"
@@ -62,15 +63,14 @@ struct planned_policy *plan_targets_resolve(const struct planning *p, const stru
     if (name != NULL)
         return prefix_policies_find(s, name) != NULL ? plan_find_policy(p, name) : NULL;
 
-    const struct root_owner *o = prefix_policies_find_prefix(s, target);
-    const struct document *own = o != NULL ? prefix_policies_own(s, o) : NULL;
+    const struct document *own = prefix_policies_own_of(s, target);
     return own != NULL ? plan_find_policy(p, own->name) : NULL;
 }
 
 bool plan_targets_covers(const struct planning *p, const struct prefix_policies *s, const char *target,
                          const struct planned_policy *draft)
 {
-    const struct root_owner *o = prefix_policies_find_prefix(s, target);
+    const struct root_owner *o = root_find_prefix(s->root, target);
     return plan_targets_resolve(p, s, target) == draft || (o != NULL && prefix_policies_is_old(s, draft->document, o));
 }
 
@@ -174,7 +174,7 @@ static void include_old(const struct planning *p, const char *target, struct pla
 {
     CLEANUP(prefix_policies_done) struct prefix_policies all;
     open_policies(p, true, &all);
-    const struct root_owner *o = prefix_policies_find_prefix(&all, target);
+    const struct root_owner *o = root_find_prefix(all.root, target);
     for (size_t i = 0; o != NULL && i < all.count; i++)
         if (prefix_policies_is_old(&all, all.at[i].document, o))
             include(targets, plan_find_policy(p, all.at[i].document->name));
@@ -202,7 +202,7 @@ int plan_targets_find(struct planning *p, bool needs_policies, struct plan_targe
     }
 
     for (EACH_MEMBER(i, targets)) {
-        const struct root_owner *o = prefix_policies_find_prefix(&s, json_object_iter_key(i));
+        const struct root_owner *o = root_find_prefix(s.root, json_object_iter_key(i));
         if (needs_policies && o != NULL && prefix_policies_own(&s, o) == NULL)
             TRY(check_shared(p, &s, o, ret, err));
     }

@@ -303,10 +303,8 @@ static int add_removals(struct building *b)
 static bool has_same_owners(const struct root *before, const struct root *next)
 {
     bool is_same = before->owner_count == next->owner_count && before->team_line_count == next->team_line_count;
-    for (size_t i = 0; is_same && i < next->owner_count; i++) {
-        const struct root_owner *old = root_find_prefix(before, next->owners[i].prefix);
-        is_same = old != NULL && change_keys_include(&old->key, 1, next->owners[i].key.public);
-    }
+    for (size_t i = 0; is_same && i < next->owner_count; i++)
+        is_same = root_owner_has_key(root_find_prefix(before, next->owners[i].prefix), next->owners[i].key.public);
     return is_same;
 }
 

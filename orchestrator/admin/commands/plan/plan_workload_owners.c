@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "common/documents/devices.h"
+#include "common/documents/secret_name.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
@@ -270,7 +271,7 @@ void plan_workload_owners(const struct planning *p)
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     plan_targets_open_policies(p, &s);
     for (size_t i = 0; i < p->file->owners_count; i++) {
-        const struct root_owner *o = prefix_policies_find_prefix(&s, p->file->owners[i].parsed_prefix);
+        const struct root_owner *o = root_find_prefix(s.root, p->file->owners[i].parsed_prefix);
         if (o != NULL)
             check_prefix(p, &s, &p->file->owners[i], o);
     }

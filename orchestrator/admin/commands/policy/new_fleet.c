@@ -272,13 +272,13 @@ static int refuse_prefix(const struct prefix_policies *s, const char *prefix, st
 {
     struct description with_slash = {""}, left = {""};
     description_add(&with_slash, "", "%s/", prefix);
-    if (prefix_policies_find_prefix(s, with_slash.text) != NULL)
+    if (root_find_prefix(s->root, with_slash.text) != NULL)
         return err_set(err, ERR_USAGE, "--owners: write the prefix with its slash, as %.70s/", prefix);
 
     for (const struct prefix_policy *p = s->at; p < s->at + s->count; p++)
         if (p->claim.is_claimed && str_equal(p->claim.text, prefix))
             description_add(&left, " ", "policy/%s", p->document->name);
-    if (left.text[0] != '\0' && prefix_policies_find_prefix(s, prefix) == NULL)
+    if (left.text[0] != '\0' && root_find_prefix(s->root, prefix) == NULL)
         return err_set(err, ERR_USAGE,
                        "--owners: %.70s has no owner any more. To close it, remove its policies, also any further "
                        "ones: `enfilade remove %.300s`",
@@ -296,7 +296,7 @@ static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *e
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     prefix_policies_open_with_halted(&s, shelf);
 
-    const struct root_owner *o = prefix_policies_find_prefix(&s, f->order->prefix);
+    const struct root_owner *o = root_find_prefix(s.root, f->order->prefix);
     const struct document *own = o != NULL ? prefix_policies_own(&s, o) : NULL;
     if (!policy_prefix_of(own).is_claimed)
         return refuse_prefix(&s, f->order->prefix, err);

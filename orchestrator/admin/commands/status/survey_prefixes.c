@@ -166,7 +166,7 @@ static void note_sharing(const struct sharing *k, const struct document *policy,
 
 static void note_unsigned(struct survey *s, const struct prefix_policies *policies, const struct prefix_policy *p)
 {
-    const struct root_owner *o = prefix_policies_find_prefix(policies, p->claim.text);
+    const struct root_owner *o = root_find_prefix(policies->root, p->claim.text);
     if (o == NULL || !policy_first_awaits_owner(p->document) || prefix_policies_own(policies, o) != NULL)
         return;
 
