@@ -144,13 +144,9 @@ static void say(const struct place *p, const char *verb, const json_t *value, co
 static void say_missing(const struct place *p, const char *verb, const json_t *list, const json_t *other)
 {
     json_auto_t *missing = json_array();
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        size_t k = 0;
-        while (k < json_array_size(other) && !json_equal(json_array_get(list, i), json_array_get(other, k)))
-            k++;
-        if (k == json_array_size(other))
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!policy_body_list_has(other, json_array_get(list, i)))
             p->comparison->has_failed |= json_array_append(missing, json_array_get(list, i)) != 0;
-    }
 
     if (json_array_size(missing) > 0)
         say(p, verb, missing, NULL);
@@ -361,12 +357,12 @@ static void compare_key(struct place p, const char *key, json_t *was, json_t *no
 
 static void compare_keys(const struct place *p, json_t *was, json_t *now)
 {
-    for (void *i = json_object_iter(now); i != NULL; i = json_object_iter_next(now, i)) {
+    for (EACH_MEMBER(i, now)) {
         const char *key = json_object_iter_key(i);
         compare_key(*p, key, json_object_get(was, key), json_object_iter_value(i));
     }
 
-    for (void *i = json_object_iter(was); i != NULL; i = json_object_iter_next(was, i)) {
+    for (EACH_MEMBER(i, was)) {
         const char *key = json_object_iter_key(i);
         if (json_object_get(now, key) == NULL)
             compare_key(*p, key, json_object_iter_value(i), NULL);
@@ -377,7 +373,7 @@ static void write_lines(const struct comparison *c, struct buf *out, struct buf 
 {
     const json_t *previous = NULL;
     size_t line_start = 0;
-    for (void *i = json_object_iter(c->sentences); i != NULL; i = json_object_iter_next(c->sentences, i)) {
+    for (EACH_MEMBER(i, c->sentences)) {
         const char *sentence = json_object_iter_key(i);
         const json_t *stages = json_object_iter_value(i);
         const bool fits = buf_ok(out) && out->len - line_start + strlen(sentence) <= JOINED_LINE_MAX;

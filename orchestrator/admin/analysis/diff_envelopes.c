@@ -60,12 +60,9 @@ static void report_envelope(const struct policy_context *s, const struct envelop
     const struct envelope *e = &d->envelope;
     const struct note_key *owner = policy_owners_find(s->policy, e->owner);
     struct err why = {.code = 0};
-    struct description who = {""};
+    const struct description who = policy_context_name_group(kind, true);
     size_t fitting = 0;
 
-    description_add(&who, "", "%s (%s)", e->secret_name[0] != '\0' ? e->secret_name : d->name, e->operation);
-    if (kind->count > 1)
-        description_add(&who, ", ", "and %zu more like it,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)
         fitting += check_sharing(s, &e->sharings[i], &why) == 0;
 

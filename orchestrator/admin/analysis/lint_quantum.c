@@ -24,10 +24,7 @@ void lint_quantum_envelopes(const struct policy_context *s, struct diagnostics *
     for (size_t i = 0; i < s->group_count; i++) {
         const struct document *d = s->groups[i].envelope;
         const struct envelope *e = &d->envelope;
-        struct description who = {""};
-        description_add(&who, "", "%s", e->secret_name[0] != '\0' ? e->secret_name : d->name);
-        if (s->groups[i].count > 1)
-            description_add(&who, ", ", "and %zu more like it,", s->groups[i].count - 1);
+        const struct description who = policy_context_name_group(&s->groups[i], false);
 
         if (e->key.use != KEY_USE_NONE)
             diagnostics_warn(r, TOPIC_QUANTUM, "classical-key", d->name,

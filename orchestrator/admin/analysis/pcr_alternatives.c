@@ -4,6 +4,7 @@
 #include "common/base/mutant.h"
 #include "common/factors/device.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/cli/description.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -250,10 +251,8 @@ static bool drop_oldest(struct edit *e, json_t *any)
 /* Takes a factor, or a list of them. */
 static size_t count_leaves(json_t *factor)
 {
-    json_t *children = factor;
-    (void)json_unpack(factor, "{s?os?os?{so}}", "all", &children, "any", &children, "at_least", "of", &children);
-
-    size_t count = !json_is_array(children);
+    const json_t *children = policy_entries_children(factor);
+    size_t count = children == NULL;
     for (size_t i = 0; i < json_array_size(children); i++)
         count += count_leaves(json_array_get(children, i));
     return count;

@@ -151,21 +151,13 @@ static json_t *values_of(json_t *bank, unsigned index)
     return NULL;
 }
 
-static bool includes(const json_t *list, const json_t *part)
-{
-    for (size_t i = 0; i < json_array_size(part); i++)
-        if (!policy_body_list_has(list, json_array_get(part, i)))
-            return false;
-    return true;
-}
-
 uint32_t pcr_factors_changed(json_t *was, json_t *now)
 {
     uint32_t changed = 0;
     for (EACH_MEMBER(i, now))
         for (unsigned index = 0; index < PCR_COUNT; index++) {
             const json_t *old = values_of(json_object_get(was, json_object_iter_key(i)), index);
-            if (old != NULL && !includes(old, values_of(json_object_iter_value(i), index)))
+            if (old != NULL && !policy_body_list_includes(old, values_of(json_object_iter_value(i), index)))
                 changed |= PCR_BIT(index);
         }
     return changed;

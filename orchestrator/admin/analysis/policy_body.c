@@ -145,6 +145,14 @@ bool policy_body_list_has(const json_t *list, const json_t *item)
     return false;
 }
 
+bool policy_body_list_includes(const json_t *list, const json_t *part)
+{
+    for (size_t i = 0; i < json_array_size(part); i++)
+        if (!policy_body_list_has(list, json_array_get(part, i)))
+            return false;
+    return true;
+}
+
 bool policy_body_has(const char *key, const json_t *value, policy_body_match matches, const void *arg)
 {
     bool is_found = matches(arg, key, json_is_string(value) ? json_string_value(value) : "");

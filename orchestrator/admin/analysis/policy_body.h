@@ -24,4 +24,6 @@ bool policy_body_list_has(const json_t *list, const json_t *item); /* false if `
 typedef bool (*policy_body_match)(const void *arg, const char *key, const char *text);
 bool policy_body_has(const char *key, const json_t *value, policy_body_match matches, const void *arg);
 
+bool policy_body_list_includes(const json_t *list, const json_t *part); /* each item of `part` */
+
 #endif

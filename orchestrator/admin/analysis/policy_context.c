@@ -375,6 +375,19 @@ void policy_context_warn_unchecked(const struct policy_context *s, enum topic to
                          s->unchecked_count, POLICY_CONTEXT_GROUPS_MAX);
 }
 
+struct description policy_context_name_group(const struct envelope_group *g, bool with_operation)
+{
+    const struct document *d = g->envelope;
+    struct description who = {""};
+    description_add(&who, "", "%s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name);
+
+    if (with_operation)
+        description_add(&who, " ", "(%s)", d->envelope.operation);
+    if (g->count > 1)
+        description_add(&who, ", ", "and %zu more like it,", g->count - 1);
+    return who;
+}
+
 void policy_context_done(struct policy_context *s)
 {
     document_unref(s->root);

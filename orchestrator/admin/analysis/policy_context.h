@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/access_former.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/description.h"
 #include "orchestrator/cli/diagnostics.h"
 
 #define POLICY_CONTEXT_GROUPS_MAX 4096u
@@ -72,5 +73,8 @@ MUST_CHECK int policy_context_load(struct policy_context *s, const struct docume
 /* Warns if envelopes were skipped because there are too many groups. */
 void policy_context_warn_unchecked(const struct policy_context *s, enum topic topic, struct diagnostics *r);
 void policy_context_done(struct policy_context *s);
+
+/* Returns a subject like "shop/db (open), and 3 more like it,". */
+struct description policy_context_name_group(const struct envelope_group *g, bool with_operation);
 
 #endif

@@ -10,7 +10,7 @@
 
 #define OPEN_PLACEHOLDER "" /* no workload has this name */
 
-static json_t *children_of(json_t *factor)
+json_t *policy_entries_children(json_t *factor)
 {
     json_t *children = NULL;
     (void)json_unpack(factor, "{s?os?os?{so}}", "all", &children, "any", &children, "at_least", "of", &children);
@@ -26,7 +26,7 @@ static json_t *patterns_of(const json_t *factor)
 
 static void list_names(json_t *factor, json_t *entries)
 {
-    const json_t *children = children_of(factor), *patterns = patterns_of(factor);
+    const json_t *children = policy_entries_children(factor), *patterns = patterns_of(factor);
     for (size_t i = 0; i < json_array_size(children); i++)
         list_names(json_array_get(children, i), entries);
 
@@ -118,7 +118,7 @@ int policy_entries_list_dropped(const struct document *inventory, json_t **ret, 
 /* Returns whether the factor has lost a name that it cannot do without. An `any` drops such children but one. */
 static bool remove_name(json_t *factor, const json_t *name)
 {
-    json_t *patterns = patterns_of(factor), *children = children_of(factor);
+    json_t *patterns = patterns_of(factor), *children = policy_entries_children(factor);
     for (size_t i = json_array_size(patterns); i-- > 0;)
         if (json_equal(json_array_get(patterns, i), name))
             (void)json_array_remove(patterns, i);
@@ -136,6 +136,11 @@ static bool remove_name(json_t *factor, const json_t *name)
             has_empty_child = true;
     }
     return has_empty_child && json_object_get(factor, "at_least") == NULL;
+}
+
+bool policy_entries_is_placeholder(const char *name)
+{
+    return str_equal(name, EMPTY_STAGE_NAME) || str_equal(name, EMPTY_STAGE_OTHER_NAME);
 }
 
 static json_t *make_name_factor(const char *name)
@@ -157,7 +162,7 @@ static bool add_placeholders(json_t *factor)
             return false;
     }
 
-    json_t *children = children_of(factor);
+    json_t *children = policy_entries_children(factor);
     bool is_done = true;
     for (size_t i = json_array_size(children); i-- > 0;) {
         if (children != json_object_get(factor, "all") || !is_empty_name_factor(json_array_get(children, i))) {
@@ -200,7 +205,7 @@ static bool open_placeholders(json_t *factor)
 {
     json_auto_t *first = make_name_factor(EMPTY_STAGE_NAME);
     json_auto_t *second = make_name_factor(EMPTY_STAGE_OTHER_NAME);
-    json_t *all = json_object_get(factor, "all"), *children = children_of(factor);
+    json_t *all = json_object_get(factor, "all"), *children = policy_entries_children(factor);
     bool is_done = first != NULL && second != NULL;
     for (size_t i = 0; i < json_array_size(children); i++) {
         if (json_equal(json_array_get(all, i), first) && json_equal(json_array_get(all, i + 1), second)) {

@@ -23,4 +23,7 @@ bool policy_entries_remove(json_t *rules, const char *workload);
 bool policy_entries_open_placeholder(json_t *rules);
 bool policy_entries_close_placeholder(json_t *rules);
 
+bool policy_entries_is_placeholder(const char *name);
+json_t *policy_entries_children(json_t *factor); /* of `all`, `any` or `at_least`; NULL for a single factor */
+
 #endif

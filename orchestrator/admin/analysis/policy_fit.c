@@ -7,6 +7,7 @@
 #include "common/factors/approvals.h"
 #include "common/walk/committee.h"
 #include "orchestrator/admin/analysis/members.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -120,7 +121,7 @@ bool policy_fit_is_outgrown(const struct document *policy, const struct document
 static const char *find_unknown_key(json_t *stage)
 {
     static const char *const known[] = {"name", "need", "min_operators", "audit", "factors"};
-    for (void *i = json_object_iter(stage); i != NULL; i = json_object_iter_next(stage, i))
+    for (EACH_MEMBER(i, stage))
         if (!word_list_has(known, COUNT_OF(known), json_object_iter_key(i)))
             return json_object_iter_key(i);
     return NULL;

@@ -75,11 +75,7 @@ void recovery_findings_envelopes(const struct policy_context *s, struct diagnost
     for (size_t i = 0; i < s->group_count; i++) {
         const struct document *d = s->groups[i].envelope;
         const enum recovery_state state = recovery_state_of(&d->envelope, &s->policy->policy);
-        struct description who = {""};
-        description_add(&who, "", "%s (%s)", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
-                        d->envelope.operation);
-        if (s->groups[i].count > 1)
-            description_add(&who, ", ", "and %zu more like it,", s->groups[i].count - 1);
+        const struct description who = policy_context_name_group(&s->groups[i], true);
 
         if (state == RECOVERY_MISSING)
             diagnostics_warn(r, TOPIC_ENVELOPES, "recovery-missing", d->name,

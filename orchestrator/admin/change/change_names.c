@@ -244,8 +244,7 @@ static size_t add_entries(const struct listing *k, const char *policy, json_t *e
     size_t count = 0;
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
-        const bool is_placeholder = str_equal(name, EMPTY_STAGE_NAME) || str_equal(name, EMPTY_STAGE_OTHER_NAME);
-        if (is_placeholder || json_equal(json_object_iter_value(i), json_object_get(others, name)))
+        if (policy_entries_is_placeholder(name) || json_equal(json_object_iter_value(i), json_object_get(others, name)))
             continue;
         add_subject(k, "workload ", name, json_object_get(others, name) == NULL ? verb : "update in policy", policy);
         count++;

@@ -4,6 +4,7 @@
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/parts_files.h"
@@ -88,14 +89,6 @@ static int add_document(struct planning *p, struct document next, struct err *er
     return 0;
 }
 
-static bool is_left_out(const struct planning *p, const char *name)
-{
-    for (size_t i = 0; i < p->options->without.count; i++)
-        if (str_equal(p->options->without.at[i], name))
-            return true;
-    return false;
-}
-
 static bool is_revoked(const struct planning *p, const char *name)
 {
     for (size_t i = 0; i < p->merged.state.status_count; i++)
@@ -106,7 +99,7 @@ static bool is_revoked(const struct planning *p, const char *name)
 
 static bool stays(const struct planning *p, const char *node)
 {
-    return !is_left_out(p, node) && !is_revoked(p, node);
+    return !word_list_has(p->options->without.at, p->options->without.count, node) && !is_revoked(p, node);
 }
 
 /* A node's status key leaves with it, unless no key would remain. */

@@ -61,10 +61,7 @@ static bool could_be_checked(const struct compared *k, struct compared_policy *p
 
 static bool has_new_values(const json_t *was, const json_t *is)
 {
-    for (size_t i = 0; i < json_array_size(is); i++)
-        if (!policy_body_list_has(was, json_array_get(is, i)))
-            return true;
-    return json_is_null(is) && !json_is_null(was);
+    return !policy_body_list_includes(was, is) || (json_is_null(is) && !json_is_null(was));
 }
 
 /* A stricter entry may also have another value for a PCR that was checked before. */
@@ -144,7 +141,7 @@ void describe_evidence(const struct compared *k, struct compared_policy *p, stru
         const char *name = json_object_iter_key(i);
         const bool is_old =
             json_equal(json_object_get(compared_entries(p, BEFORE), name), json_object_iter_value(i)) != 0;
-        if (!is_old && !str_equal(name, EMPTY_STAGE_NAME) && !str_equal(name, EMPTY_STAGE_OTHER_NAME))
+        if (!is_old && !policy_entries_is_placeholder(name))
             compare_entry(k, p, name, &found, w);
     }
 

@@ -84,11 +84,6 @@ static void describe_fitting(const struct compared_policy *old, const struct doc
 
 /* ---- later changes of the prefix's own policy */
 
-static bool is_placeholder(const char *name)
-{
-    return str_equal(name, EMPTY_STAGE_NAME) || str_equal(name, EMPTY_STAGE_OTHER_NAME);
-}
-
 static bool includes_values(const json_t *list, const json_t *part)
 {
     json_auto_t *both = json_copy((json_t *)list);
@@ -102,7 +97,7 @@ static struct access_names list_remaining(json_t *had, const json_t *has, const 
     for (EACH_MEMBER(i, had)) {
         const char *name = json_object_iter_key(i);
         const json_t *now = json_object_get(has, name), *old = json_object_get(stays, name);
-        if (!is_placeholder(name) && old != NULL && !includes_values(now, json_object_iter_value(i)) &&
+        if (!policy_entries_is_placeholder(name) && old != NULL && !includes_values(now, json_object_iter_value(i)) &&
             !includes_values(now, old))
             access_names_add(&names, name);
     }
@@ -123,7 +118,7 @@ static struct access_names list_gaining(const json_t *had, json_t *has, const js
         const bool is_unchecked = old != NULL && json_array_size(old) == 0;
         const bool gains =
             (was == NULL && old == NULL) || (!is_unchecked && !includes_values(known, json_object_iter_value(i)));
-        if (gains && !is_placeholder(name))
+        if (gains && !policy_entries_is_placeholder(name))
             access_names_add(&names, name);
     }
     return names;

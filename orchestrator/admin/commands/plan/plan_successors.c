@@ -1,6 +1,7 @@
 /* plan_successors: a line outlasts the node that it replaces, because a record of that repair may have been withheld.
  */
 #include "orchestrator/admin/commands/plan/plan_successors.h"
+#include "common/base/word_list.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_successors.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -29,9 +30,8 @@ static bool has_successor(const struct lines *l, const char *replaced)
 static bool is_in_file(const struct network_file *f, const struct successor_pair *pair)
 {
     for (const struct file_member *n = f->nodes; n < f->nodes + f->nodes_count; n++)
-        for (size_t i = 0; i < n->succeeds_count; i++)
-            if (str_equal(n->name, pair->successor) && str_equal(n->succeeds[i], pair->replaced))
-                return true;
+        if (str_equal(n->name, pair->successor))
+            return word_list_has((const char *const *)n->succeeds, n->succeeds_count, pair->replaced);
     return false;
 }
 

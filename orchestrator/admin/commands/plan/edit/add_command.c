@@ -551,15 +551,6 @@ static void skip_keys_in_force(struct adding *a)
     }
 }
 
-static bool is_owner(const json_t *team, const char *name)
-{
-    const json_t *holders = json_object_get(team, "holders");
-    for (size_t i = 0; i < json_array_size(holders); i++)
-        if (str_equal(json_string_value(json_array_get(holders, i)), name))
-            return true;
-    return false;
-}
-
 /* A prefix gets its own policy if it is new, or if --team names only its present owners. */
 static void find_teams_for_policies(struct adding *a)
 {
@@ -575,7 +566,7 @@ static void find_teams_for_policies(struct adding *a)
 
         const json_t *team = network_edit_find(a->edit.file, "owners", item->value);
         a->edit.adds_prefix |= team == NULL && a->counts[REPLACE] == 0;
-        if (team != NULL && !is_owner(team, item->name))
+        if (team != NULL && !network_edit_has(json_object_get(team, "holders"), item->name))
             (void)json_object_del(teams, item->value);
     }
     (void)json_object_update(a->edit.names, teams);

@@ -76,9 +76,14 @@ json_t *network_edit_role(json_t *file, enum role role)
     return network_edit_list(role_of(file, role), "holders");
 }
 
+bool network_edit_has(const json_t *names, const char *name)
+{
+    return position_in(names, NULL, name) < json_array_size(names);
+}
+
 void network_edit_include(json_t *names, const char *name)
 {
-    if (position_in(names, NULL, name) == json_array_size(names))
+    if (!network_edit_has(names, name))
         (void)json_array_append_new(names, json_string(name));
 }
 

@@ -24,6 +24,7 @@ void network_edit_delete(json_t *file, const char *list, const char *name);
 /* These work on lists of names. A missing list is added. */
 json_t *network_edit_list(json_t *object, const char *key);
 json_t *network_edit_role(json_t *file, enum role role);
+bool network_edit_has(const json_t *names, const char *name);
 void network_edit_include(json_t *names, const char *name);
 bool network_edit_exclude(json_t *names, const char *name); /* false if it was not there */
 
