@@ -65,12 +65,19 @@ const struct document *change_find(const struct change *c, size_t phases, enum d
     return find_among(c, count, type, name);
 }
 
+bool change_phase_has_edit(const struct change_phase *phase, enum change_edit_kind kind, const char *name)
+{
+    for (size_t i = 0; i < phase->edit_count; i++)
+        if (phase->edits[i].kind == kind && (name == NULL || str_equal(phase->edits[i].name, name)))
+            return true;
+    return false;
+}
+
 bool change_has_edit(const struct change *c, enum change_edit_kind kind, const char *name)
 {
-    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
-        for (size_t i = 0; i < phase->edit_count; i++)
-            if (phase->edits[i].kind == kind && (name == NULL || str_equal(phase->edits[i].name, name)))
-                return true;
+    for (size_t i = 0; i < c->phase_count; i++)
+        if (change_phase_has_edit(&c->phases[i], kind, name))
+            return true;
     return false;
 }
 

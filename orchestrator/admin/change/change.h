@@ -54,6 +54,7 @@ static inline const struct document *change_root_for(const struct change *c, siz
     return current != NULL && current->version > own->version ? current : own;
 }
 bool change_has_edit(const struct change *c, enum change_edit_kind kind, const char *name); /* NULL: any name */
+bool change_phase_has_edit(const struct change_phase *phase, enum change_edit_kind kind, const char *name);
 /* Appends the root that a reset of the clock publishes. It differs only in its count, version and dates. */
 MUST_CHECK int change_resetting_root(const struct document *root, const struct document *status, uint64_t now_ms,
                                      struct buf *ret_text, struct err *err);
@@ -88,5 +89,16 @@ MUST_CHECK int change_lifting_parts(const struct document *status, const struct 
  * not have one of them. */
 MUST_CHECK int change_lifting_status(const struct document *status, const struct change_edit *lifts, size_t count,
                                      struct buf *ret_text, struct err *err);
+
+/* The same as change_find for the roster, and for the one that the change ends with. */
+static inline const struct document *change_roster(const struct change *c, size_t phases)
+{
+    return change_find(c, phases, DOCUMENT_ROSTER, "");
+}
+
+static inline const struct document *change_last_roster(const struct change *c)
+{
+    return change_roster(c, c->phase_count);
+}
 
 #endif

@@ -72,7 +72,7 @@ bool change_apply_is_stored(const struct remote *r)
 /* The quorums after a phase may count on the nodes that earlier phases have added, so those must be running. */
 static int check_previous_phase(const struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
-    const struct document *first = change_find(c, 0, DOCUMENT_ROSTER, "");
+    const struct document *first = change_roster(c, 0);
     for (size_t i = 0; i < r->count; i++) {
         const struct remote_node *node = r->nodes[i];
         bool is_running = node->view != NULL && node->view->view.is_catching_up == 0;
@@ -94,7 +94,7 @@ static int check_previous_phase(const struct remote *r, const struct change *c, 
 
 static int check_state(const struct change_progress *progress, struct err *err)
 {
-    if (progress->state == CHANGE_READY || progress->state == CHANGE_APPLYING)
+    if (change_progress_can_be_applied(progress))
         return 0;
     if (progress->state == CHANGE_OUTDATED)
         return err_set(err, ERR_USAGE, "it is outdated: %s%s", progress->why,

@@ -35,8 +35,7 @@ bool change_needs_all_policies(const struct change *c)
 
 static void write_note(void *out, struct document *d)
 {
-    buf_printf(out, KEY ": %zu\n", d->note.len);
-    buf_put(out, d->note);
+    change_lines_write_block(KEY, d->note, out);
 }
 
 static void write_part(const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
@@ -47,8 +46,7 @@ static void write_part(const struct parts *p, const uint8_t hash[HASH_LEN], stru
         return;
 
     out->failed |= !buf_ok(&text);
-    buf_printf(out, KEY ": %zu\n", text.len);
-    buf_put(out, buf_view(&text));
+    change_lines_write_block(KEY, buf_view(&text), out);
 }
 
 /* change_rows_verify has loaded them. */

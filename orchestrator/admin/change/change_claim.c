@@ -14,17 +14,12 @@ static void topic_of(const struct change *c, char ret[TOPIC_SIZE])
     (void)snprintf(ret, TOPIC_SIZE, "change/%s" CHANGE_CLAIM_TOPIC, c->id);
 }
 
-static bool can_be_applied(struct change_progress progress)
-{
-    return progress.state == CHANGE_READY || progress.state == CHANGE_APPLYING;
-}
-
 /* Returns the highest status version among the claims for p's next phase, or 0. */
 static int highest_claim(struct remote *r, const struct pending_change *p, uint64_t *ret_version, struct err *err)
 {
     struct change_progress progress = change_progress_of(&p->signatures, r->shelf); /* ignores a cancellation */
     *ret_version = 0;
-    if (!can_be_applied(progress))
+    if (!change_progress_can_be_applied(&progress))
         return 0;
 
     struct remote_items items;
@@ -116,7 +111,7 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
                       struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
-    if (!can_be_applied(progress) || progress.phases_done != phase)
+    if (!change_progress_can_be_applied(&progress) || progress.phases_done != phase)
         return err_set(err, ERR_STALE, "the network's documents changed in the meantime");
 
     struct change_pending pending = {.count = 0};

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_hardware.h"
+#include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/next_version.h"
 #include <stdio.h>
@@ -37,15 +38,9 @@ void change_draft_done(struct change_draft *d)
     buf_done(&d->phases);
 }
 
-static void write_block(const char *key, struct bytes text, struct buf *out)
-{
-    buf_printf(out, "%s: %zu\n", key, text.len);
-    buf_put(out, text);
-}
-
 void change_draft_older_root(struct change_draft *d, struct bytes note)
 {
-    write_block("base", note, &d->older_roots);
+    change_lines_write_block("base", note, &d->older_roots);
 }
 
 static void open_phase(struct change_draft *d)
@@ -64,7 +59,7 @@ void change_draft_end_phase(struct change_draft *d)
 void change_draft_document(struct change_draft *d, struct bytes text)
 {
     open_phase(d);
-    write_block("document", text, &d->phases);
+    change_lines_write_block("document", text, &d->phases);
     d->raises_level |= document_text_forms(text) > document_forms(shelf_root(d->base));
 
     name_text name = "";
@@ -133,7 +128,7 @@ void change_draft_remove_policy(struct change_draft *d, const char *name)
 void change_draft_attestation(struct change_draft *d, struct bytes text)
 {
     d->has_attestation = true;
-    write_block("key-attestation", text, &d->phases);
+    change_lines_write_block("key-attestation", text, &d->phases);
 }
 
 /* ---- parts */
@@ -143,7 +138,7 @@ static void write_part(const char *key, const struct parts *p, const uint8_t has
     struct buf text;
     buf_init(&text, CHANGE_MAX);
     out->failed |= !parts_write_text(p, hash, &text) || !buf_ok(&text);
-    write_block(key, buf_view(&text), out);
+    change_lines_write_block(key, buf_view(&text), out);
     buf_done(&text);
 }
 
@@ -239,7 +234,7 @@ static void write_earlier_root(void *arg, struct document *d)
     if (d == shelf_root(w->draft->base) || (w->roots == ROOTS_WITH_NEW_ROLES && !has_new_roles(w->last_root, d)))
         return;
 
-    write_block("base", d->note, w->out);
+    change_lines_write_block("base", d->note, w->out);
     w->last_root = d;
 }
 
@@ -263,7 +258,7 @@ static void write_base(void *arg, struct document *d)
     const bool is_written_apart = d->type == DOCUMENT_ROOT || d->type == DOCUMENT_STATUS;
     if (document_type_info(d->type)->is_of_network && !is_written_apart && d->type != DOCUMENT_REMOVAL &&
         d == shelf_find(w->draft->base, d->type, bytes_str(d->name)))
-        write_block("base", d->note, w->out);
+        change_lines_write_block("base", d->note, w->out);
 }
 
 /* Replaces the text in *out, and returns whether it fits. */
@@ -289,11 +284,11 @@ static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_
         buf_put(out, buf_view(&d->older_roots));
     if (roots != ROOTS_NEWEST)
         shelf_roots_each_of_tail(d->base, write_earlier_root, &w);
-    write_block("base", shelf_root(d->base)->note, out);
+    change_lines_write_block("base", shelf_root(d->base)->note, out);
     shelf_each(d->base, write_base, &w);
-    write_block("base", status->note, out);
+    change_lines_write_block("base", status->note, out);
     if (d->keeps_baseline)
-        write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, out);
+        change_lines_write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, out);
 
     buf_put(out, buf_view(&d->base_parts));
     buf_put(out, buf_view(&d->phases));

@@ -6,6 +6,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include <inttypes.h>
@@ -80,12 +81,11 @@ static int ask(const struct change *c, const struct change_signatures *signature
         if (q->counts_stops)
             add_edits(phase, &status.status);
         s->statuses[i] = status;
-        s->after[i] = (struct guard_state){change_find(c, first + i + 1, DOCUMENT_ROSTER, ""), &s->statuses[i],
-                                           s->policies, policy_count};
+        s->after[i] = (struct guard_state){change_roster(c, first + i + 1), &s->statuses[i], s->policies, policy_count};
     }
 
     struct guard_question whole = *q;
-    whole.before = (struct guard_state){.roster = change_find(c, first, DOCUMENT_ROSTER, ""), .status = live};
+    whole.before = (struct guard_state){.roster = change_roster(c, first), .status = live};
     whole.after = s->after;
     whole.phase_count = end - first;
     whole.is_untrusted = true;
@@ -134,8 +134,7 @@ int change_guard_list_attach(const struct change *c, struct buf *list, struct ch
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHANGE_MAX);
     buf_put(&text, BYTES(c->text.p, c->text.len - strlen(LAST_LINE)));
-    buf_printf(&text, "may-close: %zu\n", lines.len);
-    buf_put(&text, lines);
+    change_lines_write_block("may-close", lines, &text);
     buf_str(&text, LAST_LINE);
 
     if (!buf_ok(&text))
@@ -163,21 +162,12 @@ bool change_guard_lists(const struct change *c, const struct document *envelope)
     return count > 0 && bsearch(line, c->may_close.p, count, LINE_LEN, compare_lines) != NULL;
 }
 
-static bool has_edit(const struct change_phase *phase, enum change_edit_kind kind, const char *name)
-{
-    for (size_t i = 0; i < phase->edit_count; i++)
-        if (phase->edits[i].kind == kind && (name == NULL || str_equal(phase->edits[i].name, name)))
-            return true;
-    return false;
-}
-
 /* An owner who is being removed must not be able to delay that by storing more. */
 bool change_guard_allows(const struct change *c, const struct document *envelope)
 {
     const struct envelope *e = &envelope->envelope;
-    for (size_t i = 0; i < c->phase_count; i++)
-        if (has_edit(&c->phases[i], CHANGE_HALT_POLICY, e->policy_name))
-            return true;
+    if (change_has_edit(c, CHANGE_HALT_POLICY, e->policy_name))
+        return true;
 
     const struct document *policy = change_find(c, c->phase_count, DOCUMENT_POLICY, e->policy_name);
     if (policy != change_find(c, 0, DOCUMENT_POLICY, e->policy_name) && policy_owners_find(policy, e->owner) == NULL)
@@ -196,18 +186,11 @@ bool change_guard_has_policies(const struct document *status)
     return false;
 }
 
-static bool drops_any(const struct note_key *before, size_t before_count, const struct note_key *next, size_t count)
-{
-    for (size_t i = 0; i < before_count; i++)
-        if (!change_keys_include(next, count, before[i].public))
-            return true;
-    return false;
-}
-
 bool change_guard_root_drops_key(const struct root *before, const struct root *next)
 {
     for (enum role role = 0; role < ROLE_COUNT; role++)
-        if (drops_any(before->role[role].keys, before->role[role].count, next->role[role].keys, next->role[role].count))
+        if (change_keys_lack_any(before->role[role].keys, before->role[role].count, next->role[role].keys,
+                                 next->role[role].count))
             return true;
 
     for (size_t i = 0; i < before->owner_count; i++)
@@ -215,13 +198,13 @@ bool change_guard_root_drops_key(const struct root *before, const struct root *n
             return true;
 
     return change_team_removes(before, next, NULL) ||
-           drops_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count);
+           change_keys_lack_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count);
 }
 
 static bool replaces_keys(const struct change *c)
 {
-    const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct roster *after = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    const struct document *before = change_roster(c, 0);
+    const struct roster *after = &change_last_roster(c)->roster;
     for (const struct roster_node *n = after->nodes; n < after->nodes + after->count; n++) {
         const struct roster_node *was = roster_find(before, bytes_str(n->name));
         if (was != NULL && (!hash_equal(was->identity_key, n->identity_key) ||
@@ -229,12 +212,13 @@ static bool replaces_keys(const struct change *c)
             return true;
     }
 
-    return change_guard_root_drops_key(&c->base_root->root, &c->phases[c->phase_count - 1].root->root);
+    return change_guard_root_drops_key(&c->base_root->root, &change_last_root(c)->root);
 }
 
 static bool stops_something(const struct change_phase *phase)
 {
-    return has_edit(phase, CHANGE_REVOKE_DEVICE, NULL) || has_edit(phase, CHANGE_HALT_POLICY, NULL);
+    return change_phase_has_edit(phase, CHANGE_REVOKE_DEVICE, NULL) ||
+           change_phase_has_edit(phase, CHANGE_HALT_POLICY, NULL);
 }
 
 bool change_guard_is_urgent(const struct change *c)

@@ -5,14 +5,9 @@
 #include "orchestrator/admin/change/change_team.h"
 #include <string.h>
 
-static const struct root *last_root(const struct change *c)
-{
-    return &c->phases[c->phase_count - 1].root->root;
-}
-
 bool change_hardware_raises(const struct change *c)
 {
-    return last_root(c)->forms != c->base_root->root.forms;
+    return change_last_root(c)->root.forms != c->base_root->root.forms;
 }
 
 int change_hardware_check_roots(const struct change *c, uint64_t raised_level, struct err *err)
@@ -35,27 +30,16 @@ const struct note_key *change_hardware_find_key(const struct root *root, const u
     const struct note_key *found = note_keys_find(root->auditors, root->auditor_count, key);
     for (enum role role = 0; found == NULL && role < ROLE_COUNT; role++)
         found = note_keys_find(root->role[role].keys, root->role[role].count, key);
-    for (size_t i = 0; found == NULL && i < root->owner_count; i++)
-        found = note_keys_find(&root->owners[i].key, 1, key);
-    for (size_t i = 0; found == NULL && i < root->team_line_count; i++)
-        found = note_keys_find(&root->team_lines[i].key, 1, key);
-    return found;
-}
-
-static bool lacks_any(const struct note_key *keys, size_t count, const struct note_key *next, size_t next_count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (note_keys_find(next, next_count, keys[i].public) == NULL)
-            return true;
-    return false;
+    return found != NULL ? found : change_team_find_key(root, key);
 }
 
 static bool removes_person(const struct root *before, const struct root *next)
 {
     for (enum role role = 0; role < ROLE_STATUS; role++)
-        if (lacks_any(before->role[role].keys, before->role[role].count, next->role[role].keys, next->role[role].count))
+        if (change_keys_lack_any(before->role[role].keys, before->role[role].count, next->role[role].keys,
+                                 next->role[role].count))
             return true;
-    return lacks_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count) ||
+    return change_keys_lack_any(before->auditors, before->auditor_count, next->auditors, next->auditor_count) ||
            change_team_removes(before, next, NULL);
 }
 
@@ -70,7 +54,7 @@ const struct note_key *change_hardware_successor(const struct root *before, cons
 
 static const struct note_key *find_successor_of(const struct change *c, const char *name)
 {
-    const struct root *next = last_root(c);
+    const struct root *next = &change_last_root(c)->root;
     for (size_t i = 0; i < next->hardware_key_count; i++) {
         const struct note_key *successor =
             change_hardware_successor(&c->base_root->root, next, &next->hardware_keys[i]);

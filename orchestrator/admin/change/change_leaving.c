@@ -13,8 +13,8 @@ static bool awaits_successor(const struct change *c, const struct document *rost
 
 static void mark_removed(const struct change *c, const struct document *roster, bool skips_replaced, bool *is_leaving)
 {
-    const struct document *first = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct document *last = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *first = change_roster(c, 0);
+    const struct document *last = change_last_roster(c);
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct bytes name = bytes_str(roster->roster.nodes[i].name);
         const bool is_skipped = skips_replaced && awaits_successor(c, roster, &roster->roster.nodes[i]);
@@ -26,11 +26,9 @@ static void mark_removed(const struct change *c, const struct document *roster, 
 void change_leaving_find(const struct change_pending *pending, const struct document *roster, bool skips_replaced,
                          bool *ret_is_leaving)
 {
-    for (size_t i = 0; i < pending->count; i++) {
-        const enum change_state state = pending->at[i].progress.state;
-        if (state == CHANGE_READY || state == CHANGE_APPLYING)
+    for (size_t i = 0; i < pending->count; i++)
+        if (change_progress_can_be_applied(&pending->at[i].progress))
             mark_removed(pending->at[i].change, roster, skips_replaced, ret_is_leaving);
-    }
 }
 
 /* The envelope is stored in any case, so nodes that do not answer now are no reason to fail. */

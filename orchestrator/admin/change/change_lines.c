@@ -67,3 +67,9 @@ bool change_lines_block(struct cursor *in, const char *key, struct bytes *ret)
     *in = ahead;
     return true;
 }
+
+void change_lines_write_block(const char *key, struct bytes text, struct buf *out)
+{
+    buf_printf(out, "%s: %zu\n", key, text.len);
+    buf_put(out, text);
+}

@@ -1,4 +1,4 @@
-/* change_lines: reads the "key: value" lines of changes and their signatures. */
+/* change_lines: reads and writes the "key: value" lines of changes and their signatures. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LINES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_LINES_H
 
@@ -12,5 +12,7 @@ bool change_lines_hex(struct cursor *in, const char *key, uint8_t *ret, size_t l
 bool change_lines_signature(struct cursor *in, const char *key, struct signature *ret); /* in hex */
 /* The value is a length, and that many bytes follow the line. *ret is borrowed from the input. */
 bool change_lines_block(struct cursor *in, const char *key, struct bytes *ret);
+
+void change_lines_write_block(const char *key, struct bytes text, struct buf *out);
 
 #endif

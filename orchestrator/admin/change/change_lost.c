@@ -16,7 +16,7 @@
 static bool removes_successor(const struct change *c)
 {
     const struct roster *before = &shelf_roster(c->base)->roster;
-    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *after = change_last_roster(c);
     for (const struct roster_node *n = before->nodes; n < before->nodes + before->count; n++)
         if (change_repair_is_incoming(before, n->name) && roster_find(after, bytes_str(n->name)) == NULL)
             return true;

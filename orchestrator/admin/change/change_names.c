@@ -218,9 +218,8 @@ static int list_names(const struct change *c, struct listing k, struct err *err)
     static const struct document no_roster = {.type = DOCUMENT_ROSTER};
     const bool is_first = c->base_root->root.is_founding;
 
-    compare_people(&k, is_first ? &no_root : &c->base_root->root, &c->phases[c->phase_count - 1].root->root);
-    compare_nodes(&k, is_first ? &no_roster : shelf_roster(c->base),
-                  change_find(c, c->phase_count, DOCUMENT_ROSTER, ""));
+    compare_people(&k, is_first ? &no_root : &c->base_root->root, &change_last_root(c)->root);
+    compare_nodes(&k, is_first ? &no_roster : shelf_roster(c->base), change_last_roster(c));
     for (size_t i = 0; i < c->phase_count; i++)
         visit_edits(&k, &c->phases[i]);
     for (size_t i = 0; i < c->document_count; i++)

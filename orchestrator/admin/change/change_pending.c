@@ -149,11 +149,6 @@ static bool is_dated_ahead(const struct change *c, const struct shelf *live)
            c->created_ms > shelf_last_status(live)->expires_ms && !change_lifts_halts(c);
 }
 
-static bool is_unbegun(const struct pending_change *p)
-{
-    return p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY;
-}
-
 static bool has_removal_mark(const struct remote_item *change, const struct remote_item *end)
 {
     const size_t len = strlen(change->topic);
@@ -166,7 +161,7 @@ static bool has_removal_mark(const struct remote_item *change, const struct remo
 /* Every later root keeps the line of a removal, so that shows the change as applied however old it is. */
 static bool has_removal_of(const struct root *root, const struct change *c)
 {
-    const struct root *last = &c->phases[c->phase_count - 1].root->root;
+    const struct root *last = &change_last_root(c)->root;
     for (size_t i = c->base_root->root.team_line_count; i < last->team_line_count && i < root->team_line_count; i++)
         if (last->team_lines[i].role == TEAM_REMOVED)
             return hash_equal(last->team_lines[i].list_hash, root->team_lines[i].list_hash);
@@ -206,9 +201,9 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         fetch_attachments(r, live, &p);
 
     find_progress(&p, live);
-    if (is_unbegun(&p) && p.is_cancelled)
+    if (change_progress_is_unbegun(&p.progress) && p.is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
-    else if (is_unbegun(&p) && is_dated_ahead(p.change, live))
+    else if (change_progress_is_unbegun(&p.progress) && is_dated_ahead(p.change, live))
         p.progress =
             (struct change_progress){.state = CHANGE_OUTDATED, .why = "it was planned by a clock that was ahead"};
     else if (p.progress.state == CHANGE_OUTDATED && is_removal && has_removal_of(&root->root, p.change) &&
@@ -384,7 +379,7 @@ void change_pending_refresh(struct remote *r, struct pending_change *p)
 {
     fetch_attachments(r, r->shelf, p);
     find_progress(p, r->shelf);
-    if (is_unbegun(p) && p->is_cancelled)
+    if (change_progress_is_unbegun(&p->progress) && p->is_cancelled)
         p->progress.state = CHANGE_CANCELLED;
 }
 
@@ -559,7 +554,7 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
     const struct change *c = p->change;
     struct summary s = {.out = out};
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
-        const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+        const struct document *roster = change_last_roster(c);
         for (size_t i = 0; c->drop == NULL && i < phase->document_count; i++)
             mention_document(&s, &phase->documents[i]);
         if (phase->edits == NULL)
@@ -701,7 +696,7 @@ bool change_pending_is_finished(const struct remote *r, const struct pending_cha
 int change_pending_mark_finished(struct remote *r, const struct pending_change *p, struct err *err)
 {
     const struct change *c = p->change;
-    const struct root *last = &c->phases[c->phase_count - 1].root->root;
+    const struct root *last = &change_last_root(c)->root;
     const struct msg_item removal = {.expires_ms = clock_system_now_ms() + REMOVAL_KEPT_MS};
     const enum change_ending ending = change_pending_ending(p);
     if (ending != ENDING_UNKNOWN && p->recorded_endings == 0 && p->is_listed_by_majority)

@@ -234,7 +234,7 @@ bool change_progress_needs_only_roster(const struct change_signatures *s, size_t
     const struct role_keys *role = &root->root.role[ROLE_ROSTER];
     const struct change_need need = {.keys = role->keys, .count = role->count, .threshold = role->threshold};
     const bool is_signed = change_signatures_lacking(s, &need) == 0 || mutant("WAITING_SIGNERS");
-    return is_signed && change_find(c, phases_done, DOCUMENT_ROSTER, "") != shelf_roster(c->base);
+    return is_signed && change_roster(c, phases_done) != shelf_roster(c->base);
 }
 
 static size_t count_done(const struct change *c, const struct shelf *live)
@@ -271,8 +271,8 @@ static bool continues_after_lift(const struct change *c, size_t phases_done, con
     if (phases_done == 0 || baseline == NULL || baseline->version <= c->base_status->version)
         return false;
 
-    const struct document *roster = change_find(c, phases_done + 1, DOCUMENT_ROSTER, "");
-    return roster != change_find(c, phases_done, DOCUMENT_ROSTER, "") && !is_named(baseline, roster);
+    const struct document *roster = change_roster(c, phases_done + 1);
+    return roster != change_roster(c, phases_done) && !is_named(baseline, roster);
 }
 
 static struct change_progress outdated(const char *why)
@@ -376,7 +376,7 @@ static bool is_refuted(const struct change *c, const struct shelf *live)
 /* The administrators end a half-applied change by removing a node that it has added, which also revokes that node. */
 static bool has_revoked_new_node(const struct change *c, const struct shelf *live)
 {
-    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *last = &change_last_roster(c)->roster;
     for (const struct roster_node *n = last->nodes; n < last->nodes + last->count; n++)
         if (roster_find(shelf_roster(c->base), bytes_str(n->name)) == NULL &&
             status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))

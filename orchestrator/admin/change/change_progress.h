@@ -42,4 +42,16 @@ bool change_progress_conflicts(const struct change *a, const struct change *b);
 /* Does the status `next` have a revocation, halt or lift of this change that the status `before` lacks? */
 bool change_progress_has_new_edit(const struct change *c, const struct document *before, const struct document *next);
 
+/* Is the change open, with none of its steps applied? */
+static inline bool change_progress_is_unbegun(const struct change_progress *p)
+{
+    return p->state == CHANGE_WAITING || p->state == CHANGE_READY;
+}
+
+/* Is it open, with all of its signatures? */
+static inline bool change_progress_can_be_applied(const struct change_progress *p)
+{
+    return p->state == CHANGE_READY || p->state == CHANGE_APPLYING;
+}
+
 #endif

@@ -18,11 +18,6 @@
 
 /* ---- the nodes */
 
-static const struct document *roster_after(const struct change *c, size_t phases)
-{
-    return change_find(c, phases, DOCUMENT_ROSTER, "");
-}
-
 static bool is_missing_from(const struct document *roster, const struct roster_node *n)
 {
     return n != NULL && (n->roles & NODE_HSM) != 0 && roster_find(roster, bytes_str(n->name)) == NULL;
@@ -41,14 +36,14 @@ static size_t count_missing(const struct document *from, size_t count, const str
 static size_t find_pairs(const struct change *c, struct arena *memory, struct successor_pair **ret)
 {
     size_t count = 0;
-    (void)!roster_successors_pair(&roster_after(c, 0)->roster, &roster_after(c, c->phase_count)->roster, memory, ret,
-                                  &count, NULL);
+    (void)!roster_successors_pair(&change_roster(c, 0)->roster, &change_last_roster(c)->roster, memory, ret, &count,
+                                  NULL);
     return count;
 }
 
 const struct roster_node *change_repair_successor(const struct change *c, const char *node)
 {
-    const struct document *before = roster_after(c, 0), *after = roster_after(c, c->phase_count);
+    const struct document *before = change_roster(c, 0), *after = change_last_roster(c);
     if (!is_missing_from(after, roster_find(before, bytes_str(node))))
         return NULL;
 
@@ -66,9 +61,9 @@ const struct roster_node *change_repair_successor(const struct change *c, const 
 
 static bool removes_replaced_node(const struct change *c, size_t phase)
 {
-    const struct document *before = roster_after(c, phase);
-    return count_missing(before, before->roster.count, roster_after(c, 0)) > 0 &&
-           count_missing(before, before->roster.count, roster_after(c, phase + 1)) > 0;
+    const struct document *before = change_roster(c, phase);
+    return count_missing(before, before->roster.count, change_roster(c, 0)) > 0 &&
+           count_missing(before, before->roster.count, change_roster(c, phase + 1)) > 0;
 }
 
 size_t change_repair_phase(const struct change *c)
@@ -92,7 +87,7 @@ bool change_repair_awaits(const struct change *c, const struct roster_node *n)
 {
     const struct roster_node *successor = change_repair_successor(c, n->name);
     for (size_t phases = 1; successor != NULL && phases < c->phase_count; phases++)
-        if (!is_missing_from(roster_after(c, phases), n) && !is_missing_from(roster_after(c, phases), successor))
+        if (!is_missing_from(change_roster(c, phases), n) && !is_missing_from(change_roster(c, phases), successor))
             return true;
     return false;
 }
@@ -100,7 +95,7 @@ bool change_repair_awaits(const struct change *c, const struct roster_node *n)
 bool change_repair_removes_early(const struct change *c, const struct roster_node *n)
 {
     return change_repair_successor(c, n->name) != NULL && !change_repair_awaits(c, n) &&
-           !change_repair_is_incoming(&roster_after(c, 0)->roster, n->name);
+           !change_repair_is_incoming(&change_roster(c, 0)->roster, n->name);
 }
 
 /* Tries the node's own successor, and then the other added nodes. The error is that of the first. `real` has the
@@ -116,7 +111,7 @@ static int find_route(struct change_repairs *r, const struct chain_world *w, con
     for (size_t i = 0; i <= roster->count; i++) {
         const struct roster_node *n = i == 0 ? change_repair_successor(r->change, m->node) : &roster->nodes[i - 1];
         struct err *why = i == 0 ? err : NULL;
-        if (!is_missing_from(roster_after(r->change, 0), n))
+        if (!is_missing_from(change_roster(r->change, 0), n))
             continue;
 
         const struct successor_request request = {.stage = stage,
@@ -316,10 +311,10 @@ static const char *find_returned(struct remote *r, const struct change *c, size_
     if (r == NULL || !change_repair_is_allowed(r->shelf))
         return NULL;
 
-    const struct document *roster = roster_after(c, first);
+    const struct document *roster = change_roster(c, first);
     CLEANUP(guard_nodes_done) struct guard_nodes nodes = {.count = 0};
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++)
-        if (is_missing_from(roster_after(c, end), n) && change_repair_removes_early(c, n) &&
+        if (is_missing_from(change_roster(c, end), n) && change_repair_removes_early(c, n) &&
             serves(r, &nodes, roster, n))
             return n->name;
     return NULL;
@@ -344,11 +339,11 @@ int change_repair_check_down(struct remote *r, const struct change *c, size_t fi
 /* The signers have read that the new node takes the old one's place, as a member and as a mirror. */
 static int check_successors(struct remote *r, const struct change *c, size_t phase, struct err *err)
 {
-    const struct document *roster = roster_after(c, phase);
+    const struct document *roster = change_roster(c, phase);
     CLEANUP(guard_nodes_done) struct guard_nodes nodes = {.count = 0};
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
         const bool is_revoked = status_revokes(shelf_last_status(r->shelf), REVOKED_NODE, bytes_str(n->name));
-        if (is_revoked || !is_missing_from(roster_after(c, phase + 1), n) || !change_repair_awaits(c, n))
+        if (is_revoked || !is_missing_from(change_roster(c, phase + 1), n) || !change_repair_awaits(c, n))
             continue;
 
         const struct roster_node *successor = change_repair_successor(c, n->name);
@@ -368,7 +363,7 @@ int change_repair_check_phase(struct remote *r, const struct change *c, size_t p
         return 0;
 
     struct change_repairs repairs = {.change = c, .remote = r};
-    struct holding h = {.repairs = &repairs, .shelf = r->shelf, .next_roster = roster_after(c, phase + 1)};
+    struct holding h = {.repairs = &repairs, .shelf = r->shelf, .next_roster = change_roster(c, phase + 1)};
     int rc = check_versions(&h, r, err);
     if (rc == 0 && repairs.rosters.has_failed) /* without them, a possible repair can look forbidden */
         rc = err_set(err, ERR_BUSY, "waiting for a node to send the past rosters");

@@ -50,8 +50,7 @@ static int write_side(const char *key, struct parts *own, struct parts *other, s
     part_write_head(PART_DEVICES, 0, 1, &text);
     TRY(parts_each(own, other, write_if_own, &(struct writing){.other = other, .text = &text, .err = err}, err));
 
-    buf_printf(out, "%s: %zu\n", key, text.len);
-    buf_put(out, buf_view(&text));
+    change_lines_write_block(key, buf_view(&text), out);
     return 0;
 }
 

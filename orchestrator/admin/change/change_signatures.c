@@ -31,6 +31,14 @@ bool change_keys_include(const struct note_key *keys, size_t count, const uint8_
     return note_keys_find(keys, count, key) != NULL;
 }
 
+bool change_role_has_name(const struct document *root, enum role role, const char *name)
+{
+    for (size_t i = 0; i < root->root.role[role].count; i++)
+        if (str_equal(change_key_name(root->network, &root->root.role[role].keys[i]), name))
+            return true;
+    return false;
+}
+
 static struct change_signer *find_signer(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     for (size_t i = 0; i < s->signer_count; i++)
@@ -382,16 +390,11 @@ static int write_signature(const char *line, struct bytes text, const struct ed2
     return 0;
 }
 
-static const struct document *last_root(const struct change *c)
-{
-    return c->phases[c->phase_count - 1].root;
-}
-
 static bool read_signature(const struct change *c, struct cursor *in, const char *line, struct bytes text,
                            const uint8_t *key, struct signature *ret)
 {
     return change_lines_signature(in, line, ret) &&
-           signature_verify(document_forms(last_root(c)), key, text, signature_view(ret), NULL) == 0;
+           signature_verify(document_forms(change_last_root(c)), key, text, signature_view(ret), NULL) == 0;
 }
 
 static int read_signatures(const struct change_signatures *s, struct cursor *in, const struct note_key *key,
@@ -493,7 +496,7 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
 
     CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_MAX);
-    hardware_key_follow(last_root(s->change));
+    hardware_key_follow(change_last_root(s->change));
     hardware_key_announce(key, "this change", count_texts(s, key->public));
     const int rc = write_record(s, key, &record, err);
     hardware_key_follow(s->change->base_root);
@@ -547,7 +550,8 @@ static bool is_redundant(const struct change_signatures *s, const struct change_
 /* An administrator whose key is replaced may sign with either, but each counts for another root. */
 static const char *which_key(const struct change *c, const struct note_key *key)
 {
-    const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT], *after = &last_root(c)->root.role[ROLE_ROOT];
+    const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT],
+                           *after = &change_last_root(c)->root.role[ROLE_ROOT];
     const bool is_old = role_keys_include(before, key->public);
     const struct role_keys *other = is_old ? after : before;
     if (is_old != role_keys_include(after, key->public))
@@ -644,7 +648,7 @@ const char *change_key_name(const char *network, const struct note_key *key)
 static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     const struct change *c = s->change;
-    const struct root *before = &c->base_root->root, *after = &last_root(c)->root;
+    const struct root *before = &c->base_root->root, *after = &change_last_root(c)->root;
     if (change_team_removes(before, after, key))
         return false;
 
@@ -682,7 +686,7 @@ int change_signatures_cancel(const struct change_signatures *s, const struct ed2
 
     char text[STATEMENT_MAX];
     write_hex("key", BYTES_OF(key->public), out);
-    hardware_key_follow(last_root(s->change));
+    hardware_key_follow(change_last_root(s->change));
     const int rc = write_signature("cancellation", statement(s->change, "cancellation", text), key, out, err);
     hardware_key_follow(s->change->base_root);
     return rc;

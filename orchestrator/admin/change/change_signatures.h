@@ -42,6 +42,8 @@ struct change_signatures {       /* a zeroed one is empty */
 };
 
 bool change_keys_include(const struct note_key *keys, size_t count, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Does a holder of the role have this name, as change_key_name gives it? */
+bool change_role_has_name(const struct document *root, enum role role, const char *name);
 const char *change_key_name(const char *network, const struct note_key *key); /* without "NETWORK/"; borrowed */
 
 /* Starts without signatures. Call change_signatures_done also after a failure. Errors: ERR_FORMAT if nodes would refuse

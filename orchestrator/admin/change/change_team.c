@@ -1,5 +1,6 @@
 /* change_team: compares the lines about teams in a change's roots. */
 #include "orchestrator/admin/change/change_team.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -26,6 +27,16 @@ bool change_team_has_lines(const struct root *root, const uint8_t team[ED25519_P
         if (team_line_is_of(&root->team_lines[i], team, prefix))
             return true;
     return false;
+}
+
+const struct note_key *change_team_find_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const struct note_key *found = NULL;
+    for (size_t i = 0; found == NULL && i < root->owner_count; i++)
+        found = note_keys_find(&root->owners[i].key, 1, key);
+    for (size_t i = 0; found == NULL && i < root->team_line_count; i++)
+        found = note_keys_find(&root->team_lines[i].key, 1, key);
+    return found;
 }
 
 bool change_team_exists(const struct root *root, const struct team_line *line)

@@ -22,4 +22,7 @@ MUST_CHECK int change_team_check_root(const struct root *before, const struct ro
 void change_team_set_signatures(struct arena *memory, const struct document *root, const struct document *before,
                                 struct document *next);
 
+/* Returns the key as an owner or a line about a team has it, even if it was removed, or NULL. */
+const struct note_key *change_team_find_key(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN]);
+
 #endif

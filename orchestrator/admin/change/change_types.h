@@ -3,6 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_CHANGE_CHANGE_TYPES_H
 
 #include "common/base/duration.h"
+#include "common/crypto/note_keys.h"
 #include "common/documents/shelf.h"
 
 #define CHANGE_MAX (3u * 1024u * 1024u) /* bytes of text; the limit of a pending item */
@@ -100,5 +101,20 @@ struct change { /* immutable; it owns everything that it points to */
     struct change_drop *drop; /* NULL unless it drops workloads */
     struct arena memory;
 };
+
+/* Does `next` lack one of the keys of `before`? */
+static inline bool change_keys_lack_any(const struct note_key *before, size_t before_count, const struct note_key *next,
+                                        size_t count)
+{
+    for (size_t i = 0; i < before_count; i++)
+        if (note_keys_find(next, count, before[i].public) == NULL)
+            return true;
+    return false;
+}
+
+static inline const struct document *change_last_root(const struct change *c)
+{
+    return c->phases[c->phase_count - 1].root;
+}
 
 #endif

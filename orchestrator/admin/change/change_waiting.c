@@ -9,14 +9,9 @@
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/client/remote/remote_voters.h"
 
-static const struct document *roster_after(const struct change *c, size_t phases)
-{
-    return change_find(c, phases, DOCUMENT_ROSTER, "");
-}
-
 static bool has_node(const struct change *c, size_t phases, const char *name)
 {
-    return roster_find(roster_after(c, phases), bytes_str(name)) != NULL;
+    return roster_find(change_roster(c, phases), bytes_str(name)) != NULL;
 }
 
 static const char *successor_in(const struct pending_change *p, const char *node)
@@ -41,8 +36,8 @@ const struct document *change_waiting_last_roster(const struct change_pending *p
 {
     for (size_t i = 0; i < pending->count; i++) {
         const struct pending_change *p = &pending->at[i];
-        const struct document *last = roster_after(p->change, p->change->phase_count);
-        if (p->progress.state == CHANGE_APPLYING && last != roster_after(p->change, p->progress.phases_done))
+        const struct document *last = change_last_roster(p->change);
+        if (p->progress.state == CHANGE_APPLYING && last != change_roster(p->change, p->progress.phases_done))
             return last;
     }
     return NULL;
@@ -56,7 +51,7 @@ uint64_t change_waiting_signed_roster(const struct change_pending *pending, cons
         const struct pending_change *p = &pending->at[i];
         const bool is_excepted = except != NULL && str_equal(except->id, p->change->id);
         if (!is_excepted && p->progress.state != CHANGE_OUTDATED && change_signatures_are_complete(&p->signatures))
-            highest = max_u64(highest, roster_after(p->change, p->change->phase_count)->version);
+            highest = max_u64(highest, change_last_roster(p->change)->version);
     }
     return highest;
 }
@@ -92,7 +87,7 @@ static bool keeps_stages(const struct change_document *d)
 
 bool change_waiting_continues_after(const struct pending_change *p, const struct change *c)
 {
-    const struct document *root = c->phases[c->phase_count - 1].root;
+    const struct document *root = change_last_root(c);
     if (p->progress.state != CHANGE_APPLYING || change_is_superseded(p->change->text, root->version))
         return false;
 
@@ -107,7 +102,7 @@ bool change_waiting_is_ended_by(const struct pending_change *p, const struct cha
     if (p->progress.state != CHANGE_APPLYING)
         return false;
 
-    const struct roster *now = &roster_after(c, 0)->roster;
+    const struct roster *now = &change_roster(c, 0)->roster;
     for (const struct roster_node *n = now->nodes; n < now->nodes + now->count; n++) {
         const bool removes_new_node = !has_node(p->change, 0, n->name) && !has_node(c, c->phase_count, n->name);
         const bool spares_old_node = change_repair_removes_early(p->change, n) && change_repair_awaits(c, n);
@@ -188,7 +183,7 @@ struct description change_waiting_advice(struct remote *r, const struct pending_
         return advise_on_missing_status(&shelf_root(r->shelf)->root);
 
     struct description text = {""};
-    const struct roster *first = &roster_after(p->change, 0)->roster;
+    const struct roster *first = &change_roster(p->change, 0)->roster;
     for (size_t i = 0; r != NULL && i < first->count; i++) {
         const char *successor = successor_in(p, first->nodes[i].name);
         if (successor == NULL)

@@ -9,11 +9,6 @@
 
 #define TAKEN_BACK "the pending change %s removes your key from the team, and will take back what this key signs now"
 
-static const struct document *last_root(const struct change *c)
-{
-    return change_find(c, c->phase_count, DOCUMENT_ROOT, "");
-}
-
 static size_t count_removals(const struct document *d, const uint8_t *key)
 {
     size_t count = 0;
@@ -56,7 +51,8 @@ int own_removal_read(struct remote *r, struct change_pending *ret, struct err *e
     const size_t earlier_count = count_removals(shelf_root(r->shelf), key);
     for (size_t i = 0; i < ret->count; i++) {
         struct pending_change *p = &ret->at[i];
-        const bool removes_key = change_pending_is_open(p) && count_removals(last_root(p->change), key) > earlier_count;
+        const bool removes_key =
+            change_pending_is_open(p) && count_removals(change_last_root(p->change), key) > earlier_count;
         p->is_from_role = removes_key && is_from_role(r, p->change);
     }
     return 0;
@@ -68,7 +64,8 @@ int own_removal_check(const struct remote *r, const struct change_pending *pendi
     static bool has_warned; /* an import checks each of its names */
     for (size_t i = 0; i < pending->count && !has_warned; i++) {
         const struct change *c = pending->at[i].change;
-        if (!pending->at[i].is_from_role || team_find_removal(last_root(c), team, name, r->key->signer.public) == NULL)
+        if (!pending->at[i].is_from_role ||
+            team_find_removal(change_last_root(c), team, name, r->key->signer.public) == NULL)
             continue;
 
         if (!allows_outage)

@@ -113,8 +113,7 @@ static bool loses_mirrors(const struct guard_version *v)
 static bool can_rebuild(struct describing *k, const struct document *envelope)
 {
     const struct chain_world w = {shelf_policy_in_force(k->live, bytes_str(envelope->envelope.policy_name)), envelope,
-                                  change_find(k->change, k->change->phase_count, DOCUMENT_ROSTER, ""),
-                                  shelf_last_status(k->live)};
+                                  change_last_roster(k->change), shelf_last_status(k->live)};
     const struct document *repaired = NULL;
     struct err why = {0};
     return k->words->skips_repair && w.policy != NULL &&
@@ -257,7 +256,7 @@ static void describe_early_removals(const struct change *c, size_t phases_done, 
     if (!change_repair_is_allowed(live))
         return;
 
-    const struct roster *roster = &change_find(c, phases_done, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *roster = &change_roster(c, phases_done)->roster;
     for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
         if (change_repair_removes_early(c, n) &&
             !status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
@@ -327,8 +326,7 @@ static void describe_new_mirrors(const struct change *c, size_t phases_done, str
     struct description names = {""};
     size_t count = 0;
     for (size_t i = phases_done; i < c->phase_count; i++) {
-        count +=
-            add_new_mirrors(change_find(c, i, DOCUMENT_ROSTER, ""), change_find(c, i + 1, DOCUMENT_ROSTER, ""), &names);
+        count += add_new_mirrors(change_roster(c, i), change_roster(c, i + 1), &names);
         if (count == 0 || (w->is_grouped && i + 1 < c->phase_count))
             continue;
 
@@ -371,7 +369,7 @@ static void check_policies(const struct change *c, struct change_words *w)
         if (d->type != DOCUMENT_POLICY)
             continue;
 
-        const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+        const struct document *roster = change_last_roster(c);
         const struct tolerance t = members_tolerance((struct members_request){d, .roster = roster});
         if (t.margin < 0)
             change_words_add(w, WORDS_SECRETS, "Policy %s has too few nodes: %s.", d->name, t.why);
@@ -380,15 +378,10 @@ static void check_policies(const struct change *c, struct change_words *w)
 
 static bool concerns_secrets(const struct change *c)
 {
-    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
-        for (size_t i = 0; i < phase->document_count; i++)
-            if (phase->documents[i].next->type == DOCUMENT_ROSTER || phase->documents[i].next->type == DOCUMENT_POLICY)
-                return true;
-        for (size_t i = 0; i < phase->edit_count; i++)
-            if (phase->edits[i].kind == CHANGE_REVOKE_NODE || phase->edits[i].kind == CHANGE_HALT_POLICY)
-                return true;
-    }
-    return false;
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type == DOCUMENT_ROSTER || c->documents[i].next->type == DOCUMENT_POLICY)
+            return true;
+    return change_has_edit(c, CHANGE_REVOKE_NODE, NULL) || change_has_edit(c, CHANGE_HALT_POLICY, NULL);
 }
 
 /* The root role's signature lets the next status omit whatever this one omits, so compare it with the current one. */
@@ -454,8 +447,8 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     struct guard_report report;
     describe_early_removals(c, phases_done, live->shelf, w);
     describe_new_mirrors(c, phases_done, w);
-    const struct document *before = change_find(c, phases_done, DOCUMENT_ROSTER, "");
-    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *before = change_roster(c, phases_done);
+    const struct document *after = change_last_roster(c);
     describe_replaced_servers(before, after, live->shelf, w);
     describe_set_aside(before, after, live->remote, w);
     describe_list(c, w);

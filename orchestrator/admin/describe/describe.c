@@ -492,12 +492,9 @@ static void describe_restore(const struct change *c, struct change_words *w)
 
 static bool can_be_short(const struct change *c)
 {
-    for (size_t i = 0; i < c->phase_count; i++)
-        for (size_t j = 0; j < c->phases[i].document_count; j++) {
-            const struct change_document *d = &c->phases[i].documents[j];
-            if (d->next->type == DOCUMENT_POLICY && describe_policy_needs_conditions(c, d))
-                return false;
-        }
+    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
+        if (d->next->type == DOCUMENT_POLICY && describe_policy_needs_conditions(c, d))
+            return false;
     return true;
 }
 

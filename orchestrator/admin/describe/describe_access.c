@@ -41,7 +41,7 @@ struct comparison {
 static void open_network(const struct change *c, size_t phases, const struct shelf *live, struct access_network *ret)
 {
     ret->root = change_find(c, phases, DOCUMENT_ROOT, "");
-    ret->roster = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
+    ret->roster = &change_roster(c, phases)->roster;
     ret->inventory = change_find(c, phases, DOCUMENT_INVENTORY, "");
     ret->status = change_find(c, phases, DOCUMENT_STATUS, "");
 
@@ -230,7 +230,7 @@ static void fetch_envelopes(struct comparison *k, struct remote *r)
         return;
 
     /* After a later roster, the shares have moved to nodes that this change does not know. */
-    const struct document *last = change_find(k->both.change, k->both.change->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *last = change_last_roster(k->both.change);
     if (r != NULL && last != NULL && shelf_roster(r->shelf)->version > last->version)
         r = NULL;
 
@@ -254,7 +254,7 @@ static const struct envelope *predict_repairs(struct comparison *k, const struct
                                               const struct document *envelope, bool *ret_is_forbidden)
 {
     const struct change *c = k->both.change;
-    const struct chain_world w = {policy, envelope, change_find(c, change_repair_phase(c), DOCUMENT_ROSTER, ""),
+    const struct chain_world w = {policy, envelope, change_roster(c, change_repair_phase(c)),
                                   k->both.network[AFTER].status};
     const struct document *repaired = NULL;
     struct err why = {0};
@@ -271,7 +271,7 @@ static int find_people(struct comparison *k, struct policy_comparison *p, const 
 {
     const struct change *c = k->both.change;
     const size_t phases = when == BEFORE_REPAIRS ? change_repair_phase(c) : 0;
-    k->both.network[AFTER].before_repairs = &change_find(c, phases, DOCUMENT_ROSTER, "")->roster;
+    k->both.network[AFTER].before_repairs = &change_roster(c, phases)->roster;
 
     *found = (struct access_findings){.count = 0};
     if (p->version[when] == NULL)

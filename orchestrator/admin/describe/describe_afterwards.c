@@ -6,14 +6,6 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/cli/shell_word.h"
 
-static bool has_holder(const struct document *root, enum role role, const char *name)
-{
-    for (size_t i = 0; i < root->root.role[role].count; i++)
-        if (str_equal(change_key_name(root->network, &root->root.role[role].keys[i]), name))
-            return true;
-    return false;
-}
-
 static bool is_administrator_or_owner(const struct document *root, const char *name)
 {
     for (size_t i = 0; i < root->root.owner_count; i++) {
@@ -23,17 +15,18 @@ static bool is_administrator_or_owner(const struct document *root, const char *n
             if (str_equal(change_key_name(root->network, members[k]), name))
                 return true;
     }
-    return has_holder(root, ROLE_ROOT, name);
+    return change_role_has_name(root, ROLE_ROOT, name);
 }
 
 static void describe_hosts(const struct change *c, const struct document *root, struct change_words *w)
 {
-    const struct document *before = shelf_roster(c->base), *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *before = shelf_roster(c->base), *after = change_last_roster(c);
     struct access_names with_new_keys = {.count = 0};
     for (size_t i = 0; i < after->roster.count; i++) {
         const struct roster_node *n = &after->roster.nodes[i];
-        const bool was_signer = has_holder(c->base_root, ROLE_STATUS, n->name) && !c->base_root->root.is_founding;
-        const bool is_signer = has_holder(root, ROLE_STATUS, n->name);
+        const bool was_signer =
+            change_role_has_name(c->base_root, ROLE_STATUS, n->name) && !c->base_root->root.is_founding;
+        const bool is_signer = change_role_has_name(root, ROLE_STATUS, n->name);
         if (roster_find(before, bytes_str(n->name)) == NULL || (is_signer && !was_signer))
             access_names_add(&with_new_keys, n->name);
         if (was_signer && !is_signer)
@@ -58,13 +51,13 @@ static void describe_hosts(const struct change *c, const struct document *root, 
 static void describe_standby(const struct change *c, const struct document *root, struct change_words *w)
 {
     const struct roster *before = &shelf_roster(c->base)->roster;
-    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *after = change_last_roster(c);
     for (size_t i = 0; i < before->successor_count && root->root.role[ROLE_STATUS].count == 1; i++) {
         const char *successor = before->successors[i].successor;
         const struct roster_node *n = roster_find(after, bytes_str(before->successors[i].replaced));
-        const bool loses_signer =
-            has_holder(c->base_root, ROLE_STATUS, successor) && !has_holder(root, ROLE_STATUS, successor);
-        if (n != NULL && loses_signer && !has_holder(root, ROLE_STATUS, n->name))
+        const bool loses_signer = change_role_has_name(c->base_root, ROLE_STATUS, successor) &&
+                                  !change_role_has_name(root, ROLE_STATUS, successor);
+        if (n != NULL && loses_signer && !change_role_has_name(root, ROLE_STATUS, n->name))
             change_words_add(w, WORDS_AFTERWARDS,
                              "No standby signer remains. On %s, run `enfilade node join %s INVITATION --status-key "
                              "--address %s --region %s --operator %s`, "
@@ -89,7 +82,7 @@ static void describe_prefix(const struct root *before, const struct root_owner *
 
 void describe_afterwards(const struct change *c, struct change_words *w)
 {
-    const struct document *root = c->phases[c->phase_count - 1].root;
+    const struct document *root = change_last_root(c);
     describe_hosts(c, root, w);
     describe_standby(c, root, w);
     for (size_t i = 0; i < root->root.owner_count; i++)

@@ -45,7 +45,7 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
                          "root of %s.",
                          n->name, root, s.vendor);
 
-    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *last = &change_last_roster(c)->roster;
     for (size_t i = 0; i < last->count; i++)
         if (roster_attestation_shares_device(n, &last->nodes[i]))
             change_words_add(w, WORDS_WEAKER, "Node %s uses the same device as %s, so no secret can be sealed to both.",

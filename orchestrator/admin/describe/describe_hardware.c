@@ -53,7 +53,7 @@ void describe_hardware_marks(const struct document *before, const struct documen
 
 void describe_hardware(const struct change *c, struct change_words *w)
 {
-    const struct root *before = &c->base_root->root, *next = &c->phases[c->phase_count - 1].root->root;
+    const struct root *before = &c->base_root->root, *next = &change_last_root(c)->root;
     if (change_hardware_raises(c))
         change_words_add(
             w, WORDS_WARNINGS,

@@ -64,8 +64,6 @@ MUST_CHECK int describe_attestation(const struct change *c, const struct roster_
 void describe_root_in_force(const struct document *root, const struct document *next_or_null, struct change_words *w);
 MUST_CHECK int describe_roster_in_force(const struct document *roster, struct change_words *w, struct err *err);
 void describe_workload_in_force(const struct device *d, struct change_words *w);
-MUST_CHECK int describe_all_conditions(const struct document *policy, const char *reason, struct change_words *w,
-                                       struct err *err);
 /* For an envelope that closes. Unlike other secrets, token keys are all named, because nobody can put them again. */
 void describe_stranded_key(const struct document *d, struct change_words *w);
 

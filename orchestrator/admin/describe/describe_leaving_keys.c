@@ -86,7 +86,7 @@ static void describe_cause(void *words, const char *cause)
 /* Edited policies follow the revocation in a step of their own. If nodes come or go, that step may wait for days. */
 static size_t count_prompt_phases(const struct change *c)
 {
-    const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *roster = change_last_roster(c);
     return guard_nodes_differ(shelf_roster(c->base), roster) ? 1 : c->phase_count;
 }
 

@@ -305,7 +305,7 @@ static int describe_one(const struct compared *both, const struct compared_polic
 /* The warning about the only HSM node has said this already. */
 static void describe_small_network(const struct compared *both, struct change_words *w)
 {
-    const struct document *roster = change_find(both->change, both->change->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *roster = change_last_roster(both->change);
     if (w->is_brief && members_count_nodes(&roster->roster, NODE_HSM) == 1)
         return;
 

@@ -7,7 +7,7 @@
 static struct access_names list_moved_nodes(const struct change *c)
 {
     struct access_names names = {.count = 0};
-    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *last = &change_last_roster(c)->roster;
     for (const struct roster_node *n = last->nodes; n < last->nodes + last->count; n++) {
         const struct roster_node *old = roster_find(shelf_roster(c->base), bytes_str(n->name));
         if (old != NULL && (n->roles & NODE_HSM) != 0 && !str_equal(old->addresses[0], n->addresses[0]))

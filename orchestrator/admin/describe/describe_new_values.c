@@ -9,7 +9,7 @@
 
 static const struct document *roster_on(const struct compared *k, enum side side)
 {
-    return change_find(k->change, side == BEFORE ? 0 : k->change->phase_count, DOCUMENT_ROSTER, "");
+    return side == BEFORE ? change_roster(k->change, 0) : change_last_roster(k->change);
 }
 
 static bool can_be_fitted(const struct compared *k, const struct document *policy)

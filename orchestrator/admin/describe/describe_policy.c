@@ -13,6 +13,7 @@
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/describe/describe_inside.h"
+#include "orchestrator/admin/describe/describe_published.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -164,7 +165,8 @@ static int add_changed_conditions(const struct change_document *d, struct change
     return 0;
 }
 
-int describe_all_conditions(const struct document *policy, const char *reason, struct change_words *w, struct err *err)
+int describe_published_in_full(const struct document *policy, const char *reason, struct change_words *w,
+                               struct err *err)
 {
     CLEANUP(diff_conditions_done) struct conditions all;
     TRY(diff_conditions(NULL, policy, &all, err));
@@ -256,7 +258,7 @@ int describe_policy(const struct change *c, const struct change_document *d, str
     if (is_edited && !w->is_short)
         TRY(add_changed_conditions(d, w, err));
     if (reason != NULL)
-        TRY(describe_all_conditions(d->next, reason, w, err));
+        TRY(describe_published_in_full(d->next, reason, w, err));
     if (w->is_brief)
         return 0;
 

@@ -124,13 +124,8 @@ static int describe_status(const struct document *before, const struct document 
 
 const char *describe_published_member(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (change_keys_include(&root->owners[i].key, 1, key))
-            return root->owners[i].key.name;
-    for (size_t i = 0; i < root->team_line_count; i++)
-        if (change_keys_include(&root->team_lines[i].key, 1, key))
-            return root->team_lines[i].key.name;
-    return NULL;
+    const struct note_key *found = change_team_find_key(root, key);
+    return found != NULL ? found->name : NULL;
 }
 
 /* A change only appends lines, but a root that was written by hand can also replace grants. */
@@ -181,12 +176,6 @@ int describe_published(const struct change_document *d, struct bytes removed, st
     compare_teams(before, &next->root, "no longer", w);
     compare_teams(next, &before->root, "now", w);
     return 0;
-}
-
-int describe_published_in_full(const struct document *policy, const char *reason, struct change_words *w,
-                               struct err *err)
-{
-    return describe_all_conditions(policy, reason, w, err);
 }
 
 bool describe_published_gap(const struct document *before, uint64_t last, const struct document *next,

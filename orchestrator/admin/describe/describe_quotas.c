@@ -9,7 +9,7 @@
 
 static uint64_t count_hsms(const struct change *c, size_t phases)
 {
-    return members_count_nodes(&change_find(c, phases, DOCUMENT_ROSTER, "")->roster, NODE_HSM);
+    return members_count_nodes(&change_roster(c, phases)->roster, NODE_HSM);
 }
 
 /* Returns the most openings that the quotas which count like `kind` allow, or UINT64_MAX. */

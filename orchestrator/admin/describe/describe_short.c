@@ -94,7 +94,7 @@ int describe_short(const struct change *c, struct change_words *w, struct err *e
 
     w->lines[WORDS_CHANGES].len = 0;
     const bool had_all_names = root_find_prefix(&c->base_root->root, "") != NULL;
-    if (!had_all_names && root_find_prefix(&c->phases[c->phase_count - 1].root->root, "") != NULL)
+    if (!had_all_names && root_find_prefix(&change_last_root(c)->root, "") != NULL)
         change_words_add(w, WORDS_CHANGES,
                          "A team without a prefix gets all other names: every one that no prefix covers. If a prefix "
                          "is missing before the = of --team, do not sign.");

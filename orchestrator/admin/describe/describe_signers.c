@@ -32,7 +32,7 @@ static struct access_names find_new_policies(const struct change *c, const struc
 
 void describe_signers(const struct change *c, struct change_words *w)
 {
-    const struct root *before = &c->base_root->root, *after = &c->phases[c->phase_count - 1].root->root;
+    const struct root *before = &c->base_root->root, *after = &change_last_root(c)->root;
     if (before->is_founding)
         return;
 

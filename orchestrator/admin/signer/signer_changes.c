@@ -156,7 +156,7 @@ static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
         uint64_t created_ms = p->change->created_ms;
         if (created_ms > now_ms + CLOCK_SKEW_MS) /* a wrong clock has dated it, so nobody can sign it */
             continue;
-        if (change_find(p->change, p->change->phase_count, DOCUMENT_ROSTER, "")->expires_ms <= now_ms)
+        if (change_last_roster(p->change)->expires_ms <= now_ms)
             continue;
 
         bool is_recent = created_ms + DAY_MS > now_ms;

@@ -66,16 +66,6 @@ static int find_kind(const struct arguments *a, const struct shelf *s, const cha
         name);
 }
 
-static bool has_status_key(const struct shelf *s, const char *node)
-{
-    const struct document *root = shelf_root(s);
-    const struct role_keys *role = &root->root.role[ROLE_STATUS];
-    for (size_t i = 0; i < role->count; i++)
-        if (str_equal(change_key_name(root->network, &role->keys[i]), node))
-            return true;
-    return false;
-}
-
 static int resolve(const void *arguments, const struct shelf *s, const char *name, struct renew_changes *changes,
                    struct emergency_target *ret, struct err *err)
 {
@@ -99,7 +89,7 @@ static int resolve(const void *arguments, const struct shelf *s, const char *nam
         (void)snprintf(ret->undo, sizeof(ret->undo),
                        "The administrators can undo this with `enfilade plan --lift-revocation %s%.70s --sign`.%s",
                        kind == REVOKE_WORKLOAD ? "workload/" : "", name,
-                       kind == REVOKE_NODE && has_status_key(s, name)
+                       kind == REVOKE_NODE && change_role_has_name(shelf_root(s), ROLE_STATUS, name)
                            ? " Its status key stays valid until a change removes the node."
                            : "");
     else

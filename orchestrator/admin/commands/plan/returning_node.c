@@ -93,8 +93,8 @@ static int report_risk(struct remote *r, const struct document *roster, const ch
 /* Returns an error for the first log that is at risk. If `w` is not NULL, it gets a line for each such log instead. */
 static int check_logs(const struct change *c, struct remote *r, struct change_words *w, struct err *err)
 {
-    const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *before = change_roster(c, 0);
+    const struct document *after = change_last_roster(c);
     if (before == NULL || after == NULL)
         return 0;
 
@@ -115,8 +115,8 @@ static int check_logs(const struct change *c, struct remote *r, struct change_wo
 
 int returning_node_check(const struct change *c, struct remote *r, bool accepts_risk, struct err *err)
 {
-    const struct document *before = change_find(c, 0, DOCUMENT_ROSTER, "");
-    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *before = change_roster(c, 0);
+    const struct document *after = change_last_roster(c);
     struct err why = {.code = 0};
     if (after != before && remote_rosters_check_log_keys(r, before, after, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s", why.text);

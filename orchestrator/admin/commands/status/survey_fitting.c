@@ -82,9 +82,7 @@ static bool has_roster_change(const struct change_pending *changes)
 {
     for (size_t i = 0; i < changes->count; i++) {
         const struct change *c = changes->at[i].change;
-        const bool is_signed =
-            changes->at[i].progress.state == CHANGE_READY || changes->at[i].progress.state == CHANGE_APPLYING;
-        if (is_signed && change_find(c, c->phase_count, DOCUMENT_ROSTER, "") != change_find(c, 0, DOCUMENT_ROSTER, ""))
+        if (change_progress_can_be_applied(&changes->at[i].progress) && change_last_roster(c) != change_roster(c, 0))
             return true;
     }
     return false;

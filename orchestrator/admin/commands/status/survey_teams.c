@@ -5,6 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_signatures.h"
+#include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "orchestrator/admin/versions/versions_lists.h"
@@ -131,14 +132,8 @@ static void find_former_owners(struct survey *s, const struct remote_envelopes *
 
 static const char *signer_of(const struct document *root, const struct document *record)
 {
-    const uint8_t *key = team_signature_of(record).key;
-    for (size_t i = 0; i < root->root.owner_count; i++)
-        if (change_keys_include(&root->root.owners[i].key, 1, key))
-            return change_key_name(root->network, &root->root.owners[i].key);
-    for (size_t i = 0; i < root->root.team_line_count; i++)
-        if (change_keys_include(&root->root.team_lines[i].key, 1, key))
-            return change_key_name(root->network, &root->root.team_lines[i].key);
-    return "its owner";
+    const struct note_key *key = change_team_find_key(&root->root, team_signature_of(record).key);
+    return key != NULL ? change_key_name(root->network, key) : "its owner";
 }
 
 static void note_deletion(struct survey *s, const struct document *record, uint64_t delete_ms, bool is_whole)

@@ -170,7 +170,7 @@ static int plan(struct edit_session *e, const struct change *proposal, struct ch
             "nothing was signed. These arguments describe a whole network, but this one has had its first "
             "change, and differs from them; `enfilade plan --export` shows it. That is expected after a later change. "
             "Otherwise do not use the network. To extend it, add administrators and nodes in separate commands");
-    TRY(check_operators(e, change_find(*ret, (*ret)->phase_count, DOCUMENT_ROSTER, ""), err));
+    TRY(check_operators(e, change_last_roster(*ret), err));
     if (e->is_forced)
         TRY(change_impact_list_closing(live, ret, err));
     return 0;
@@ -231,14 +231,10 @@ static int compare(struct edit_session *e, const struct change *proposal, bool i
     return refusal;
 }
 
-static bool has_not_begun(const struct pending_change *p)
-{
-    return p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY;
-}
-
 static bool is_rival(const struct pending_change *p, const struct change *own)
 {
-    return has_not_begun(p) && !str_equal(p->change->id, own->id) && change_names_overlap(own, p->change);
+    return change_progress_is_unbegun(&p->progress) && !str_equal(p->change->id, own->id) &&
+           change_names_overlap(own, p->change);
 }
 
 /* A differing proposal does not keep anybody from signing the right one. Of several right ones, this takes the oldest
@@ -253,7 +249,7 @@ static int choose_pending(struct edit_session *e, struct err *err)
         struct pending_change *p = &s->pending.at[i];
         if (p->progress.state == CHANGE_APPLYING && e->is_only_checked)
             return change_waiting_refuse(s->loader.remote, p, err);
-        if (!has_not_begun(p) || !proposal_concerns(p->change, e->names))
+        if (!change_progress_is_unbegun(&p->progress) || !proposal_concerns(p->change, e->names))
             continue;
 
         p->is_as_typed = compare(e, p->change, true, &(struct err){0}) == 0;
@@ -292,7 +288,7 @@ static bool has_only_other_nodes_left(const struct edit_session *e, const struct
         !change_progress_needs_only_roster(&p->signatures, p->progress.phases_done, root))
         return false;
 
-    const struct document *roster = change_find(p->change, p->progress.phases_done, DOCUMENT_ROSTER, "");
+    const struct document *roster = change_roster(p->change, p->progress.phases_done);
     for (EACH_MEMBER(i, e->names))
         if (roster_find(roster, bytes_str(json_object_iter_key(i))) != NULL)
             return false;
@@ -393,7 +389,7 @@ static int check_harm(const struct edit_session *e, const uint8_t *key, struct e
     const struct change_session *s = &e->session;
     const struct change *c = s->chosen->change;
     const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT];
-    const struct role_keys *after = &c->phases[c->phase_count - 1].root->root.role[ROLE_ROOT];
+    const struct role_keys *after = &change_last_root(c)->root.role[ROLE_ROOT];
     if (after->count < before->count && after->count <= after->threshold)
         return err_set(err, ERR_USAGE,
                        "nothing was signed, because the root role would have no spare key. Name a successor with "

@@ -150,8 +150,8 @@ static bool is_in_other_order(const struct note_key **theirs, const struct note_
 
 struct description proposal_compare_order(const struct change *proposal, const struct change *own)
 {
-    const struct root *a = &proposal->phases[proposal->phase_count - 1].root->root;
-    const struct root *b = &own->phases[own->phase_count - 1].root->root;
+    const struct root *a = &change_last_root(proposal)->root;
+    const struct root *b = &change_last_root(own)->root;
     struct description text = {""};
     for (size_t i = 0; i < a->owner_count && i < b->owner_count && text.text[0] == '\0'; i++) {
         const struct note_key *theirs[TEAM_MEMBERS_MAX], *ours[TEAM_MEMBERS_MAX];
