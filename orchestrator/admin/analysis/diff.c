@@ -24,27 +24,25 @@ int diff_each(const struct document *was, const struct document *now, bool is_br
               bool *ret_is_weaker, struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *renewed = NULL;
-    struct diagnostics r = {.first = NULL}, skipped = {.first = NULL};
+    CLEANUP(diagnostics_done) struct diagnostics r = {.first = NULL}, skipped = {.first = NULL};
     struct bytes line;
-    struct buf text;
     TRY(as_renewed(was, was->name, now, &renewed, err));
     diff_rules(renewed, now, &r, is_brief ? &skipped : &r);
     *ret_is_weaker = r.warning_count + skipped.warning_count > 0;
 
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, DIAGNOSTICS_OUTPUT_MAX);
     diagnostics_write(&r, &text);
-    int rc = buf_ok(&text) ? 0 : err_nomem(err);
+    if (!buf_ok(&text))
+        return err_nomem(err);
 
     /* Headings are not indented. diff_rules warns only of what is weaker or may be, and a warning starts with "  ! ".
      */
-    for (struct cursor c = {buf_view(&text)}; rc == 0 && cursor_line(&c, &line) == 0;)
+    for (struct cursor c = {buf_view(&text)}; cursor_line(&c, &line) == 0;)
         if (line.len > 4 && line.p[0] == ' ')
             visit(arg, line.p[2] == '!', BYTES(line.p + 4, line.len - 4));
 
-    buf_done(&text);
-    diagnostics_done(&r);
-    diagnostics_done(&skipped);
-    return rc;
+    return 0;
 }
 
 static int compare(struct diff *d, struct policy_context *s, const char *old_path, const char *new_path,

@@ -44,15 +44,12 @@ void policy_body_write(struct bytes text, struct buf *out)
 
 bool policy_body_is_same(struct bytes a, struct bytes b)
 {
-    struct buf first, second;
+    CLEANUP(buf_done) struct buf first, second;
     buf_init(&first, a.len);
     buf_init(&second, b.len);
     policy_body_write(a, &first);
     policy_body_write(b, &second);
-    const bool is_same = buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
-    buf_done(&first);
-    buf_done(&second);
-    return is_same;
+    return buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
 }
 
 int policy_body_of_draft(const struct draft *whole, struct draft *ret, struct err *err)

@@ -145,7 +145,7 @@ static int write_text(const struct policy_draft *d, const char *source, uint64_t
 int policy_draft_document(const struct policy_draft *d, const char *source, uint64_t version, uint64_t now_ms,
                           struct document **ret, struct err *err)
 {
-    struct draft next;
+    CLEANUP(draft_done) struct draft next;
     struct document *policy = NULL;
     buf_init(&next.text, DOCUMENT_MAX);
     buf_init(&next.places, d->body.places.max);
@@ -157,7 +157,6 @@ int policy_draft_document(const struct policy_draft *d, const char *source, uint
         rc = draft_attach(policy, buf_view(&next.places), err);
     else
         draft_locate(buf_view(&next.places), err);
-    draft_done(&next);
 
     if (rc == 0)
         *ret = policy;

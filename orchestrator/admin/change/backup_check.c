@@ -50,8 +50,8 @@ static int consider_root(void *arg, const char *path, const char *name, struct e
 {
     (void)err;
     struct checking *c = arg;
-    struct buf note = {0};
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf note = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (folder_is_document_name(name) && file_read(path, NOTE_MAX, &note, NULL) == 0 &&
         loader_has_type(buf_view(&note), DOCUMENT_ROOT))
         (void)!document_parse_note(buf_view(&note), path, &d, NULL);
@@ -63,8 +63,6 @@ static int consider_root(void *arg, const char *path, const char *name, struct e
         document_unref(c->root);
         c->root = document_ref(d);
     }
-    document_unref(d);
-    buf_done(&note);
     return 0;
 }
 
@@ -293,11 +291,10 @@ static void print_lines(const char *lead, const struct buf *lines)
 {
     struct cursor rest = {buf_view(lines)};
     for (struct bytes line; cursor_line(&rest, &line) == 0;) {
-        struct buf text;
+        CLEANUP(buf_done) struct buf text;
         buf_init(&text, 4 * line.len + 1);
         buf_printable(&text, line);
         (void)fprintf(stderr, "enfilade: %s%.*s\n", lead, (int)text.len, text.len > 0 ? (const char *)text.p : "");
-        buf_done(&text);
     }
 }
 
@@ -316,7 +313,7 @@ static int print_damage(const char *directory, const struct backup_damage *damag
         return 0;
     }
 
-    struct backup_check c;
+    CLEANUP(backup_check_done) struct backup_check c;
     int rc = backup_check(directory, NULL, &c, err);
     if (rc == 0)
         backup_check_print(&c);
@@ -325,19 +322,17 @@ static int print_damage(const char *directory, const struct backup_damage *damag
     for (struct bytes name; cursor_line(&names, &name) == 0;)
         buf_printf(report, "%.*s would not come back as it was\n", PRINTF_BYTES(name));
     buf_put(report, buf_view(&damage->faults));
-    backup_check_done(&c);
     return rc;
 }
 
 static bool were_accepted(const char *directory, const struct buf *faults)
 {
-    struct buf accepted;
+    CLEANUP(buf_done) struct buf accepted;
     bool has_all = file_read(path_in(directory, ACCEPTED_FILE).text, BACKUP_LIST_MAX, &accepted, NULL) == 0;
 
     struct cursor rest = {buf_view(faults)};
     for (struct bytes line; has_all && cursor_line(&rest, &line) == 0;)
         has_all = accepted.len > 0 && memmem(accepted.p, accepted.len, line.p, line.len) != NULL;
-    buf_done(&accepted);
     return has_all;
 }
 
@@ -384,7 +379,7 @@ void backup_check_describe(const char *change_file, struct change_words *w)
     struct path accepted;
     (void)snprintf(accepted.text, sizeof(accepted.text), "%.*s" ACCEPTED_FILE, directory_len, change_file);
 
-    struct buf report;
+    CLEANUP(buf_done) struct buf report;
     (void)!file_read(accepted.text, BACKUP_LIST_MAX, &report, NULL);
     struct cursor rest = {buf_view(&report)};
     struct bytes line;
@@ -392,5 +387,4 @@ void backup_check_describe(const char *change_file, struct change_words *w)
         change_words_add(w, WORDS_SECRETS, "The backups are incomplete: %.*s.", PRINTF_BYTES(line));
     if (rest.left.len > 0)
         change_words_add(w, WORDS_SECRETS, "%s lists more such losses.", accepted.text);
-    buf_done(&report);
 }

@@ -22,11 +22,12 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
     if (!change_progress_can_be_applied(&progress))
         return 0;
 
-    struct remote_items items;
+    CLEANUP(remote_items_done) struct remote_items items;
     char topic[TOPIC_SIZE];
     topic_of(p->change, topic);
-    int rc = remote_items_list(r, topic, true, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++) {
+    TRY(remote_items_list(r, topic, true, &items, err));
+
+    for (size_t i = 0; i < items.count; i++) {
         struct change_claim claim;
         if (change_claim_open(p->change, shelf_root(r->shelf), items.at[i].body, &claim) != 0 ||
             claim.phase != progress.phases_done + 1)
@@ -37,8 +38,7 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
         if (!is_abandoned && claim.status_version > *ret_version)
             *ret_version = claim.status_version;
     }
-    remote_items_done(&items);
-    return rc;
+    return 0;
 }
 
 int change_claim_find(struct remote *r, const struct change_pending *pending, const struct pending_change **ret,
@@ -114,12 +114,9 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     if (!change_progress_can_be_applied(&progress) || progress.phases_done != phase)
         return err_set(err, ERR_STALE, "the network's documents changed in the meantime");
 
-    struct change_pending pending = {.count = 0};
-    int rc = change_pending_read(r, r->shelf, &pending, err);
-    if (rc == 0)
-        rc = check_turn(r, &pending, s->change, err);
-    change_pending_done(&pending);
-    TRY(rc);
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    TRY(change_pending_read(r, r->shelf, &pending, err));
+    TRY(check_turn(r, &pending, s->change, err));
 
     /* The list lacks a change that was finished since the last sync, so look for its documents. */
     const uint64_t change_count = r->change_count;
@@ -134,7 +131,7 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     TRY(put_claim(r, s->change, &claim, err));
 
     /* If the reservation still holds, every later signer will read the claim and finish this change first. */
-    rc = remote_reserve_again(r, err);
+    const int rc = remote_reserve_again(r, err);
     if (rc == ERR_BUSY)
         return err_set(err, ERR_STALE, "another signer was faster");
     TRY(rc);

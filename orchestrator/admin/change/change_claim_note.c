@@ -54,10 +54,9 @@ static int read_text(const struct change *c, struct bytes text, struct change_cl
         memcpy(time, value.p, value.len);
     TRY(clock_parse(time, &claim->time_ms));
 
-    struct buf again;
+    CLEANUP(buf_done) struct buf again;
     write_text(c, claim, &again);
-    bool is_same = buf_ok(&again) && bytes_equal(text, buf_view(&again));
-    buf_done(&again);
+    const bool is_same = buf_ok(&again) && bytes_equal(text, buf_view(&again));
     return is_same && claim->phase >= 1 && claim->phase <= c->phase_count ? 0 : ERR_FORMAT;
 }
 

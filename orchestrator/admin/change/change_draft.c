@@ -135,11 +135,10 @@ void change_draft_attestation(struct change_draft *d, struct bytes text)
 
 static void write_part(const char *key, const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHANGE_MAX);
     out->failed |= !parts_write_text(p, hash, &text) || !buf_ok(&text);
     change_lines_write_block(key, buf_view(&text), out);
-    buf_done(&text);
 }
 
 static int write_own_parts(const char *key, struct parts *p, const struct parts *other, struct buf *out,
@@ -185,12 +184,11 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
 int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count, struct err *err)
 {
     const struct document *status = shelf_last_status(d->base);
-    struct parts *next = NULL;
-    struct buf text = {0};
-    int rc = change_lifting_status(status, lifts, count, &text, err);
+    CLEANUP_POINTER(parts_unref) struct parts *next = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
+
+    TRY(change_lifting_status(status, lifts, count, &text, err));
     change_draft_document(d, buf_view(&text));
-    buf_done(&text);
-    TRY(rc);
 
     if (lifts->kind == CHANGE_DROP_DEVICES)
         TRY(add_parts(d, lifts->drop->inventory->parts, true, err));
@@ -199,13 +197,12 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     if (change_lifts_row(status, lifts, count)) {
         TRY(write_own_parts("base-part", status->parts, NULL, &d->base_parts, err));
         TRY(change_lifting_parts(status, lifts, count, &next, err));
-        rc = write_own_parts("part", next, status->parts, &d->phases, err);
-        parts_unref(next);
+        TRY(write_own_parts("part", next, status->parts, &d->phases, err));
     }
 
     for (size_t i = 0; i < count; i++)
         change_draft_edit(d, lifts[i].kind, lifts[i].name);
-    return rc;
+    return 0;
 }
 
 /* ---- the whole text */
@@ -328,11 +325,10 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
 int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, uint64_t lifetime_ms,
                        struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(next_version_text(d->base, old, now_ms, lifetime_ms, &text, err));
     d->renewed_policy_count += old->type == DOCUMENT_POLICY;
     change_draft_document(d, buf_view(&text));
-    buf_done(&text);
     return 0;
 }
 

@@ -288,27 +288,27 @@ int change_guard_check_phase(struct remote *r, const struct change_signatures *s
     if (!change_guard_must_check(c, phase))
         return 0;
 
-    struct loader live;
+    CLEANUP(loader_close) struct loader live = {0};
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .remote = r, .skips_bad_envelopes = true},
                     &live, err));
 
-    struct guard_report report;
+    CLEANUP(guard_report_done) struct guard_report report;
     struct holding h = {.change = c};
     struct guard_question q = {.documents = &live, .is_quiet = true, .on_version = hold_if_not_allowed, .arg = &h};
-    int rc = ask(c, s, phase, phase + 1, &q, &report, err);
-    if (rc == 0 && report.unknown.code != 0)
-        rc = err_set(err, ERR_BUSY,
-                     "waiting, because the secrets could not be checked: %.400s. `enfilade change apply --" GUARD_OPTION
-                     "` applies the change anyway",
-                     report.unknown.text);
-    else if (rc == 0 && h.count > 0)
-        rc = err_set(err, ERR_BUSY,
-                     "waiting, because step %zu would close versions that the change does not list: %zu, such as %s. %s"
-                     " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
-                     "`enfilade change apply --" GUARD_OPTION "`",
-                     phase + 1, h.count, h.first, advice_for(s, &h));
+    TRY(ask(c, s, phase, phase + 1, &q, &report, err));
 
-    guard_report_done(&report);
-    loader_close(&live);
-    return rc;
+    if (report.unknown.code != 0)
+        return err_set(
+            err, ERR_BUSY,
+            "waiting, because the secrets could not be checked: %.400s. `enfilade change apply --" GUARD_OPTION
+            "` applies the change anyway",
+            report.unknown.text);
+    if (h.count > 0)
+        return err_set(
+            err, ERR_BUSY,
+            "waiting, because step %zu would close versions that the change does not list: %zu, such as %s. %s"
+            " the owners store those secrets again and withdraw the older versions. To accept the loss, run "
+            "`enfilade change apply --" GUARD_OPTION "`",
+            phase + 1, h.count, h.first, advice_for(s, &h));
+    return 0;
 }

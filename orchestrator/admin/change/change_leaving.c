@@ -1,6 +1,7 @@
 /* change_leaving: compares the roster with the last roster of each complete change. */
 #include "orchestrator/admin/change/change_leaving.h"
 #include "common/admission/impact.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include <stdlib.h>
@@ -44,22 +45,18 @@ int change_leaving_check(struct remote *r, const struct document *roster, const 
     if (hash_equal(before, after))
         return 0;
 
-    bool *is_leaving = alloc_zeroed(roster->roster.count + 1, sizeof(*is_leaving));
-    struct impact_node *nodes = alloc_zeroed(roster->roster.count + 1, sizeof(*nodes));
-    bool stays_open = true;
-    struct change_pending pending = {.count = 0};
-    if (change_pending_read(r, r->shelf, &pending, NULL) == 0) {
-        change_leaving_find(&pending, roster, false, is_leaving);
-        for (size_t i = 0; i < roster->roster.count; i++)
-            nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
-        stays_open =
-            impact_margin(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, NULL, envelope) >= 0;
-    }
-    change_pending_done(&pending);
-    free(is_leaving);
-    free(nodes);
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    if (change_pending_read(r, r->shelf, &pending, NULL) != 0)
+        return 0;
 
-    if (stays_open)
+    CLEANUP(arena_done) struct arena memory = {0};
+    bool *is_leaving = alloc_in(&memory, roster->roster.count + 1, sizeof(*is_leaving));
+    struct impact_node *nodes = alloc_in(&memory, roster->roster.count + 1, sizeof(*nodes));
+    change_leaving_find(&pending, roster, false, is_leaving);
+    for (size_t i = 0; i < roster->roster.count; i++)
+        nodes[i].serves = remote_find(r, roster->roster.nodes[i].name) != NULL && !is_leaving[i];
+
+    if (impact_margin(&(struct impact_state){roster, shelf_last_status(r->shelf), nodes}, NULL, envelope) >= 0)
         return 0;
     return err_set(err, ERR_STALE, "it is stored, but needs a node that a change has begun to remove; put it again");
 }

@@ -230,15 +230,12 @@ int change_lifting_status(const struct document *status, const struct change_edi
     }
     next.issued_ms = next.expires_ms - 1000;
 
-    next.status.halts = alloc_zeroed(status->status.halt_count + 1, sizeof(*next.status.halts));
-    next.status.revocations = alloc_zeroed(status->status.revocation_count + 1, sizeof(*next.status.revocations));
-    next.status.withdrawals = alloc_zeroed(status->status.withdrawal_count + 1, sizeof(*next.status.withdrawals));
+    next.status.halts = alloc_in(&memory, status->status.halt_count + 1, sizeof(*next.status.halts));
+    next.status.revocations = alloc_in(&memory, status->status.revocation_count + 1, sizeof(*next.status.revocations));
+    next.status.withdrawals = alloc_in(&memory, status->status.withdrawal_count + 1, sizeof(*next.status.withdrawals));
     keep_unlifted(&status->status, lifts, count, &next.status);
     int rc = document_write(&next, ret_text, err);
 
     parts_unref(next.parts);
-    free(next.status.halts);
-    free(next.status.revocations);
-    free(next.status.withdrawals);
     return rc;
 }

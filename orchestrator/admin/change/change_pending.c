@@ -69,12 +69,11 @@ static void set_result(struct pending_change *p, struct bytes body)
     if (label_len > 0)
         body = BYTES(body.p + label_len, body.len - label_len);
 
-    struct buf line;
+    CLEANUP(buf_done) struct buf line;
     buf_init(&line, 8 * sizeof(p->result));
     buf_printable(&line, BYTES(body.p, body.len < sizeof(p->result) ? body.len : sizeof(p->result)));
     const char *text = buf_cstr(&line);
     WORDS_COPY(p->result, text != NULL ? text : "");
-    buf_done(&line);
 }
 
 /* A report stays on the nodes for minutes, and another signer may apply its step meanwhile. */
@@ -331,12 +330,11 @@ static struct msg_items_get list_request(bool without_finished)
 static int read_list(struct remote *r, const struct shelf *live, struct msg_items_get request,
                      struct change_pending *ret, struct err *err)
 {
-    struct remote_items items = {.count = 0};
+    CLEANUP(remote_items_done) struct remote_items items = {.count = 0};
     *ret = (struct change_pending){.count = 0};
     int rc = remote_items_get(r, request, &items, err);
     if (rc == 0 && read_changes(r, live, &items, ret) != 0)
         rc = err_nomem(err);
-    remote_items_done(&items);
 
     if (ret->count > 0)
         qsort(ret->at, ret->count, sizeof(*ret->at), by_age);

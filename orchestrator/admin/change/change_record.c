@@ -158,16 +158,13 @@ static int load(struct remote *r, struct change_record *c, struct err *err)
     c->role = &root_of(r)->root.role[ROLE_POLICY];
     c->has_signed = alloc_zeroed(c->role->count + 1, sizeof(*c->has_signed));
 
-    struct remote_items items;
-    int rc = remote_items_list(r, c->topic, true, &items, err);
-    if (rc == 0)
-        find_record(r, &items, c);
-    if (c->record != NULL)
-        rc = merge(r, &items, c, err);
-    remote_items_done(&items);
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, c->topic, true, &items, err));
+    find_record(r, &items, c);
+    if (c->record == NULL)
+        return 0;
 
-    if (rc != 0 || c->record == NULL)
-        return rc;
+    TRY(merge(r, &items, c, err));
     return compare_with_secret(r, c, err);
 }
 
@@ -186,21 +183,20 @@ int change_record_each(struct remote *r, const uint8_t *owner, const char *id, c
     if (owner != NULL)
         topic_of(owner, "", prefix);
 
-    struct remote_items items;
-    int rc = remote_items_list(r, prefix, false, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++) {
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, prefix, false, &items, err));
+
+    for (size_t i = 0; i < items.count; i++) {
         if (!is_wanted(&items, i, id))
             continue;
 
-        struct change_record c = {.record = NULL};
+        CLEANUP(clear) struct change_record c = {.record = NULL};
         memcpy(c.topic, items.at[i].topic, sizeof(c.topic));
-        rc = load(r, &c, err);
-        if (rc == 0 && c.record != NULL)
-            rc = visit(arg, &c, err);
-        clear(&c);
+        TRY(load(r, &c, err));
+        if (c.record != NULL)
+            TRY(visit(arg, &c, err));
     }
-    remote_items_done(&items);
-    return rc;
+    return 0;
 }
 
 void change_record_write_missing(const struct change_record *c, struct buf *out)
@@ -278,13 +274,13 @@ int change_record_sign(struct remote *r, struct change_record *c, struct err *er
 
 static int delete_own_items(struct remote *r, const struct change_record *c, struct err *err)
 {
-    struct remote_items items;
-    int rc = remote_items_list(r, c->topic, false, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++)
+    CLEANUP(remote_items_done) struct remote_items items;
+    TRY(remote_items_list(r, c->topic, false, &items, err));
+
+    for (size_t i = 0; i < items.count; i++)
         if (bytes_equal(items.at[i].stored.author, BYTES_OF(r->key->signer.public)))
-            rc = remote_items_delete(r, items.at[i].topic, items.at[i].hash, err);
-    remote_items_done(&items);
-    return rc;
+            TRY(remote_items_delete(r, items.at[i].topic, items.at[i].hash, err));
+    return 0;
 }
 
 struct proposal {

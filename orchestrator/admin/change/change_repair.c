@@ -49,13 +49,12 @@ const struct roster_node *change_repair_successor(const struct change *c, const 
 
     const struct roster_node *found = NULL;
     struct successor_pair *pairs = NULL;
-    struct arena memory = {.first = NULL};
+    CLEANUP(arena_done) struct arena memory = {.first = NULL};
     const size_t count = find_pairs(c, &memory, &pairs);
     for (size_t i = 0; i < count; i++)
         if (found == NULL || str_equal(pairs[i].replaced, node))
             found = roster_find(after, bytes_str(pairs[i].successor));
 
-    arena_done(&memory);
     return found;
 }
 
@@ -497,12 +496,11 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
 
     for (size_t i = 0; !w->is_short && i < r->consents.count; i++) {
         const struct wanted_consent *c = r->consents.at[i];
-        struct buf command;
+        CLEANUP(buf_done) struct buf command;
         buf_init(&command, (size_t)CONSENT_ARGUMENTS_MAX * CONSENT_WORD_MAX);
         consent_list_write_command(c, &command);
         change_words_add(w, WORDS_REPAIR, "Operator %s compares the key hashes, and consents on the host of %s: `%s`",
                          c->operator_, c->node, buf_cstr(&command) != NULL ? buf_cstr(&command) : "");
-        buf_done(&command);
     }
 }
 

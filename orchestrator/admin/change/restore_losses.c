@@ -1,6 +1,7 @@
 /* restore_losses: lists all envelopes and records of the backups, and goes through that list secret by secret. */
 #include "orchestrator/admin/change/restore_losses.h"
 #include "common/admission/impact.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
@@ -82,16 +83,14 @@ static void add_row(struct listing *l, struct document *d)
 
 static int add_file(void *listing, const char *path, const char *name, struct err *err)
 {
-    struct buf note = {0};
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf note = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     (void)name;
     (void)err;
     const bool is_parsed =
         file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0;
     if (is_parsed && document_type_info(d->type)->is_of_secret)
         add_row(listing, d);
-    document_unref(d);
-    buf_done(&note);
     return 0;
 }
 
@@ -190,7 +189,7 @@ static void describe_old_keys(const struct listing *l, struct change_words *w)
 static void describe_earlier_restores(const struct change *c, struct change_words *w)
 {
     for (size_t i = 0; i < c->base_note_count; i++) {
-        struct document *d = NULL;
+        CLEANUP_POINTER(document_unref) struct document *d = NULL;
         if (document_parse_note(c->base_notes[i], "the change", &d, NULL) != 0)
             continue;
 
@@ -202,7 +201,6 @@ static void describe_earlier_restores(const struct change *c, struct change_word
                 "The backups have been through a restore at %s. If that restored only a copy of the network, "
                 "do not sign, because the copy's values would replace the real ones.",
                 restored);
-        document_unref(d);
     }
 }
 

@@ -25,13 +25,11 @@ struct merging {
 /* Returns 0 if the note is damaged or belongs to another network. */
 static uint64_t issued_ms(const struct merging *m, const struct remote_candidate *c)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (!str_equal(c->claim.network, m->request->network) || document_parse_note(c->note, "a backup", &d, NULL) != 0)
         return 0;
 
-    const uint64_t time_ms = d->issued_ms;
-    document_unref(d);
-    return time_ms;
+    return d->issued_ms;
 }
 
 static void notice_restore(struct merging *m, const struct remote_candidate *c, const char *path)
@@ -75,11 +73,10 @@ static int check_one_history(const struct merging *m, struct err *err)
 static int add_note(void *arg, const char *path, const char *name, struct err *err)
 {
     struct merging *m = arg;
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     const struct remote_candidate *added = NULL;
     if (folder_is_document_name(name + (name[0] == '.')) && file_read(path, NOTE_MAX, &note, NULL) == 0)
         added = remote_candidates_add(&m->candidates, buf_view(&note), false);
-    buf_done(&note);
 
     if (added != NULL)
         notice_restore(m, added, path);

@@ -1,5 +1,6 @@
 /* restore_plan: writes the next root, roster, inventory and status from the newest ones in the backups. */
 #include "orchestrator/admin/change/restore_plan.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
@@ -69,7 +70,7 @@ static uint64_t choose_floor(const struct planning *p)
 static int add_document(struct planning *p, struct document next, struct err *err)
 {
     struct status_entry *e = &p->named[p->named_count++];
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     next.version = p->floor;
     next.expires_ms = lifetime_end_ms(p->now_ms, lifetime_of(&next));
     next.issued_ms = p->now_ms;
@@ -83,7 +84,6 @@ static int add_document(struct planning *p, struct document next, struct err *er
     *e = (struct status_entry){.type = next.type, .version = next.version};
     sha256(buf_view(&text), e->hash);
     change_draft_document(&p->draft, buf_view(&text));
-    buf_done(&text);
     if (rc != 0)
         return err_wrap(err, rc, "the next %s", document_type_name(next.type));
     return 0;
@@ -205,31 +205,27 @@ static int add_renamed_status(struct planning *p, struct document *status, struc
         TRY(parts_save(status->parts, directory.text, p->now_ms, err));
     }
 
-    struct buf text = {0};
-    int rc = document_write(status, &text, err);
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(document_write(status, &text, err));
     change_draft_document(&p->draft, buf_view(&text));
-    buf_done(&text);
-    return rc;
+    return 0;
 }
 
 static int add_status(struct planning *p, struct err *err)
 {
     const uint64_t span_ms = 1000, issued_ms = p->now_ms - CLOCK_SKEW_MS - 2 * span_ms;
+
     p->status.version = status_version(p);
     p->status.is_renewal = true;
     p->status.merged = p->merged.state.statuses;
     p->status.merged_count = p->merged.state.status_count;
 
-    struct document *status = NULL;
-    struct buf text = {0};
-    int rc = renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err);
-    if (rc == 0)
-        rc = document_parse(buf_view(&text), "the next status", &status, err);
-    if (rc == 0)
-        rc = add_renamed_status(p, status, err);
-    document_unref(status);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err));
+
+    CLEANUP_POINTER(document_unref) struct document *status = NULL;
+    TRY(document_parse(buf_view(&text), "the next status", &status, err));
+    return add_renamed_status(p, status, err);
 }
 
 /* ---- the whole change */

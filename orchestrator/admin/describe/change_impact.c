@@ -388,8 +388,8 @@ static bool concerns_secrets(const struct change *c)
 static void check_lift(const struct change *c, const struct loader *live, struct change_words *w)
 {
     const struct document *lifting = c->documents[c->document_count - 1].next;
-    struct document *current = NULL;
-    struct buf text = {0};
+    CLEANUP_POINTER(document_unref) struct document *current = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
     struct err why = {0};
 
     int rc =
@@ -406,9 +406,6 @@ static void check_lift(const struct change *c, const struct loader *live, struct
                          "The status has changed since this was planned. The signer service keeps what is new, but a "
                          "stolen status key could omit it, because the status to sign %.*s.",
                          (int)strcspn(why.text, ":"), why.text);
-
-    document_unref(current);
-    buf_done(&text);
 }
 
 int change_impact(const struct change *c, size_t phases_done, const struct loader *live, struct change_words *w,
@@ -444,7 +441,6 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
                                      .wants_versions = wants_versions,
                                      .on_version = describe_version,
                                      .arg = &k};
-    struct guard_report report;
     describe_early_removals(c, phases_done, live->shelf, w);
     describe_new_mirrors(c, phases_done, w);
     const struct document *before = change_roster(c, phases_done);
@@ -452,11 +448,11 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
     describe_replaced_servers(before, after, live->shelf, w);
     describe_set_aside(before, after, live->remote, w);
     describe_list(c, w);
+    CLEANUP(guard_report_done) struct guard_report report;
     int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)
         describe_rest(&k, &report);
 
-    guard_report_done(&report);
     change_repair_done(&k.repairs);
     return rc;
 }
@@ -464,16 +460,14 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
 int change_impact_list_closing(const struct loader *live, struct change **c, struct err *err)
 {
     struct change *listing = NULL;
-    struct change_words words;
-    struct buf list;
+    CLEANUP(change_words_done) struct change_words words;
+    CLEANUP(buf_done) struct buf list;
     change_words_init(&words);
     change_guard_list_init(&list);
 
     int rc = change_impact(*c, 0, live, &words, &list, err);
     if (rc == 0 && list.len > 0)
         rc = change_guard_list_attach(*c, &list, &listing, err);
-    buf_done(&list);
-    change_words_done(&words);
 
     if (rc != 0 || listing != NULL) {
         change_free(*c);

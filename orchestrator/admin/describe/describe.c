@@ -36,7 +36,7 @@ static int add_node(const char *verb, const struct document *roster, const struc
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     TRY(join_request_node_fingerprint(n, roster->network, fingerprint, err));
 
-    struct buf addresses;
+    CLEANUP(buf_done) struct buf addresses;
     buf_init(&addresses, 1024);
     for (size_t i = 0; i < n->address_count; i++)
         buf_printf(&addresses, " %s", n->addresses[i]);
@@ -52,7 +52,6 @@ static int add_node(const char *verb, const struct document *roster, const struc
                      (n->roles & NODE_MIRROR) != 0 ? " mirror," : "",
                      (n->roles & NODE_CONFIG) != 0 ? " configuration server," : "", n->region, n->operator_, n->vendor,
                      succeeds);
-    buf_done(&addresses);
 
     if ((n->roles & NODE_HSM) != 0 && !roster_shares_in_token(n))
         change_words_add(w, WORDS_WEAKER, "Node %s has profile %" PRIu64 ", so its shares pass through host memory.",
@@ -373,7 +372,7 @@ static int describe_document(const struct change *c, const struct shelf *live, s
 static void describe_lifted_withdrawal(const struct change *c, struct remote *r, const char *id, struct change_words *w)
 {
     const struct withdrawal *row = change_find_withdrawal(c->base_status, id);
-    struct remote_secret held = {.count = 0};
+    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
     const char *kind = "envelope", *name = id;
     const bool is_held = r != NULL && row != NULL &&
                          remote_secret_get_latest(r, row->owner, row->envelope, &held, NULL, &(struct err){0}) == 0 &&
@@ -386,7 +385,6 @@ static void describe_lifted_withdrawal(const struct change *c, struct remote *r,
     change_words_add(w, WORDS_CHANGES, "Lift the withdrawal of %s %s in the status.", kind, name);
     change_words_add(w, WORDS_WEAKER, "All versions of %s %s that only the status withdraws can be opened again.", kind,
                      name);
-    remote_secret_done(&held);
 }
 
 static void describe_drop(const struct change_drop *drop, struct change_words *w)

@@ -1,4 +1,5 @@
 /* describe_attestation: verifies the key attestations that a change adds, and says what they show. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/join/attestation_source.h"
 
@@ -10,14 +11,12 @@ static int verify(const struct change *c, const struct roster_node *n, struct ke
     if (at == c->attestation_count)
         return err_set(err, ERR_DOCUMENTS, "the change lacks the key attestation of %s", n->name);
 
-    struct buf roots;
+    CLEANUP(buf_done) struct buf roots;
     attestation_source_roots(c->base, &roots);
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type == DOCUMENT_POLICY)
             buf_put(&roots, c->documents[i].next->policy.hsm_roots);
-    int rc = key_attestation_verify(c->attestations[at], n, buf_view(&roots), ret, err);
-    buf_done(&roots);
-    return rc;
+    return key_attestation_verify(c->attestations[at], n, buf_view(&roots), ret, err);
 }
 
 int describe_attestation(const struct change *c, const struct roster_node *before, const struct roster_node *n,

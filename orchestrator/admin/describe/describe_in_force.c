@@ -80,7 +80,7 @@ struct roster_search {
 static bool consider_roster(void *search, struct bytes note)
 {
     struct roster_search *s = search;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct bytes text;
     if (!is_signed_by(s->reader, note) || note_text(note, &text, NULL) != 0 ||
         document_parse(text, "a past roster", &d, NULL) != 0)
@@ -92,7 +92,6 @@ static bool consider_roster(void *search, struct bytes note)
         document_unref(s->known);
         s->known = document_ref(d);
     }
-    document_unref(d);
     return true;
 }
 

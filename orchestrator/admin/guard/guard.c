@@ -64,9 +64,10 @@ static void find_states(struct checking *k)
 
 static int find_serving(struct checking *k, struct err *err)
 {
-    struct guard_nodes nodes;
-    int rc = guard_nodes_ask(k->question, &nodes, err);
-    for (size_t phases = 0; rc == 0 && phases <= k->last; phases++) {
+    CLEANUP(guard_nodes_done) struct guard_nodes nodes;
+    TRY(guard_nodes_ask(k->question, &nodes, err));
+
+    for (size_t phases = 0; phases <= k->last; phases++) {
         const struct impact_state state = k->during[phases];
         if (state.roster == NULL)
             continue;
@@ -86,8 +87,7 @@ static int find_serving(struct checking *k, struct err *err)
         guard_nodes_cut_links(&nodes, state.roster, kinds[ALL_LINKED]);
     }
 
-    guard_nodes_done(&nodes);
-    return rc;
+    return 0;
 }
 
 static bool stops_more(const struct checking *k)
@@ -180,7 +180,7 @@ static void check_quorums(struct checking *k, size_t phases)
     const struct impact_state *after = &k->during[phases];
     const struct roster *r = &after->roster->roster;
     unsigned levels = 0;
-    struct buf silent;
+    CLEANUP(buf_done) struct buf silent = {0};
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL)
             levels |= audit_levels_of_policy(p->versions[phases]);
@@ -197,7 +197,6 @@ static void check_quorums(struct checking *k, size_t phases)
                              r->nodes[i].name, need, after->nodes[i].have, (int)silent.len,
                              silent.len > 0 ? (const char *)silent.p : "");
     }
-    buf_done(&silent);
 }
 
 /* ---- one version */

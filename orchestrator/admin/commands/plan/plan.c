@@ -320,14 +320,13 @@ static void planning_done(struct planning *p)
 int plan_make(const struct loader *live, const struct plan_options *o, struct change **ret, struct err *err)
 {
     const uint64_t now_ms = o->now_ms != 0 ? o->now_ms : cli_now_s_ms();
+    CLEANUP(planning_done)
     struct planning p = {.live = live, .options = o, .now_ms = now_ms, .status = shelf_last_status(live->shelf)};
-    struct change_draft draft;
+    CLEANUP(change_draft_done) struct change_draft draft;
     struct change *c = NULL;
 
     change_draft_init(&draft, live->shelf);
     int rc = make(&p, &draft, &c, err);
-    change_draft_done(&draft);
-    planning_done(&p);
 
     if (rc != 0)
         change_free(c);

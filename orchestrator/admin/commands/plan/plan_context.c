@@ -58,7 +58,7 @@ int plan_next_version(const struct planning *p, const struct document *before, s
                       struct err *err)
 {
     CLEANUP(buf_done) struct buf text = {0};
-    struct arena memory = {0};
+    CLEANUP(arena_done) struct arena memory = {0};
 
     d.type = before->type;
     memcpy(d.network, before->network, sizeof(d.network));
@@ -78,7 +78,6 @@ int plan_next_version(const struct planning *p, const struct document *before, s
     if (rc == 0)
         rc = document_parse(buf_view(&text), "the next version", ret, err);
 
-    arena_done(&memory);
     if (rc == ERR_TOO_LONG)
         rc = ERR_FULL;
     if (rc != 0)

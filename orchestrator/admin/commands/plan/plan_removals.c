@@ -3,6 +3,7 @@
  * A file from before a colleague's change lacks their workload, just like a file from which it was deleted on purpose.
  * Only the second one can know its name. */
 #include "orchestrator/admin/commands/plan/plan_removals.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -90,7 +91,7 @@ static int check_listed_items(const struct planning *p, struct err *err)
 
 struct missing {
     const struct planning *plan;
-    struct buf items; /* those that `removed` lacks, separated by commas */
+    struct buf *items; /* those that `removed` lacks, separated by commas */
 };
 
 static bool is_listed(const struct network_file *f, const struct file_removal *wanted)
@@ -111,11 +112,11 @@ static void add(struct missing *m, const struct file_removal *r)
     if (is_kept(m->plan, r) || is_listed(m->plan->file, r))
         return;
 
-    buf_printf(&m->items, "%s%s", m->items.len > 0 ? ", " : "", network_file_removal_word(r->kind));
+    buf_printf(m->items, "%s%s", m->items->len > 0 ? ", " : "", network_file_removal_word(r->kind));
     if (r->kind == REMOVAL_KEY)
-        note_key_text(&r->key, &m->items);
+        note_key_text(&r->key, m->items);
     else
-        buf_str(&m->items, r->name);
+        buf_str(m->items, r->name);
 }
 
 static void add_name(struct missing *m, enum removal_kind kind, const char *name)
@@ -199,16 +200,15 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
 
 int plan_check_removals(const struct planning *p, struct err *err)
 {
-    struct missing m = {.plan = p};
     TRY(check_listed_items(p, err));
     if (p->options->allows_removals)
         return 0;
 
-    buf_init(&m.items, NETWORK_FILE_MAX);
-    add_all(&m);
-    int rc = buf_ok(&m.items) ? 0 : err_nomem(err);
-    if (rc == 0 && m.items.len > 0)
-        rc = refuse(p, buf_view(&m.items), err);
-    buf_done(&m.items);
-    return rc;
+    CLEANUP(buf_done) struct buf items;
+    buf_init(&items, NETWORK_FILE_MAX);
+    add_all(&(struct missing){p, &items});
+
+    if (!buf_ok(&items))
+        return err_nomem(err);
+    return items.len > 0 ? refuse(p, buf_view(&items), err) : 0;
 }

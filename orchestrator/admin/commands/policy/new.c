@@ -434,8 +434,8 @@ static int take_approvers(struct answers *a, struct err *err)
 
 static int take(struct answers *a, int question, const char *answer, struct err *err)
 {
-    struct buf draft, text;
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf draft = {0}, text = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct err why = {.code = 0};
     char said[USER_TEXT_NOTICE_MAX];
     if (strlen(answer) >= ANSWER_MAX || answer[strcspn(answer, "\"\\\n#{}")] != '\0')
@@ -460,9 +460,6 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     if (rc == 0 && question == PER_DAY && has(a, PER_DAY))
         rc = new_quota_divide(&a->network, d, answer, &a->quota, &why);
 
-    document_unref(d);
-    buf_done(&draft);
-    buf_done(&text);
     return rc != 0 ? strip_location(&why, err) : 0;
 }
 

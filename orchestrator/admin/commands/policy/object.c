@@ -71,12 +71,11 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const struct arguments *a = arguments;
     const struct loader_source source = {
         .mode = LOADER_WITH_EXPIRED, .config = cli_config(a->config), .key = a->key, .accepts_minority = true};
-    struct loader l;
+    CLEANUP(loader_close) struct loader l = {0};
     uint64_t version = 0;
     TRY(loader_open(&source, &l, err));
-    int rc = object(&l, operands.at[0], &version, err);
-    loader_close(&l);
-    return rc == 0 ? report(operands.at[0], version, a->json) : rc;
+    TRY(object(&l, operands.at[0], &version, err));
+    return report(operands.at[0], version, a->json);
 }
 
 static const struct command_option options[] = {

@@ -1,5 +1,6 @@
 /* margin_report: asks the local nodes for their envelopes' margins and merges the answers. */
 #include "orchestrator/admin/commands/status/margin_report.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
@@ -182,7 +183,7 @@ static int put_all(const struct margin_list *s, const struct exposure_report *ex
 
 void margin_report_summary(const struct client_config *c, const struct cli_list *lost)
 {
-    struct margin_list s = {.count = 0};
+    CLEANUP(margins_done) struct margin_list s = {.count = 0};
     const size_t count = collect(c, lost, &s, NULL) == 0 ? s.count : 0;
 
     size_t degraded = 0;
@@ -202,15 +203,14 @@ void margin_report_summary(const struct client_config *c, const struct cli_list 
         printf("%zu of %zu envelopes lack a member (--envelopes lists all); if the node is lost permanently, run "
                "`enfilade reseal`\n",
                degraded, count);
-    margins_done(&s);
 }
 
 int margin_report_list(const struct client_config *c, const struct cli_list *lost, bool json)
 {
-    struct exposure_report exposed = {.codes = {0}};
+    CLEANUP(exposure_report_done) struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
 
-    struct margin_list s = {.count = 0};
+    CLEANUP(margins_done) struct margin_list s = {.count = 0};
     struct err err = {0};
     int code = EXIT_DONE;
     if (collect(c, lost, &s, &err) != 0)
@@ -224,12 +224,10 @@ int margin_report_list(const struct client_config *c, const struct cli_list *los
             print_one(&s.at[i]);
         exposure_report_print(&exposed, stdout);
     }
-    exposure_report_done(&exposed);
 
     if (is_truncated(&s))
         fprintf(stderr, "note: each node reports only its %d worst envelopes\n", ANSWER_MAX);
     if (code == EXIT_DONE && s.count > 0 && s.at[0].lacks > 0)
         code = EXIT_UNAVAILABLE;
-    margins_done(&s);
     return code;
 }

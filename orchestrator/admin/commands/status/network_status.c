@@ -1,4 +1,5 @@
 /* network_status: enfilade network status: reads the options, and reports on this host's nodes. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
@@ -109,8 +110,8 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
 {
     struct buf b;
     struct json j;
-    struct health_report sum;
-    struct exposure_report exposed = {.codes = {0}};
+    CLEANUP(health_report_done) struct health_report sum;
+    CLEANUP(exposure_report_done) struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
     health_report_init(&sum);
 
@@ -132,9 +133,6 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
         exposure_report_print(&exposed, stdout);
         health_report_print(&sum);
     }
-
-    health_report_done(&sum);
-    exposure_report_done(&exposed);
 
     json_close(&j, ']');
     buf_str(&b, "\n");

@@ -1,5 +1,6 @@
 /* network_watch: asks all nodes before it redraws, so that a slow node does not leave the screen blank. */
 #include "orchestrator/admin/commands/status/network_watch.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/commands/status/health_report.h"
@@ -84,7 +85,7 @@ static void print_remote(const struct client_config *c, const char *observer, co
 
 static void draw(const struct client_config *c, const struct node_snapshot *all)
 {
-    struct health_report sum;
+    CLEANUP(health_report_done) struct health_report sum;
     char now[CLOCK_TEXT_LEN + 1];
     size_t observer = 0;
     clock_text(clock_system_now_ms(), now);
@@ -104,7 +105,6 @@ static void draw(const struct client_config *c, const struct node_snapshot *all)
         print_remote(c, c->nodes[observer].node, &all[observer].audit->audit);
 
     health_report_print(&sum);
-    health_report_done(&sum);
     printf("\n");
 }
 

@@ -1,5 +1,6 @@
 /* survey_backups: relies on what each node reports about the backups of its own host. */
 #include "orchestrator/admin/commands/status/survey_backups.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
@@ -135,7 +136,7 @@ void survey_backups_find(struct survey *s)
     find_data_backups(s);
 
     for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
-        struct buf line;
+        CLEANUP(buf_done) struct buf line;
         buf_init(&line, LINE_MAX_LEN);
         buf_str(&line, node_warnings[i].before);
         const size_t count = write_names(s, i, &line);
@@ -144,6 +145,5 @@ void survey_backups_find(struct survey *s)
         const char *text = buf_cstr(&line);
         if (count > 0 && text != NULL)
             findings_add(s, node_warnings[i].name, NULL, "%s", text);
-        buf_done(&line);
     }
 }

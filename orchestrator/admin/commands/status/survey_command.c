@@ -42,27 +42,21 @@ static void link_sockets(const struct client_config *c, const char *directory, s
 /* The user's own documents directory must not become a cache, so the remote gets a temporary one. */
 static int write_temporary(const struct survey_options *o, const char *directory, struct err *err)
 {
-    struct loader l;
+    CLEANUP(loader_close) struct loader l = {0};
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = o->config}, &l, err));
 
-    struct buf yaml;
+    CLEANUP(buf_done) struct buf yaml;
     buf_init(&yaml, CONFIG_FILE_MAX);
     link_sockets(l.config, directory, &yaml);
 
     const struct path path = path_in(directory, "client.yaml");
-    int rc = 0;
     if (yaml.len == 0 && o->key == NULL)
-        rc = err_set(err, ERR_UNAVAILABLE,
-                     "%s is not connected, and none of its nodes runs on this host; run `enfilade connect`, or give "
-                     "--key",
-                     o->config);
-    else
-        rc = remote_config_write(&(struct remote_config){.path = path.text, .shelf = l.shelf, .extra = buf_cstr(&yaml)},
-                                 err);
-
-    buf_done(&yaml);
-    loader_close(&l);
-    return rc;
+        return err_set(err, ERR_UNAVAILABLE,
+                       "%s is not connected, and none of its nodes runs on this host; run `enfilade connect`, or give "
+                       "--key",
+                       o->config);
+    return remote_config_write(&(struct remote_config){.path = path.text, .shelf = l.shelf, .extra = buf_cstr(&yaml)},
+                               err);
 }
 
 static int make_temporary(const struct survey_options *o, struct path *ret_directory, struct err *err)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "common/admission/enrolled_keys.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
@@ -431,7 +432,7 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
 /* A consent outlasts its repair, so it is shown only while it covers a secret, or may cover an unexamined one. */
 static void find_waiting_repairs(struct survey *s)
 {
-    struct remote_rosters rosters = {.first = NULL};
+    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
     for (size_t i = 0; i < s->consents.count; i++) {
         const struct remote_consent *c = &s->consents.at[i];
         bool is_shown = s->secret_total > s->secret_count;
@@ -447,8 +448,6 @@ static void find_waiting_repairs(struct survey *s)
                          "run `enfilade node consent --withdraw %s` on the host of %s",
                          c->node, c->pair.replaced, c->pair.successor, given, c->pair.replaced, c->node);
     }
-
-    remote_rosters_done(&rosters);
 }
 
 static void find_payload_faults(struct survey *s)

@@ -1,5 +1,6 @@
 /* survey_json: gives nodes and secrets the keys of the local report, and adds what only a survey knows. */
 #include "orchestrator/admin/commands/status/survey_json.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
@@ -100,7 +101,7 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
 static void put_change(const struct survey *s, const struct pending_change *p, struct json *j)
 {
     const struct pending_change *other = change_pending_conflict(&s->changes, p);
-    struct buf summary, missing;
+    CLEANUP(buf_done) struct buf summary, missing;
     buf_init(&summary, WORDS_MAX);
     buf_init(&missing, WORDS_MAX);
     change_pending_write_summary(p, &summary);
@@ -114,9 +115,6 @@ static void put_change(const struct survey *s, const struct pending_change *p, s
     json_bytes(j, "missing", buf_view(&missing));
     json_text(j, "conflicts_with", other != NULL ? other->change->id : "");
     json_close(j, '}');
-
-    buf_done(&summary);
-    buf_done(&missing);
 }
 
 static void put_expiry(const struct survey_expiry *e, struct json *j)

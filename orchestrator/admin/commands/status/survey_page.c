@@ -1,5 +1,6 @@
 /* survey_page: begins with the verdict and the findings, so that nobody has to scroll for them. */
 #include "orchestrator/admin/commands/status/survey_page.h"
+#include "common/base/cleanup.h"
 #include "common/documents/lifetime.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/assets.h"
@@ -127,7 +128,7 @@ static void put_secrets_at_risk(const struct survey *s, struct buf *out)
 
 static void put_change(const struct survey *s, const struct pending_change *p, struct buf *out)
 {
-    struct buf summary, progress;
+    CLEANUP(buf_done) struct buf summary, progress;
     buf_init(&summary, WORDS_MAX);
     buf_init(&progress, WORDS_MAX);
     change_pending_write_summary(p, &summary);
@@ -138,9 +139,6 @@ static void put_change(const struct survey *s, const struct pending_change *p, s
     buf_printf(out, "<p class=\"%s\">", change_pending_conflict(&s->changes, p) != NULL ? "warn" : "dim");
     html_bytes(out, buf_view(&progress));
     buf_str(out, "</p></td></tr>\n");
-
-    buf_done(&summary);
-    buf_done(&progress);
 }
 
 static void put_changes(const struct survey *s, struct buf *out)

@@ -1,4 +1,5 @@
 /* invite: `enfilade invite` prints the network's current invitation. */
+#include "common/base/cleanup.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/status_order.h"
 #include "orchestrator/admin/base/admin.h"
@@ -51,15 +52,14 @@ static int run(void *arguments, struct operands operands, struct err *err)
                                          .is_offline = a->is_offline,
                                          .accepts_minority = true,
                                          .skips_bad_envelopes = true};
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
     struct invitation invitation;
     (void)operands;
 
     TRY(loader_open(&source, &documents, err));
-    int rc = invitation_from_shelf(documents.shelf, &invitation, err);
+    TRY(invitation_from_shelf(documents.shelf, &invitation, err));
     name_root_of_status(documents.shelf, &invitation);
-    loader_close(&documents);
-    return rc == 0 ? print_invitation(&invitation, a->json) : rc;
+    return print_invitation(&invitation, a->json);
 }
 
 static const struct command_option options[] = {

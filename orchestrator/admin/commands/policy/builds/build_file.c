@@ -1,5 +1,6 @@
 /* build_file: verifies the statement first, so that a damaged file is reported once and not by every node. */
 #include "orchestrator/admin/commands/policy/builds/build_file.h"
+#include "common/base/cleanup.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
 #include "common/evidence/build_statement.h"
@@ -31,8 +32,7 @@ static int wrap(struct bytes note, struct buf *file, struct err *err)
 
 int build_file_wrap(const char *path, struct buf *file, struct err *err)
 {
-    struct buf normal = {.p = NULL}, text;
-    int rc = 0;
+    CLEANUP(buf_done) struct buf normal = {0}, text = {0};
     if (file->len == 0 || file->len > 8 * BUILD_STATEMENT_MAX)
         return 0;
 
@@ -40,11 +40,10 @@ int build_file_wrap(const char *path, struct buf *file, struct err *err)
     if (normalize_text(buf_view(file), &normal, NULL, NULL) == 0)
         buf_put(&text, buf_view(&normal));
     struct bytes note = trim(&text);
-    if (bytes_start_with(note, "enfilade: build/"))
-        rc = wrap(note, file, err);
+    if (!bytes_start_with(note, "enfilade: build/"))
+        return 0;
 
-    buf_done(&normal);
-    buf_done(&text);
+    const int rc = wrap(note, file, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
     return 0;

@@ -328,7 +328,7 @@ int fleet_values(const struct sample *samples, size_t count, size_t piece, unsig
 {
     struct fleet f = {
         .samples = samples, .count = count, .piece = piece, .needed_in = needed_in, .notes = notes, .err = err};
-    json_t *merged = json_object();
+    json_auto_t *merged = json_object();
     int rc = 0;
 
     for (size_t i = 0; i < count; i++)
@@ -339,12 +339,10 @@ int fleet_values(const struct sample *samples, size_t count, size_t piece, unsig
     for (size_t i = 0; i < count; i++)
         json_decref(f.values[i]);
 
-    if (rc != 0) {
-        json_decref(merged);
-        return rc;
-    }
+    TRY(rc);
+
     note_platform(&f, merged);
-    *ret = merged;
+    *ret = json_incref(merged);
     return 0;
 }
 

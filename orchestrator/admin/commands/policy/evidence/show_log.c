@@ -59,7 +59,7 @@ static json_t *register_of(const struct boot_log *now, const struct boot_log *be
 int show_log_read(const struct evidence_file *x, const struct claims *c, struct show_log_paths paths, json_t **ret,
                   struct err *err)
 {
-    struct boot_log now = {.file.p = NULL}, before = {.file.p = NULL};
+    CLEANUP(boot_log_close) struct boot_log now = {.file.p = NULL}, before = {.file.p = NULL};
     bool is_asked = paths.log != NULL || paths.before != NULL;
     *ret = NULL;
     if (paths.log == NULL && (x->folder == NULL || !path_exists(x->folder, BOOT_LOG_FILE)))
@@ -74,8 +74,6 @@ int show_log_read(const struct evidence_file *x, const struct claims *c, struct 
             (void)json_array_append_new(*ret, register_of(&now, paths.before != NULL ? &before : NULL, c, i));
     }
 
-    boot_log_close(&now);
-    boot_log_close(&before);
     if (rc != 0 && !is_asked)
         (void)fprintf(stderr, "enfilade: the event log is not used: %s\n", err->text);
     return is_asked ? rc : 0;
