@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/emergency/old_policies.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/publish/status_publish.h"
+#include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/cli/warnings.h"
@@ -131,27 +132,22 @@ static int publish(struct job *j, struct err *err)
                    why.text);
 }
 
-static void put_json(const struct job *j, struct buf *out)
+static void put_json(const struct job *j, struct json *json)
 {
-    struct json json;
-    json_start(&json, out);
-    json_open(&json, NULL, '{');
 
-    json_open(&json, j->command->verb, '[');
+    json_open(json, j->command->verb, '[');
     for (const struct emergency_target *t = j->targets; t < j->targets + j->count; t++) {
-        json_open(&json, NULL, '{');
-        json_text(&json, "kind", t->kind);
+        json_open(json, NULL, '{');
+        json_text(json, "kind", t->kind);
         if (t->name != NULL)
-            json_text(&json, "name", t->name);
-        json_text(&json, "undo", t->undo);
-        json_close(&json, '}');
+            json_text(json, "name", t->name);
+        json_text(json, "undo", t->undo);
+        json_close(json, '}');
     }
-    json_close(&json, ']');
+    json_close(json, ']');
 
-    json_number(&json, "status", j->result.status->version);
-    json_number(&json, "nodes", j->result.outcome.stored_count);
-    json_close(&json, '}');
-    buf_str(out, "\n");
+    json_number(json, "status", j->result.status->version);
+    json_number(json, "nodes", j->result.outcome.stored_count);
 }
 
 static void put_text(const struct job *j, struct buf *out)
@@ -176,7 +172,6 @@ static int tolerate_clock(struct job *j, struct err *err)
 
 static int run(struct job *j, bool json, struct operands operands, struct err *err)
 {
-    struct buf out;
     TRY(tolerate_clock(j, err));
     TRY(resolve_with_policies(j, operands, err));
     TRY(old_policies_load(&j->documents, &j->changes, err));
@@ -185,13 +180,13 @@ static int run(struct job *j, bool json, struct operands operands, struct err *e
     TRY(check_majority(j, err));
     TRY(publish(j, err));
 
-    buf_init(&out, OUTPUT_MAX);
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, json);
     if (json)
-        put_json(j, &out);
+        put_json(j, o.json);
     else
-        put_text(j, &out);
-
-    const int exit_code = cli_print(&out);
+        put_text(j, &o.out);
+    const int exit_code = diagnostics_output_print(&o);
     closed_secrets_warn(&j->documents, &j->changes, j->result.status);
     if (j->unhalted != NULL)
         return err_set(err, ERR_USAGE,

@@ -9,6 +9,7 @@
 #include "orchestrator/admin/join/join_ca.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_login.h"
+#include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
 #include "orchestrator/client/path.h"
@@ -389,51 +390,46 @@ static const struct {
                    {LOGIN_OWNER, "owner"},     {LOGIN_STATUS, "status"}, {LOGIN_ROLE, "role"},
                    {LOGIN_INVITED, "invited"}, {LOGIN_BUILDS, "builds"}};
 
-static void put_json(const struct connecting *c, struct buf *out)
+static void put_json(const struct connecting *c, struct json *j)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
-    json_text(&j, "network", c->invitation.network);
-    json_text(&j, "config", c->config);
-    json_text(&j, "name", c->name);
-    json_bytes(&j, "key", buf_view(&c->vkey));
+    json_text(j, "network", c->invitation.network);
+    json_text(j, "config", c->config);
+    json_text(j, "name", c->name);
+    json_bytes(j, "key", buf_view(&c->vkey));
     if (c->hardware != HARDWARE_NONE)
-        json_text(&j, "hardware", hardware_kind_name(c->hardware));
+        json_text(j, "hardware", hardware_kind_name(c->hardware));
 
     if (c->makes_ca)
-        json_text(&j, "device_ca", c->ca_fingerprint);
+        json_text(j, "device_ca", c->ca_fingerprint);
     if (c->new_key != NULL)
-        json_flag(&j, "key_encrypted", !c->no_passphrase);
-    json_flag(&j, "changed", c->is_changed);
+        json_flag(j, "key_encrypted", !c->no_passphrase);
+    json_flag(j, "changed", c->is_changed);
 
-    json_open(&j, "rights", '[');
+    json_open(j, "rights", '[');
     for (size_t i = 0; i < COUNT_OF(right_names); i++)
         if ((c->rights & right_names[i].right) != 0)
-            json_text(&j, NULL, right_names[i].name);
-    json_close(&j, ']');
-    json_close(&j, '}');
-    buf_str(out, "\n");
+            json_text(j, NULL, right_names[i].name);
+    json_close(j, ']');
 }
 
 static int report(const struct connecting *c)
 {
-    struct buf out;
-    buf_init(&out, (size_t)4 * PATH_MAX);
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, c->json);
     if (c->json) {
-        put_json(c, &out);
-        return cli_print(&out);
+        put_json(c, o.json);
+        return diagnostics_output_print(&o);
     }
 
     (void)fprintf(stderr, "enfilade: wrote %s. %s:\n", c->config,
                   (c->rights & LOGIN_READ) != 0 ? "The network already knows your key"
                                                 : "Your key has no rights yet, so send this line to those who sign");
 
-    buf_printf(&out, "holders:\n  - {name: %s, key: %.*s%s%s}\n", c->name, PRINTF_BYTES(c->vkey),
+    buf_printf(&o.out, "holders:\n  - {name: %s, key: %.*s%s%s}\n", c->name, PRINTF_BYTES(c->vkey),
                c->hardware != HARDWARE_NONE ? ", hardware: " : "", hardware_kind_name(c->hardware));
     if (c->makes_ca)
-        buf_printf(&out, "device_cas:\n  - {fingerprint: %s}\n", c->ca_fingerprint);
-    return cli_print(&out);
+        buf_printf(&o.out, "device_cas:\n  - {fingerprint: %s}\n", c->ca_fingerprint);
+    return diagnostics_output_print(&o);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

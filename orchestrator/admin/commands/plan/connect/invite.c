@@ -4,29 +4,25 @@
 #include "common/documents/status_order.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/cli/json.h"
 #include <string.h>
 
 static int print_invitation(const struct invitation *invitation, bool json)
 {
     char text[INVITATION_TEXT_MAX];
-    struct buf out;
-    struct json j;
-    buf_init(&out, (size_t)4 * INVITATION_TEXT_MAX);
     (void)invitation_print(invitation, text);
 
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, json);
     if (json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
-        json_text(&j, "invitation", text);
-        json_text(&j, "network", invitation->network);
-        json_hex(&j, "root_hash", BYTES_OF(invitation->root_hash));
-        json_close(&j, '}');
+        json_text(o.json, "invitation", text);
+        json_text(o.json, "network", invitation->network);
+        json_hex(o.json, "root_hash", BYTES_OF(invitation->root_hash));
     } else {
-        buf_str(&out, text);
+        buf_printf(&o.out, "%s\n", text);
     }
-    buf_str(&out, "\n");
-    return cli_print(&out);
+    return diagnostics_output_print(&o);
 }
 
 /* A root may have replaced all status keys before a new one has signed. The next change starts from the last status,
