@@ -2,6 +2,7 @@ target_sources(enfilade-admin PRIVATE
   exposure_report.c
   findings.c
   health_report.c
+  html_format.c
   margin_report.c
   network_status.c
   network_watch.c

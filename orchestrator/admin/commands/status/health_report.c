@@ -71,11 +71,6 @@ uint64_t health_report_counter(const struct msg_status *s, const char *name)
     return 0;
 }
 
-uint64_t health_report_owner_names_percent(const struct msg_status *s)
-{
-    return health_report_counter(s, "owner_names_percent");
-}
-
 uint64_t health_report_closed_secrets(const struct msg_status *s)
 {
     return health_report_counter(s, "closed_secrets");
@@ -240,8 +235,7 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
     json_open(j, "counters", '{');
     for (size_t i = 0; i < s->counters.count; i++) {
         char name[NAME_MAX_LEN + 1];
-        struct bytes n = s->counters.at[i].name;
-        snprintf(name, sizeof(name), "%.*s", (int)(n.len < NAME_MAX_LEN ? n.len : NAME_MAX_LEN), (const char *)n.p);
+        WORDS_COPY_BYTES(name, s->counters.at[i].name);
         json_number(j, name, s->counters.at[i].value);
     }
     json_close(j, '}');

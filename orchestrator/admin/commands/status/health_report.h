@@ -31,8 +31,6 @@ void health_report_status_json(struct json *j, const struct msg_status *s, const
 uint64_t health_report_counter(const struct msg_status *s, const char *name); /* 0 if the node has none */
 /* Returns how many published secrets cannot be opened with the node's documents. */
 uint64_t health_report_closed_secrets(const struct msg_status *s);
-/* An owner may only ever use a limited number of names. Returns the highest percentage that an owner has used. */
-uint64_t health_report_owner_names_percent(const struct msg_status *s);
 /* Returns the time of the last complete data backup on the node's host, or 0. */
 uint64_t health_report_backup_ms(const struct msg_status *s);
 

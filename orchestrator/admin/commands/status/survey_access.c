@@ -4,6 +4,7 @@
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/commands/status/html_format.h"
 #include <string.h>
 
 #define FORMER_OPERATORS "the former operators" /* no operator has this name, because it has spaces */
@@ -221,16 +222,11 @@ void survey_access_write_html(const struct survey *s, struct buf *out)
     const bool is_intended = s->status != NULL && first_unintended(&s->access) == NULL;
     buf_printf(out, "<div class=\"verdict %s\"><p><b>%s</b> ", is_intended ? "good" : "warn",
                is_safe ? "&check; Access" : "Access");
-    html_text(out, summary_of(s).text);
-    buf_str(out, " ");
-    html_text(out, unknown_operators_of(s).text);
+    html_format(out, "%s %s", summary_of(s).text, unknown_operators_of(s).text);
     buf_str(out, s->access.count > 0 ? "</p><ul>\n" : "</p>");
     for (const struct access_finding *f = s->access.at; f < s->access.at + s->access.count; f++) {
-        buf_str(out, "<li><span>");
-        html_text(out, access_findings_describe(f).text);
-        buf_str(out, ". <span class=\"dim\">");
-        html_text(out, f->fix);
-        buf_str(out, ".</span></span></li>\n");
+        html_format(out, "<li><span>%s. <span class=\"dim\">%s.</span></span></li>\n", access_findings_describe(f).text,
+                    f->fix);
     }
     buf_str(out, s->access.count > 0 ? "</ul></div>\n" : "</div>\n");
 }

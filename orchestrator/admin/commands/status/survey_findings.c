@@ -4,6 +4,7 @@
 #include "common/admission/holders.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair_record.h"
@@ -660,8 +661,9 @@ static void find_low_capacity(struct survey *s)
             worn);
 
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
-            names_percent = health_report_owner_names_percent(&n->status->status);
+        if (n->status != NULL)
+            names_percent = max_u64(names_percent, health_report_counter(&n->status->status, "owner_names_percent"));
+    /* An owner may only ever use a limited number of names. */
     if (capacity_is_low(names_percent, 100))
         findings_add(s, FINDING_OWNER_LIMIT_NEAR, NULL,
                      "an owner has used %" PRIu64 " %% of the secret names that one key may ever use: "

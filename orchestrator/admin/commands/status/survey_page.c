@@ -5,6 +5,7 @@
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/assets.h"
 #include "orchestrator/admin/commands/status/findings.h"
+#include "orchestrator/admin/commands/status/html_format.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
 #include "orchestrator/admin/commands/status/survey_changes.h"
 #include "orchestrator/admin/commands/status/survey_picture.h"
@@ -40,8 +41,7 @@ static void put_verdict(const struct survey *s, struct buf *out)
             continue;
         buf_printf(out, "<li><span class=\"badge %s\">%s</span><span>",
                    f->state <= SURVEY_WARNING ? "dim" : state_class(f->state), findings_label(f));
-        html_text(out, f->line);
-        buf_str(out, "</span></li>\n");
+        html_format(out, "%s</span></li>\n", f->line);
     }
     buf_str(out, s->finding_count > 0 ? "</ul></div>\n" : "</div>\n");
 }
@@ -98,8 +98,7 @@ static void put_totals(const struct survey *s, struct buf *out)
         buf_str(out, "<p><b class=\"good\">active</b>status signer<small>");
     else
         buf_printf(out, "<p><b class=\"warn\">%s</b>status signer<small>", s->sync_error.code != 0 ? "?" : "none");
-    html_text(out, s->signer);
-    buf_str(out, "</small></p></div>\n");
+    html_format(out, "%s</small></p></div>\n", s->signer);
 }
 
 static void put_secrets_at_risk(const struct survey *s, struct buf *out)
@@ -113,15 +112,10 @@ static void put_secrets_at_risk(const struct survey *s, struct buf *out)
             buf_str(out, "<h2>Secrets at risk</h2>\n<div class=\"risks\"><table>"
                          "<tr><th>Secret</th><th>Owner</th><th>Margin</th><th>Reason</th></tr>\n");
 
-        buf_str(out, "<tr><td><code>");
-        html_text(out, secret->name);
-        buf_str(out, "</code></td><td>");
-        html_text(out, survey_secrets_owners(s, secret).text);
-        buf_printf(out, "</td><td class=\"%s\">", survey_picture_margin_class(secret->margin));
+        html_format(out, "<tr><td><code>%s</code></td><td>%s</td><td class=\"%s\">", secret->name,
+                    survey_secrets_owners(s, secret).text, survey_picture_margin_class(secret->margin));
         survey_text_margin(secret->margin, out);
-        buf_str(out, "</td><td>");
-        html_text(out, secret->why);
-        buf_str(out, "</td></tr>\n");
+        html_format(out, "</td><td>%s</td></tr>\n", secret->why);
     }
     buf_str(out, count > 0 ? "</table></div>\n" : "");
 }
@@ -166,10 +160,7 @@ static void put_expiry(const struct survey *s, const struct survey_expiry *e, st
     else if (e->step == EXPIRY_OVER)
         class = "bad";
 
-    buf_str(out, "<tr><td class=\"words\">");
-    html_text(out, e->type);
-    buf_str(out, " ");
-    html_text(out, e->name);
+    html_format(out, "<tr><td class=\"words\">%s %s", e->type, e->name);
     if (e->version > 0)
         buf_printf(out, " <small>version %" PRIu64 "</small>", e->version);
 

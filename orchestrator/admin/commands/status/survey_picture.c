@@ -3,6 +3,7 @@
 #include "orchestrator/admin/commands/status/survey_picture.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/html_text.h"
+#include "orchestrator/admin/commands/status/html_format.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
@@ -50,10 +51,7 @@ static void put_member(const struct survey *s, const char *node, const char *fau
 {
     const struct survey_node *n = survey_nodes_find(s, node);
     buf_printf(out, "<li class=\"%s\"><b>%s ", fault != NULL ? "bad" : "good", fault != NULL ? "&#10005;" : "&check;");
-    html_text(out, node);
-    buf_str(out, "</b><small>");
-    html_text(out, fault != NULL ? fault : n->entry->region);
-    buf_str(out, "</small></li>");
+    html_format(out, "%s</b><small>%s</small></li>", node, fault != NULL ? fault : n->entry->region);
 }
 
 static void put_factor(const struct factor *f, struct buf *out)
@@ -69,8 +67,7 @@ static void put_factor(const struct factor *f, struct buf *out)
     else
         description_add(&text, "", "%s of", f->kind == FACTOR_ALL ? "all" : "any");
 
-    buf_printf(out, "<div class=\"%s\">", f->kind == FACTOR_LEAF ? "factor" : "factors");
-    html_text(out, text.text);
+    html_format(out, "<div class=\"%s\">%s", f->kind == FACTOR_LEAF ? "factor" : "factors", text.text);
     for (size_t i = 0; i < f->child_count; i++)
         put_factor(&f->children[i], out);
     buf_str(out, "</div>");
@@ -80,8 +77,7 @@ static void put_stage(const struct survey *s, const struct survey_secret *secret
 {
     const struct envelope_stage *stage = &secret->sharing->stages[index];
     const struct survey_stage state = survey_secrets_stage(s, secret, index);
-    buf_printf(out, "<div class=\"stage %s\"><p><b>", survey_picture_margin_class(state.margin));
-    html_text(out, stage->name);
+    html_format(out, "<div class=\"stage %s\"><p><b>%s", survey_picture_margin_class(state.margin), stage->name);
     buf_printf(out, "</b> <small>needs %u of %zu</small></p>", stage->need, stage->count);
 
     const struct policy_stage *rules = survey_secrets_rules(secret, index);
@@ -112,8 +108,7 @@ static void put_workloads(const struct survey *s, const struct survey_secret *se
                      access_workloads_admission(p, e, NULL) != ACCESS_REFUSED;
     }
 
-    buf_str(out, "<div class=\"start\">");
-    html_text(out, access_names_describe(&names).text);
+    html_format(out, "<div class=\"start\">%s", access_names_describe(&names).text);
     if (has_others)
         buf_str(out, names.count > 0 ? ", and other workloads" : "workloads");
     else if (names.count == 0)
@@ -131,9 +126,7 @@ static void put_other_templates(const struct survey *s, const struct survey_secr
 
         struct survey_secret alternative = *secret;
         alternative.sharing = other;
-        buf_str(out, "<p class=\"dim\">Or template <b>");
-        html_text(out, other->template);
-        buf_str(out, "</b></p><div class=\"walk\">");
+        html_format(out, "<p class=\"dim\">Or template <b>%s</b></p><div class=\"walk\">", other->template);
         for (size_t i = 0; i < other->stage_count; i++)
             put_stage(s, &alternative, i, out);
         buf_str(out, "</div>");
@@ -158,11 +151,9 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
     const struct survey_secret *secret = &s->secrets[first];
     const char *class = survey_picture_margin_class(secret->margin);
 
-    buf_str(out, "<figure><figcaption><span>Policy <b>");
-    html_text(out, secret->envelope->envelope.policy_name);
+    html_format(out, "<figure><figcaption><span>Policy <b>%s", secret->envelope->envelope.policy_name);
     buf_str(out, secret->sharing->template[0] != '\0' ? "</b>, template <b>" : "");
-    html_text(out, secret->sharing->template);
-    buf_printf(out, "</b></span><span class=\"badge %s\">", class);
+    html_format(out, "%s</b></span><span class=\"badge %s\">", secret->sharing->template, class);
     survey_text_margin(secret->margin, out);
 
     buf_str(out, "</span></figcaption>\n<div class=\"walk\">");
@@ -183,9 +174,7 @@ static void put_policy(const struct survey *s, size_t first, bool *is_drawn, str
         if (!is_same || count > NAMES_SHOWN)
             continue;
 
-        buf_str(out, "<code>");
-        html_text(out, s->secrets[i].name);
-        buf_str(out, "</code>");
+        html_format(out, "<code>%s</code>", s->secrets[i].name);
     }
 
     if (count > NAMES_SHOWN)
@@ -224,16 +213,11 @@ static void put_card(const struct survey *s, size_t index, struct buf *out)
 {
     const struct survey_node *n = &s->nodes[index];
     const bool is_hsm = (n->entry->roles & NODE_HSM) != 0;
-    buf_printf(out, "<div class=\"node %s\"><p><b>", node_class(n));
-    html_text(out, n->entry->name);
+    html_format(out, "<div class=\"node %s\"><p><b>%s", node_class(n), n->entry->name);
     buf_printf(out, "</b><span class=\"badge\">%s</span></p><small>%s &middot; ", survey_nodes_state_name(n->state),
                is_hsm ? "HSM" : "configuration");
-    html_text(out, n->entry->region);
-    buf_str(out, " &middot; ");
-    html_text(out, n->entry->operator_);
-    buf_str(out, "</small><small>");
-    html_text(out, n->entry->addresses[0]);
-    buf_str(out, "</small>");
+    html_format(out, "%s &middot; %s</small><small>%s</small>", n->entry->region, n->entry->operator_,
+                n->entry->addresses[0]);
 
     if (n->documents != SURVEY_NOT_REPORTED)
         buf_printf(out, "<small%s>documents %s</small>", n->documents != SURVEY_CURRENT ? " class=\"bad\"" : "",
@@ -284,17 +268,13 @@ static void put_links(const struct survey *s, struct buf *out)
     for (const struct survey_node *to = s->nodes; to < end; to++) {
         if (!is_mirror(to))
             continue;
-        buf_str(out, "<th>");
-        html_text(out, to->entry->name);
-        buf_str(out, "</th>");
+        html_format(out, "<th>%s</th>", to->entry->name);
     }
 
     for (const struct survey_node *from = s->nodes; from < end; from++) {
         if (!is_mirror(from))
             continue;
-        buf_str(out, "</tr>\n<tr><th>");
-        html_text(out, from->entry->name);
-        buf_str(out, "</th>");
+        html_format(out, "</tr>\n<tr><th>%s</th>", from->entry->name);
         for (const struct survey_node *to = s->nodes; to < end; to++)
             if (is_mirror(to))
                 put_link(from, to, out);

@@ -11,8 +11,6 @@
 #include "orchestrator/admin/versions/versions_lists.h"
 #include <string.h>
 
-#define WEEK_MS (7 * DAY_MS)
-
 /* ---- sole owners */
 
 static void find_sole_owners(struct survey *s)
