@@ -73,25 +73,12 @@ void access_subjects_each(const struct policy *p, const char *secret_name, acces
     json_decref(l.seen);
 }
 
-struct key_search {
-    const char *subject;
-    bool is_found;
-};
-
-static void compare_fleet_key(void *search, const char *fingerprint)
-{
-    struct key_search *s = search;
-    s->is_found |= str_starts_with(s->subject, FLEET) && str_equal(s->subject + strlen(FLEET), fingerprint);
-}
-
 static bool accepts(const struct factor *leaf, const char *subject)
 {
     if (subject_rule(leaf) != NULL)
         return !str_starts_with(subject, FLEET) && token_rule_accepts(subject_rule(leaf), subject);
 
-    struct key_search search = {subject, false};
-    (void)policy_fleet_each_key(leaf, compare_fleet_key, &search);
-    return search.is_found;
+    return str_starts_with(subject, FLEET) && policy_fleet_has_key(leaf, subject + strlen(FLEET));
 }
 
 bool access_subjects_include(const struct policy *p, const char *subject)

@@ -49,14 +49,6 @@ static bool is_available(const struct question *q, const struct roster_node *n)
     return !q->is_alone && (status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name)));
 }
 
-static bool is_member(const struct envelope_stage *stage, const struct roster_node *n)
-{
-    for (size_t i = 0; i < stage->count; i++)
-        if (str_equal(stage->members[i].node, n->name))
-            return true;
-    return false;
-}
-
 /* Repeatedly picks the node that has the least in common with those already picked. */
 static void take_varied(const struct roster_node **some, size_t count, struct member_pool_stage *to)
 {
@@ -90,7 +82,7 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
         const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
         bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
         bool may_serve = (n->roles & NODE_HSM) != 0 && is_admitted && is_available(q, n);
-        if (may_serve && (sealed == NULL || is_member(sealed, n)))
+        if (may_serve && (sealed == NULL || members_include(sealed, n->name)))
             some[count++] = n;
     }
 

@@ -56,4 +56,6 @@ struct document *members_envelope(const struct document *roster, const struct se
 
 size_t members_count_nodes(const struct roster *roster, enum node_role role); /* 0 if roster is NULL */
 
+bool members_include(const struct envelope_stage *stage, const char *node);
+
 #endif

@@ -95,3 +95,11 @@ struct tolerance members_tolerance(struct members_request r)
     WORDS_COPY(none.why, why.text);
     return none;
 }
+
+bool members_include(const struct envelope_stage *stage, const char *node)
+{
+    for (size_t i = 0; i < stage->count; i++)
+        if (str_equal(stage->members[i].node, node))
+            return true;
+    return false;
+}

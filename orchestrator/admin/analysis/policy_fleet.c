@@ -49,6 +49,13 @@ size_t policy_fleet_each_key(const struct factor *f, void (*visit)(void *arg, co
     return count;
 }
 
+bool policy_fleet_has_key(const struct factor *f, const char *fingerprint)
+{
+    if (!policy_fleet_is_factor(f) || str_equal(fingerprint, POLICY_FLEET_MARK))
+        return false;
+    return word_list_has(roots_of(f)->texts, roots_of(f)->count, fingerprint);
+}
+
 bool policy_fleet_is_in(const struct policy *p)
 {
     return policy_leaves_include(p, policy_fleet_is_factor);

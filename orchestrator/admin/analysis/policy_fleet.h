@@ -14,6 +14,7 @@ bool policy_fleet_is_factor(const struct factor *f); /* false if it also lists a
 /* Visits the hex fingerprints of its keys' certificates, unless `visit` is NULL. Returns their number, which is 0 for
  * any other factor. */
 size_t policy_fleet_each_key(const struct factor *f, void (*visit)(void *arg, const char *fingerprint), void *arg);
+bool policy_fleet_has_key(const struct factor *f, const char *fingerprint);
 
 bool policy_fleet_is_in(const struct policy *p);
 /* Does it have a fleet, and also a factor that only an enrolled workload can meet? */

@@ -39,18 +39,12 @@ bool change_role_has_name(const struct document *root, enum role role, const cha
     return false;
 }
 
-static struct change_signer *find_signer(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
+struct change_signer *change_signatures_find(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     for (size_t i = 0; i < s->signer_count; i++)
         if (memcmp(s->signers[i].key->public, key, ED25519_PUBLIC_LEN) == 0)
             return &s->signers[i];
     return NULL;
-}
-
-const struct change_signer *change_signatures_find(const struct change_signatures *s,
-                                                   const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    return find_signer(s, key);
 }
 
 /* ---- who must sign */
@@ -65,7 +59,7 @@ static bool is_same_need(const struct change_need *n, const char *what, const st
 static bool add_signers(struct change_signatures *s, const struct role_keys *who)
 {
     for (size_t i = 0; i < who->count; i++) {
-        if (find_signer(s, who->keys[i].public) != NULL)
+        if (change_signatures_find(s, who->keys[i].public) != NULL)
             continue;
         if (s->signer_count == CHANGE_SIGNERS_MAX)
             return false;
@@ -431,7 +425,7 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
 
     if (!hash_equal(hash, s->change->hash))
         return err_set(err, ERR_SIGNATURE, "a signature belongs to another change, or the change was edited");
-    struct change_signer *signer = find_signer(s, key);
+    struct change_signer *signer = change_signatures_find(s, key);
     if (signer == NULL)
         return err_set(err, ERR_SIGNATURE, "a signature was made with a key that the change does not need");
 
@@ -491,7 +485,7 @@ static size_t count_texts(const struct change_signatures *s, const uint8_t key[E
 
 int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err)
 {
-    if (find_signer(s, key->public) == NULL)
+    if (change_signatures_find(s, key->public) == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need this key", s->change->id);
 
     CLEANUP(buf_done) struct buf record;
@@ -508,7 +502,7 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
 
 bool change_signatures_has(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    const struct change_signer *signer = find_signer(s, key);
+    const struct change_signer *signer = change_signatures_find(s, key);
     return signer != NULL && signer->signatures != NULL;
 }
 
@@ -750,7 +744,7 @@ int change_signatures_note(const struct change_signatures *s, const struct chang
             continue;
 
         for (size_t i = 0; i < n->count; i++) {
-            const struct change_signer *signer = find_signer(s, n->keys[i].public);
+            const struct change_signer *signer = change_signatures_find(s, n->keys[i].public);
             if (signer != NULL && signer->signatures != NULL)
                 TRY(add_to_note(ret_note, &n->keys[i], &signer->signatures[number], err));
         }

@@ -58,8 +58,7 @@ MUST_CHECK int change_signatures_add(struct change_signatures *s, struct bytes r
 MUST_CHECK int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err);
 
 /* Returns NULL if the change does not need this key. */
-const struct change_signer *change_signatures_find(const struct change_signatures *s,
-                                                   const uint8_t key[ED25519_PUBLIC_LEN]);
+struct change_signer *change_signatures_find(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN]);
 bool change_signatures_has(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN]);
 unsigned change_signatures_lacking(const struct change_signatures *s, const struct change_need *need);
 bool change_signatures_are_complete(const struct change_signatures *s);

@@ -26,7 +26,6 @@
 
 #define POLICIES "policies"
 #define UNQUOTED "abcdefghijklmnopqrstuvwxyz0123456789./-_" /* characters that are safe in YAML */
-#define HOLDERS_MAX (ROOT_OWNERS_MAX + ROOT_TEAM_LINES_MAX + ROOT_AUDITORS_MAX + 16u * ROLE_COUNT)
 
 struct exporting {
     const struct shelf *shelf;
@@ -34,7 +33,7 @@ struct exporting {
     struct {
         name_text name;
         const struct note_key *key;
-    } holders[HOLDERS_MAX];
+    } holders[NETWORK_FILE_HOLDERS_MAX];
     size_t holder_count, workload_count;
     struct prefix_policies policies;
     struct buf body, workloads; /* `body` follows the holders, which are collected while it is written */

@@ -15,7 +15,6 @@
 
 #define FIELD_MAX 64
 #define NODES_MAX 1000
-#define HOLDERS_MAX (ROOT_OWNERS_MAX + ROOT_TEAM_LINES_MAX + ROOT_AUDITORS_MAX + 16u * ROLE_COUNT)
 
 #define TEXT(key, type, flags) CYAML_FIELD_STRING_PTR(#key, CYAML_FLAG_POINTER | (flags), struct type, key, 0, 1024)
 #define NEEDED(key, type) TEXT(key, type, 0)
@@ -56,7 +55,7 @@ static const cyaml_schema_value_t member_item = ITEM(file_member, member_fields)
 static const cyaml_schema_field_t fields[] = {
     NEEDED(enfilade, network_file),
     NEEDED(network, network_file),
-    LIST(holders, network_file, holder_item, HOLDERS_MAX),
+    LIST(holders, network_file, holder_item, NETWORK_FILE_HOLDERS_MAX),
     LIST(administrators, network_file, name_item, NETWORK_FILE_ROLE_MAX),
     CYAML_FIELD_MAPPING("roles", CYAML_FLAG_OPTIONAL, struct network_file, roles, roles_fields),
     LIST(auditors, network_file, name_item, ROOT_AUDITORS_MAX),

@@ -13,11 +13,9 @@ static void check_in_force(const struct planning *p, const struct document *d)
     const struct status *status = &p->status->status;
     const char *what = d->type == DOCUMENT_POLICY ? "policy " : "the ";
     const char *name = d->type == DOCUMENT_POLICY ? d->name : document_type_name(d->type);
-    bool is_named = false;
-    for (size_t i = 0; i < status->document_count; i++)
-        is_named = is_named || status_entry_names(&status->documents[i], d);
+    const struct status_entry *e = status_find_entry(status, d->type, bytes_str(d->name));
 
-    if (!is_named)
+    if (e == NULL || !status_entry_names(e, d))
         plan_not_applied(p,
                          "version %" PRIu64 " of %s%s is published, but is not in force; `enfilade network status` "
                          "says what it waits for",

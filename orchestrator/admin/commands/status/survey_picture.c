@@ -2,6 +2,7 @@
  */
 #include "orchestrator/admin/commands/status/survey_picture.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/html_text.h"
 #include "orchestrator/admin/commands/status/html_format.h"
 #include "orchestrator/admin/commands/status/survey_text.h"
@@ -23,14 +24,6 @@ const char *survey_picture_margin_class(int margin)
 
 /* ---- stages */
 
-static bool has_member(const struct envelope_stage *stage, const char *node)
-{
-    for (size_t i = 0; i < stage->count; i++)
-        if (str_equal(stage->members[i].node, node))
-            return true;
-    return false;
-}
-
 static bool is_same_group(const struct survey_secret *a, const struct survey_secret *b)
 {
     if (a->margin != b->margin || a->sharing->stage_count != b->sharing->stage_count)
@@ -41,7 +34,7 @@ static bool is_same_group(const struct survey_secret *a, const struct survey_sec
         if (!str_equal(x->name, y->name) || x->need != y->need || x->count != y->count)
             return false;
         for (size_t k = 0; k < x->count; k++)
-            if (!has_member(y, x->members[k].node))
+            if (!members_include(y, x->members[k].node))
                 return false;
     }
     return true;
