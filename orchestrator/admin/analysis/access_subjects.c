@@ -92,9 +92,8 @@ bool access_subjects_include(const struct policy *p, const char *subject)
     return false;
 }
 
-static bool needs_no_subject(const struct factor *leaf, const void *arg)
+static bool needs_no_subject(const struct factor *leaf, const void *)
 {
-    (void)arg;
     return subject_rule(leaf) == NULL && !policy_fleet_is_factor(leaf);
 }
 

@@ -118,9 +118,8 @@ static void add_sentence(const struct place *p, const char *sentence)
     c->has_failed |= json_object_set_new(c->sentences, sentence, stages) != 0;
 }
 
-static bool admits_callers(const void *arg, const char *key, const char *text)
+static bool admits_callers(const void *, const char *key, const char *text)
 {
-    (void)arg;
     return is_among(key, caller_keys) || str_starts_with(text, "spiffe://");
 }
 

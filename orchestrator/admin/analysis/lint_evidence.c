@@ -54,10 +54,9 @@ void lint_evidence(const struct reference *want, struct diagnostics *r)
 }
 
 /* Other factors than evidence count as met, because none of them shows which software a guest runs. */
-static bool is_met_by_other_software(const struct factor *leaf, const void *arg)
+static bool is_met_by_other_software(const struct factor *leaf, const void *)
 {
     const struct evidence_format *f = evidence_of(leaf);
-    (void)arg;
     return f == NULL || f->subject == OF_ACCESSORY || boot_pcrs_firmware_only(leaf->terms) != NULL;
 }
 

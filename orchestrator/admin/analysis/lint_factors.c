@@ -97,16 +97,14 @@ bool lint_always_needs_approvals(const struct policy *p)
     return !policy_leaves_pass(p, is_not_of, &approvals_factor);
 }
 
-static bool is_met_by_anyone(const struct factor *leaf, const void *arg)
+static bool is_met_by_anyone(const struct factor *leaf, const void *)
 {
-    (void)arg;
     const enum factor_needs needs = factors_strength(leaf).needs;
     return needs == NEEDS_NOTHING || needs == NEEDS_UNKNOWN;
 }
 
-static bool is_met_by_unenrolled(const struct factor *leaf, const void *arg)
+static bool is_met_by_unenrolled(const struct factor *leaf, const void *)
 {
-    (void)arg;
     const struct approvals_terms *t = approvals_in(leaf);
     if (t != NULL)
         return !approver_is_requester(t->set, t->set->people, "");

@@ -180,15 +180,13 @@ static void report_token(const struct policy_context *s, const struct reference 
     report_roles(s, want->issuer, r);
 }
 
-static bool needs_no_hardware(const struct factor *leaf, const void *arg)
+static bool needs_no_hardware(const struct factor *leaf, const void *)
 {
-    (void)arg;
     return evidence_of(leaf) == NULL || evidence_of(leaf)->subject == OF_CALLER;
 }
 
-static bool is_not_a_ca(const struct factor *leaf, const void *arg)
+static bool is_not_a_ca(const struct factor *leaf, const void *)
 {
-    (void)arg;
     return leaf->type != &device_ca_factor;
 }
 

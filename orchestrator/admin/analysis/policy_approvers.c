@@ -120,9 +120,8 @@ const struct note_key *policy_approvers_find(const struct document *policy, cons
     return who != NULL ? &who->key : NULL;
 }
 
-static bool is_key(const void *key_text, const char *key, const char *text)
+static bool is_key(const void *key_text, const char *, const char *text)
 {
-    (void)key;
     return strlen(text) >= KEY_TEXT_LEN && str_equal(text + strlen(text) - KEY_TEXT_LEN, key_text);
 }
 

@@ -72,9 +72,8 @@ static bool wants_layout(void *searching, struct document *sample)
     return false;
 }
 
-static int visit_version(void *searching, const struct stored_version *stored, struct err *err)
+static int visit_version(void *searching, const struct stored_version *stored, struct err *)
 {
-    (void)err;
     const struct document *d = stored->envelope;
     const struct policy_prefixes_search *search = ((const struct searching *)searching)->search;
     for (size_t i = 0; i < search->set_count; i++) {

@@ -46,9 +46,8 @@ static bool is_better_root(const struct document *d, const struct document *best
     return d->version < best->version;
 }
 
-static int consider_root(void *arg, const char *path, const char *name, struct err *err)
+static int consider_root(void *arg, const char *path, const char *name, struct err *)
 {
-    (void)err;
     struct checking *c = arg;
     CLEANUP(buf_done) struct buf note = {0};
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
@@ -66,9 +65,8 @@ static int consider_root(void *arg, const char *path, const char *name, struct e
     return 0;
 }
 
-static int consider_roots(void *arg, const char *backup, const char *name, struct err *err)
+static int consider_roots(void *arg, const char *backup, const char *, struct err *err)
 {
-    (void)name;
     return backup_directory_each_file(backup, consider_root, arg, err);
 }
 
@@ -110,9 +108,8 @@ static bool is_closed_on_purpose(const struct document *status, const struct env
            revoked_is_removed_policy(status, bytes_str(e->policy_name));
 }
 
-static int add_expected(void *arg, const struct indexed_envelope *found, struct err *err)
+static int add_expected(void *arg, const struct indexed_envelope *found, struct err *)
 {
-    (void)err;
     struct checking *c = arg;
     const struct envelope *e = &found->document->envelope;
     const struct remote_state *state = &c->merged.state;
@@ -137,9 +134,8 @@ static int check_opens(const struct checking *c, const struct document *d, bool 
     return impact_opens_repaired(&state, policy, d, err);
 }
 
-static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *err)
+static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *)
 {
-    (void)err;
     if (check_opens(arg, found->document, true, &(struct err){0}) == 0)
         add_version(arg, &found->document->envelope, true);
     return 0;
@@ -197,12 +193,11 @@ static void count_secrets(const struct checking *c)
 }
 
 /* This is only a notice. The network may have lost the version too, and then no backup would ever pass. */
-static int notice_if_lost(void *checking, const struct stored_version *stored, struct err *err)
+static int notice_if_lost(void *checking, const struct stored_version *stored, struct err *)
 {
     struct checking *c = checking;
     const struct version v = version_of(&stored->envelope->envelope, false);
     const size_t count = c->versions.len / sizeof(v);
-    (void)err;
     if (count > 0 && bsearch(&v, c->versions.p, count, sizeof(v), compare_numbers) != NULL)
         return 0;
 

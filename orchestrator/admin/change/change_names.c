@@ -305,10 +305,8 @@ bool change_names_in_policy(const struct change_document *d, const char *name)
     return a != b && !json_equal(a, b);
 }
 
-static void skip_name(void *arg, struct change_name n)
+static void skip_name(void *, struct change_name)
 {
-    (void)arg;
-    (void)n;
 }
 
 /* Either object may be NULL. */

@@ -76,12 +76,10 @@ static bool add_signature(struct merging *m, const struct note_key *key, struct 
     return true;
 }
 
-static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+static int take_signature(void *arg, struct bytes, struct bytes name, struct bytes blob, struct err *)
 {
     struct merging *m = arg;
     struct change_record *c = m->change;
-    (void)text;
-    (void)err;
 
     struct note_key owner;
     if (note_key_make("owner", team_signature_of(c->record).key, &owner) == 0)

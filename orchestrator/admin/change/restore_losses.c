@@ -40,10 +40,8 @@ struct listing {
 /* ---- reading */
 
 /* A result of 1 ends the search. */
-static int find_payload(void *envelope, const char *backup, const char *name, struct err *err)
+static int find_payload(void *envelope, const char *backup, const char *, struct err *)
 {
-    (void)name;
-    (void)err;
     return backup_directory_has_payload(backup, envelope);
 }
 
@@ -81,12 +79,10 @@ static void add_row(struct listing *l, struct document *d)
     buf_put(&l->rows, BYTES_OF_VALUE(row));
 }
 
-static int add_file(void *listing, const char *path, const char *name, struct err *err)
+static int add_file(void *listing, const char *path, const char *, struct err *)
 {
     CLEANUP(buf_done) struct buf note = {0};
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    (void)name;
-    (void)err;
     const bool is_parsed =
         file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0;
     if (is_parsed && document_type_info(d->type)->is_of_secret)
@@ -94,9 +90,8 @@ static int add_file(void *listing, const char *path, const char *name, struct er
     return 0;
 }
 
-static int add_backup(void *listing, const char *backup, const char *name, struct err *err)
+static int add_backup(void *listing, const char *backup, const char *, struct err *err)
 {
-    (void)name;
     TRY(backup_directory_each_file(path_in(backup, BACKUP_RECORDS).text, add_file, listing, err));
     return backup_directory_each_file(path_in(backup, BACKUP_ENVELOPES).text, add_file, listing, err);
 }

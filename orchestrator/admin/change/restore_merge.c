@@ -86,10 +86,9 @@ static int add_note(void *arg, const char *path, const char *name, struct err *e
 }
 
 /* The copy is named by its own hash, so a damaged part cannot replace an intact one. */
-static int add_part(void *arg, const char *path, const char *name, struct err *err)
+static int add_part(void *arg, const char *path, const char *, struct err *err)
 {
     const struct merging *m = arg;
-    (void)name;
     CLEANUP(buf_done) struct buf text = {0};
     if (file_read(path, NOTE_MAX, &text, NULL) != 0 || !parts_is_text(buf_view(&text)))
         return 0;
@@ -105,11 +104,10 @@ static int add_part(void *arg, const char *path, const char *name, struct err *e
     return file_write(path_in(m->request->out, copy).text, buf_view(&text), 0644, err);
 }
 
-static int add_backup(void *arg, const char *backup, const char *name, struct err *err)
+static int add_backup(void *arg, const char *backup, const char *, struct err *err)
 {
     struct merging *m = arg;
     const uint64_t as_of_ms = backup_directory_read_time(path_in(backup, BACKUP_AS_OF).text);
-    (void)name;
     m->since_ms = max_u64(m->since_ms, as_of_ms);
 
     TRY(backup_directory_each_file(backup, add_note, m, err));

@@ -197,10 +197,9 @@ static bool is_alike(const struct root *root, const struct document *a, const st
 }
 
 /* Most secrets of a policy have the same members, so one envelope stands for all of them. */
-static int keep_envelope(void *arg, struct document *d, struct err *err)
+static int keep_envelope(void *arg, struct document *d, struct err *)
 {
     struct comparison *k = arg;
-    (void)err;
     for (size_t i = 0; i < k->envelope_count; i++)
         if (is_alike(&k->both.network[AFTER].root->root, k->envelopes[i], d))
             return 0;

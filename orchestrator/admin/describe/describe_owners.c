@@ -136,11 +136,10 @@ static bool may_lose_name(void *comparison, struct document *d)
 }
 
 /* An older version counts too, because workloads get it by its number, and it may be another signing key. */
-static int check_version(void *comparison, const struct stored_version *v, struct err *err)
+static int check_version(void *comparison, const struct stored_version *v, struct err *)
 {
     struct comparison *k = comparison;
     const struct envelope *e = &v->envelope->envelope;
-    (void)err;
     if (e->secret_name[0] == '\0' || v->state == VERSION_CLOSED || !may_lose_name(k, v->envelope))
         return 0;
 
@@ -159,13 +158,12 @@ static int check_version(void *comparison, const struct stored_version *v, struc
 
 /* ---- a prefix that returns with another key */
 
-static int collect_former(void *comparison, const struct stored_version *v, struct err *err)
+static int collect_former(void *comparison, const struct stored_version *v, struct err *)
 {
     struct comparison *k = comparison;
     const struct envelope *e = &v->envelope->envelope;
     const struct root_owner *was = root_owner_of(&k->before->root, e->secret_name);
     const struct root_owner *is = root_owner_of(&k->next->root, e->secret_name);
-    (void)err;
 
     const bool is_former = !root_owner_has_key(was, e->owner) && !root_owner_has_key(is, e->owner);
     if (e->secret_name[0] != '\0' && is_former && !status_lists_policy_halt(k->status, e->policy_name))

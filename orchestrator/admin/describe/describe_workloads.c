@@ -328,10 +328,9 @@ static bool keeps_reader(struct readers *r, const struct envelope *e)
     return r->is_found;
 }
 
-static int check_layout(void *readers, struct document *sample, struct err *err)
+static int check_layout(void *readers, struct document *sample, struct err *)
 {
     struct readers *r = readers;
-    (void)err;
     r->has_unread_version |=
         str_equal(sample->envelope.policy_name, r->policy->name) && !keeps_reader(r, &sample->envelope);
     return 0;

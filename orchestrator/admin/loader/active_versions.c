@@ -32,12 +32,11 @@ struct search {
 };
 
 /* Returns 1 when it is found, which ends folder_each. */
-static int try_note(void *arg, const char *path, struct bytes note, const struct err *unread)
+static int try_note(void *arg, const char *, struct bytes note, const struct err *unread)
 {
     struct search *q = arg;
     struct document *d = NULL;
     uint8_t hash[HASH_LEN];
-    (void)path;
     if (unread != NULL || note_hash(note, hash, NULL) != 0)
         return 0;
 

@@ -37,9 +37,8 @@ bool loader_has_type(struct bytes text, enum document_type type)
 }
 
 /* A filter for folder.omits_file: true omits the file. */
-static bool has_other_type(void *type, const char *path, struct bytes text)
+static bool has_other_type(void *type, const char *, struct bytes text)
 {
-    (void)path;
     return !loader_has_type(text, *(const enum document_type *)type);
 }
 
@@ -247,9 +246,8 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
 }
 
 /* A filter for folder.omits_file. A directory may hold millions of envelopes, and only those with this id matter. */
-static bool is_unrelated_envelope(void *id, const char *path, struct bytes text)
+static bool is_unrelated_envelope(void *id, const char *, struct bytes text)
 {
-    (void)path;
     return loader_has_type(text, DOCUMENT_ENVELOPE) && !bytes_contain(text, id);
 }
 
@@ -567,10 +565,9 @@ struct status_search {
 };
 
 /* A test network's main directory may be older than what its nodes were given. Unreadable copies are ignored. */
-static int add_newer_status(void *arg, const char *directory, struct err *err)
+static int add_newer_status(void *arg, const char *directory, struct err *)
 {
     struct status_search *s = arg;
-    (void)err;
     if (folder_add(&s->files, path_in(directory, "status.note").text, NULL) != 0)
         return 0;
 

@@ -363,10 +363,9 @@ struct arguments {
     struct signer signer;
 };
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct arguments *a = arguments;
-    (void)operands;
     a->source.config = cli_config(a->source.config);
     a->source.is_quiet = true;
     a->source.signs_status = true;

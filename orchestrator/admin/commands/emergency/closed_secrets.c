@@ -5,15 +5,13 @@
 #include "orchestrator/cli/warnings.h"
 #include <string.h>
 
-static void warn_of_secret(void *arg, const char *name, const char *effect)
+static void warn_of_secret(void *, const char *name, const char *effect)
 {
-    (void)arg;
     warnings_add("%s is now %s", name, effect);
 }
 
-static void warn_of_policy(void *arg, const char *cause)
+static void warn_of_policy(void *, const char *cause)
 {
-    (void)arg;
     warnings_add("%s", cause);
 }
 

@@ -22,12 +22,11 @@ static bool is_policy(const struct shelf *s, struct bytes name)
 }
 
 /* The operands are those of `plan --lift-halt`. A name alone is enough if it has one meaning. */
-static int resolve(const void *arg, const struct shelf *s, const char *operand, struct renew_changes *changes,
+static int resolve(const void *, const struct shelf *s, const char *operand, struct renew_changes *changes,
                    struct emergency_target *ret, struct err *err)
 {
     const char *node = after(operand, "node/"), *policy = after(operand, "policy/");
     const bool is_network = str_equal(operand, "network");
-    (void)arg;
 
     if (!is_network && node == NULL && policy == NULL) {
         node = revoke_names_is_known(s, REVOKE_NODE, operand) ? operand : NULL;

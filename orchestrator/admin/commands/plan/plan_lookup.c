@@ -43,10 +43,9 @@ struct key_search {
     const struct note_key *found;
 };
 
-static void find_key(void *arg, const struct root_owner *owner, const struct note_key *key)
+static void find_key(void *arg, const struct root_owner *, const struct note_key *key)
 {
     struct key_search *s = arg;
-    (void)owner;
     if (s->found == NULL && memcmp(key->public, s->key, ED25519_PUBLIC_LEN) == 0)
         s->found = key;
 }

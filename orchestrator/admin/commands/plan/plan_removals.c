@@ -132,10 +132,9 @@ static bool leaves_with_node(const struct planning *p, const struct note_key *ke
     return is_status_key && plan_removes_node(p, change_key_name(p->file->network, key));
 }
 
-static void add_key(void *arg, const struct root_owner *owner, const struct note_key *key)
+static void add_key(void *arg, const struct root_owner *, const struct note_key *key)
 {
     struct missing *m = arg;
-    (void)owner;
     const bool is_first_place = plan_root_find(&plan_current(m->plan, DOCUMENT_ROOT)->root, key->public) == key;
     if (is_first_place && !leaves_with_node(m->plan, key))
         add(m, &(struct file_removal){.kind = REMOVAL_KEY, .name = key->name, .key = *key});

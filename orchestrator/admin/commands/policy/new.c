@@ -612,13 +612,12 @@ static int write_fleet(const struct arguments *a, struct answers *answers, struc
     return new_fleet_write(&order, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct arguments *a = arguments;
     const char **given = a->given;
     struct answers answers = {.admits_guests = a->admits_guests};
     struct stat st;
-    (void)operands;
     given[EVIDENCE] = select_evidence_files(&a->evidence_files, &answers.evidence_files);
 
     if (a->fleet_keys.count > 0) {

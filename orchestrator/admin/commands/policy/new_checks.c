@@ -11,9 +11,8 @@
 
 #define ALTERNATIVES_MAX 256u /* before those without a name are dropped */
 
-static bool is_key(const void *wanted, const char *key, const char *text)
+static bool is_key(const void *wanted, const char *key, const char *)
 {
-    (void)text;
     return str_equal(key, wanted);
 }
 

@@ -122,10 +122,8 @@ static bool has_keys(const struct fleet *f)
     return json_array_size(f->roots) > 1;
 }
 
-static bool is_evidence(const void *arg, const char *key, const char *text)
+static bool is_evidence(const void *, const char *key, const char *)
 {
-    (void)arg;
-    (void)text;
     return str_equal(key, "evidence");
 }
 

@@ -163,12 +163,11 @@ static int show_local(const struct client_config *c, const struct survey_options
     return show_nodes(c, &o->without, o->local, o->json);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct survey_options *o = arguments;
     struct client_config *c = NULL;
     const bool all = o->all || o->full || o->key != NULL || o->html != NULL;
-    (void)operands;
     if (o->watch && (o->json || o->envelopes))
         return err_set(err, ERR_USAGE, "network status: --watch cannot be combined with --json or --envelopes");
     if (o->local && all)

@@ -55,9 +55,8 @@ static bool is_dated_ahead(const struct survey *s, const struct survey_node *n)
     return health_report_backup_ms(&n->status->status) > s->now_ms + CLOCK_SKEW_MS;
 }
 
-static bool lacks_token(const struct survey *s, const struct survey_node *n)
+static bool lacks_token(const struct survey *, const struct survey_node *n)
 {
-    (void)s;
     return health_report_counter(&n->status->status, "keys_left_to_vendor") != 0 && !has_unsaved_keys(n);
 }
 

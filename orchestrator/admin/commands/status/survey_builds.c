@@ -33,10 +33,9 @@ static bool has_gap(const struct build_statement *b)
     return boot_phases_outlast_initramfs(values, count);
 }
 
-static void check_statement(void *search, const struct build_statement *b, const struct note_key *signer)
+static void check_statement(void *search, const struct build_statement *b, const struct note_key *)
 {
     struct search *s = search;
-    (void)signer;
     if (b->version < s->terms->least_version || !str_equal(build_nodes_state(s->remote, b), "valid") || !has_gap(b))
         return;
 

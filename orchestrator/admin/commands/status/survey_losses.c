@@ -181,7 +181,7 @@ static enum survey_state state_of_withdrawal(const struct survey *s, const uint8
     return SURVEY_OK;
 }
 
-static int add_withdrawn(void *survey, struct document *d, struct err *err)
+static int add_withdrawn(void *survey, struct document *d, struct err *)
 {
     struct survey *s = survey;
     const bool has_name = d->envelope.secret_name[0] != '\0';
@@ -189,7 +189,6 @@ static int add_withdrawn(void *survey, struct document *d, struct err *err)
     const struct root_owner *owner = has_name ? root_owner_of(&shelf_root(s->remote->shelf)->root, name) : NULL;
     const bool has_new_owner = owner != NULL && !change_keys_include(&owner->key, 1, d->envelope.owner);
     const enum survey_state state = has_name && !has_new_owner ? state_of_withdrawal(s, d->envelope.owner) : SURVEY_OK;
-    (void)err;
 
     struct description advice = {""};
     if (state == SURVEY_WARNING)

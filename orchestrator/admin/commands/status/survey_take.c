@@ -91,9 +91,8 @@ static bool has_answer(const struct survey *s)
     return false;
 }
 
-static int count_if_waiting(void *count, struct change_record *c, struct err *err)
+static int count_if_waiting(void *count, struct change_record *c, struct err *)
 {
-    (void)err;
     *(size_t *)count += c->state == CHANGE_WAITING;
     return 0;
 }

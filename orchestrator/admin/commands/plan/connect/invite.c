@@ -39,7 +39,7 @@ struct arguments {
     bool is_offline, json;
 };
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct arguments *a = arguments;
     const bool is_connected = loader_is_connected(cli_config(a->config), NULL);
@@ -50,7 +50,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
                                          .skips_bad_envelopes = true};
     CLEANUP(loader_close) struct loader documents = {0};
     struct invitation invitation;
-    (void)operands;
 
     TRY(loader_open(&source, &documents, err));
     TRY(invitation_from_shelf(documents.shelf, &invitation, err));

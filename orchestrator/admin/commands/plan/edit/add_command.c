@@ -652,10 +652,9 @@ static int add(struct adding *a, struct err *err)
     return edit_session_run(&a->edit, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct adding *a = arguments;
-    (void)operands;
     edit_session_init(&a->edit);
     a->edit.operators = json_object();
     a->edit.access.waits = json_array();

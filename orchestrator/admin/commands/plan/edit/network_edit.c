@@ -121,10 +121,9 @@ struct search {
     bool is_found;
 };
 
-static void search_key(void *search, const struct root_owner *owner, const struct note_key *key)
+static void search_key(void *search, const struct root_owner *, const struct note_key *key)
 {
     struct search *s = search;
-    (void)owner;
     s->is_found |= str_equal(change_key_name(s->network, key), s->name);
 }
 

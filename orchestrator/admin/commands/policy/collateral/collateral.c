@@ -131,17 +131,15 @@ static int run_import(void *arguments, struct operands operands, struct err *err
     return result;
 }
 
-static int run_list(void *arguments, struct operands operands, struct err *err)
+static int run_list(void *arguments, struct operands, struct err *err)
 {
-    (void)operands;
     return run(arguments, list_collateral, (struct collateral_job){.node = NULL}, err);
 }
 
-static int run_missing(void *arguments, struct operands operands, struct err *err)
+static int run_missing(void *arguments, struct operands, struct err *err)
 {
     const struct arguments *a = arguments;
     CLEANUP(buf_done) struct buf samples;
-    (void)operands;
     buf_init(&samples, OUTPUT_MAX);
     int result = run(a, missing_list, (struct collateral_job){.samples = &samples}, err);
     if (result >= 0 && a->out != NULL && file_write(a->out, buf_view(&samples), 0644, err) != 0)

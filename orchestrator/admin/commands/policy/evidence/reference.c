@@ -36,10 +36,9 @@ struct factor_text {
     bool lacks_boot_pcr;
 };
 
-static void write_warning(void *factor, const char *code, const char *subject, const char *text)
+static void write_warning(void *factor, const char *code, const char *, const char *text)
 {
     struct factor_text *t = factor;
-    (void)subject;
     t->lacks_boot_pcr |= str_equal(code, "no-boot-pcr") || str_equal(code, "no-loader-pcr");
     buf_printf(&t->text, "  # warning: %s\n", text);
 }
@@ -379,10 +378,9 @@ static int check_allowed(const struct request *r, struct err *err)
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct request *r = arguments;
-    (void)operands;
     if (r->from.count == 0)
         return err_set(err, ERR_USAGE, "policy reference needs --from FILE");
 

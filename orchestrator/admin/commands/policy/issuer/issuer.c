@@ -179,10 +179,9 @@ static int print_result(const struct publication *p)
     return diagnostics_output_print(&o);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct publication *p = arguments;
-    (void)operands;
     if (p->name == NULL || p->issuer == NULL || p->jwks == NULL)
         return err_set(err, ERR_USAGE, "issuer publish needs --name, --issuer and --jwks");
 
