@@ -7,6 +7,7 @@ target_sources(enf_admin PRIVATE
   network_precheck.c
   policy_location.c
   precheck.c
+  printed.c
   spec.c
   template.c
   time_zones.c
