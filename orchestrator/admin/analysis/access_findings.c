@@ -2,6 +2,7 @@
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/base/printed.h"
 #include <string.h>
 
 #define COMBINATIONS_MAX 100000u /* of one size */
@@ -94,9 +95,9 @@ int access_findings_add_secret(struct access_findings *f, struct access *a, cons
 
 struct description access_findings_describe(const struct access_finding *f)
 {
-    struct description text = {""};
-    description_add(&text, "", "%s%s can %s under policy %s", f->who, f->way->holder == NULL ? " alone" : "",
-                    access_ways_deed(f->way), f->first_policy);
+    struct description text =
+        printed_text("%s%s can %s under policy %s", f->who, f->way->holder == NULL ? " alone" : "",
+                     access_ways_deed(f->way), f->first_policy);
     if (f->policy_count > 1)
         description_add(&text, " ", "and %zu more", f->policy_count - 1);
     description_add(&text, ", ", "%s", f->way->how);
@@ -118,8 +119,7 @@ struct description access_findings_unknown_operators(const struct root *root, co
     for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++) {
         if (root->is_founding || lists_operator(known, n) || access_people_root_has(root, n->operator_))
             continue;
-        struct description label = {""};
-        description_add(&label, "", "%s (%s)", n->operator_, n->name);
+        const struct description label = printed_text("%s (%s)", n->operator_, n->name);
         access_names_add(&unknown, label.text);
     }
 

@@ -7,6 +7,7 @@
 #include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
+#include "orchestrator/admin/base/printed.h"
 #include <jansson.h>
 #include <string.h>
 
@@ -36,8 +37,7 @@ static void visit_once(const struct listing *l, const char *subject)
 
 static void visit_fleet_key(void *listing, const char *fingerprint)
 {
-    struct description subject = {""};
-    description_add(&subject, "", FLEET "%s", fingerprint);
+    const struct description subject = printed_text(FLEET "%s", fingerprint);
     visit_once(listing, subject.text);
 }
 

@@ -5,6 +5,7 @@
 #include "common/documents/revoked.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/base/printed.h"
 
 struct search {
     const struct approver_question *question;
@@ -93,10 +94,9 @@ struct approver_shortage approver_shortage_find(const struct approver_question *
 struct description approver_shortage_describe(const struct document *root, const struct document *policy,
                                               const struct approver_shortage *s)
 {
-    struct description text = {""};
-    description_add(&text, "", "policy %s needs %u approval%s, but only %u of its approvers can approve for %s",
-                    policy->name, s->needed, description_plural(s->needed), s->able,
-                    access_names_describe(&s->requesters).text);
+    struct description text =
+        printed_text("policy %s needs %u approval%s, but only %u of its approvers can approve for %s", policy->name,
+                     s->needed, description_plural(s->needed), s->able, access_names_describe(&s->requesters).text);
     if (policy_approvers_is_orphaned(&root->root, policy))
         description_add(&text, ". ", "Its owner has left, so nobody can add one");
     else

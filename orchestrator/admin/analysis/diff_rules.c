@@ -16,6 +16,7 @@
 #include "orchestrator/admin/analysis/diff_inside.h"
 #include "orchestrator/admin/analysis/recovery_findings.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include "orchestrator/cli/description.h"
 #include <inttypes.h>
@@ -185,8 +186,7 @@ static void compare_apart(const struct pass *p, const struct policy_template *a,
 {
     const char *one = a->stages[rule->stage[0]].name, *other = a->stages[rule->stage[1]].name;
     const struct policy_stage *x = find_stage(b, one), *y = find_stage(b, other);
-    struct description text = {""};
-    description_add(&text, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
+    const struct description text = printed_text("that %s and %s share no %s", one, other, trait_name(rule->by));
     if (x == NULL || y == NULL || !precheck_keeps_apart(b, (size_t)(x - b->stages), (size_t)(y - b->stages), rule->by))
         drops(p, "apart", text.text);
 }
@@ -217,8 +217,7 @@ static void compare_templates(const struct pass *p, const struct policy_template
     p->r->stage = NULL;
 
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
-        struct description text = {""};
-        description_add(&text, "", "a distinct %s of each member", trait_name(t));
+        const struct description text = printed_text("a distinct %s of each member", trait_name(t));
         if ((a->distinct & ~b->distinct & 1u << t) != 0)
             drops(p, "distinct", text.text);
     }
@@ -257,8 +256,7 @@ static void compare_class(const struct pass *p, const struct policy *a, const st
                           const struct policy_class *class)
 {
     const struct policy_class *same = policy_class(a, class->name);
-    struct description text = {""};
-    description_add(&text, "", "class %s to use template", class->name);
+    const struct description text = printed_text("class %s to use template", class->name);
     if (same == NULL) {
         diagnostics_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
                          p->is_forward ? "new" : "gone");
@@ -280,14 +278,12 @@ static uint64_t days_of(const struct document *d)
 static void compare_hsm_roots(const struct pass *p, struct bytes a, struct bytes b)
 {
     for (size_t i = 0; i < b.len; i += HASH_LEN) {
-        char root[2 * HASH_LEN + 1];
         size_t j = 0;
         while (j < a.len && !hash_equal(a.p + j, b.p + i))
             j += HASH_LEN;
 
-        hex_encode(BYTES(b.p + i, HASH_LEN), root);
         if (j == a.len)
-            allows(p, "hsm_roots", "key attestations under the root", root);
+            allows(p, "hsm_roots", "key attestations under the root", printed_hex(BYTES(b.p + i, HASH_LEN)).text);
     }
 }
 
@@ -349,18 +345,17 @@ static void compare_policies(const struct pass *p, const struct document *from, 
 
 static void compare_end_dates(const struct document *was, const struct document *now, struct diagnostics *r)
 {
-    char before[CLOCK_TEXT_LEN + 1], after[CLOCK_TEXT_LEN + 1];
     if (policy_end_ms(was) == policy_end_ms(now))
         return;
 
-    clock_text(was->expires_ms, before);
-    clock_text(now->expires_ms, after);
+    const struct printed before = printed_time(was->expires_ms);
+    const struct printed after = printed_time(now->expires_ms);
     if (policy_end_ms(now) == 0)
-        diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it no longer ends at %s", before);
+        diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it no longer ends at %s", before.text);
     else if (policy_end_ms(was) != 0 && now->expires_ms > was->expires_ms)
-        diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it ends at %s instead of %s", after, before);
+        diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it ends at %s instead of %s", after.text, before.text);
     else
-        diagnostics_note(r, TOPIC_CHANGED, "expires", "", "it now ends at %s, and its secrets then close", after);
+        diagnostics_note(r, TOPIC_CHANGED, "expires", "", "it now ends at %s, and its secrets then close", after.text);
 }
 
 void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r,

@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/vendor_advice.h"
 #include "orchestrator/admin/base/policy_location.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include "orchestrator/cli/description.h"
 #include <limits.h>
@@ -228,11 +229,10 @@ static void report_patterns(const struct document *inventory, const struct devic
         return;
 
     for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++) {
-        struct description pattern = {""};
         struct device named;
         const bool fits = p->has_star ? devices_each(inventory, fits_pattern, (void *)p, NULL) != 0
                                       : devices_in_index(inventory, &ids, p->head, &named);
-        description_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
+        const struct description pattern = printed_text("%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
         if (!fits)
             diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no workload in the inventory matches %s",
                              pattern.text);

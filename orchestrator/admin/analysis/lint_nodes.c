@@ -11,6 +11,7 @@
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
 
@@ -358,10 +359,9 @@ static void report_attestations(const struct policy_context *s, struct diagnosti
                          lacking.text);
 
     for (size_t at = 0; at < p->hsm_roots.len; at += HASH_LEN) {
-        char root[2 * HASH_LEN + 1];
-        hex_encode(BYTES(p->hsm_roots.p + at, HASH_LEN), root);
-        diagnostics_note(r, TOPIC_ALONE, "hsm-root", root,
-                         "the holder of the root %s in hsm_roots can attest keys that are in no HSM", root);
+        const struct printed root = printed_hex(BYTES(p->hsm_roots.p + at, HASH_LEN));
+        diagnostics_note(r, TOPIC_ALONE, "hsm-root", root.text,
+                         "the holder of the root %s in hsm_roots can attest keys that are in no HSM", root.text);
     }
 }
 

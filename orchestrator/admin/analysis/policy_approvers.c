@@ -10,6 +10,7 @@
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/cli/shell_word.h"
 #include <stdlib.h>
 #include <string.h>
@@ -162,13 +163,10 @@ bool policy_approvers_is_orphaned(const struct root *root, const struct document
 
 struct description policy_approvers_withdrawal(const char *policy)
 {
-    struct description text = {""};
-    description_add(&text, "",
-                    "run two commands on a signer's host: `enfilade recover export DIR`, and `enfilade "
-                    "document status --withdraw FILE` for each file in DIR with the line 'policy: %s', which "
-                    "closes the former values",
-                    policy);
-    return text;
+    return printed_text("run two commands on a signer's host: `enfilade recover export DIR`, and `enfilade "
+                        "document status --withdraw FILE` for each file in DIR with the line 'policy: %s', which "
+                        "closes the former values",
+                        policy);
 }
 
 struct description policy_approvers_advice(const struct document *root, const struct document *policy,

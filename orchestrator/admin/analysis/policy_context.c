@@ -10,6 +10,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/base/template.h"
 #include "orchestrator/client/path.h"
@@ -378,8 +379,7 @@ void policy_context_warn_unchecked(const struct policy_context *s, enum topic to
 struct description policy_context_name_group(const struct envelope_group *g, bool with_operation)
 {
     const struct document *d = g->envelope;
-    struct description who = {""};
-    description_add(&who, "", "%s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name);
+    struct description who = printed_text("%s", printed_secret(d));
 
     if (with_operation)
         description_add(&who, " ", "(%s)", d->envelope.operation);

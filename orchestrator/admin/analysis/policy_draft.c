@@ -9,6 +9,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "orchestrator/admin/analysis/policy_body.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -98,15 +99,13 @@ void policy_draft_done(struct policy_draft *d)
 static int write_dates(const struct policy_draft *d, const char *source, uint64_t now_ms, struct buf *out,
                        struct err *err)
 {
-    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
     uint64_t expires_ms = lifetime_end_ms(now_ms, d->lifetime_ms);
     if (d->has_end && (clock_parse(d->end, &expires_ms) != 0 || expires_ms == 0))
         return err_set(err, ERR_CONFIG, "%s: expires: '%s' must be a time with its zone, like 2030-01-15T00:00:00Z",
                        source, d->end);
 
-    clock_text(expires_ms > now_ms ? now_ms : expires_ms - 1000, issued);
-    clock_text(expires_ms, expires);
-    buf_printf(out, "issued: %s\nexpires: %s%s\n", issued, expires, d->has_end ? POLICY_END_MARK : "");
+    buf_printf(out, "issued: %s\nexpires: %s%s\n", printed_time(expires_ms > now_ms ? now_ms : expires_ms - 1000).text,
+               printed_time(expires_ms).text, d->has_end ? POLICY_END_MARK : "");
     return 0;
 }
 
@@ -171,12 +170,10 @@ int policy_draft_document(const struct policy_draft *d, const char *source, uint
 
 void policy_draft_write(const struct document *policy, struct buf *out)
 {
-    char end[CLOCK_TEXT_LEN + 1];
     policy_body_write(policy->text, out);
     if (policy_end_ms(policy) == 0)
         return;
-    clock_text(policy_end_ms(policy), end);
-    buf_printf(out, "expires: %s\n", end);
+    buf_printf(out, "expires: %s\n", printed_time(policy_end_ms(policy)).text);
 }
 
 json_t *policy_draft_tree(const struct document *policy)

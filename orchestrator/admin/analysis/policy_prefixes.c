@@ -6,6 +6,7 @@
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
@@ -115,11 +116,10 @@ static void search_key(struct searching *k, const uint8_t *key)
 static void search_root(struct searching *k, const struct root *root)
 {
     for (size_t i = 0; i < root->owner_count; i++) {
-        char hex[2 * ED25519_PUBLIC_LEN + 1];
-        hex_encode(BYTES_OF(root->owners[i].key.public), hex);
-        if (json_object_get(k->keys, hex) == NULL)
+        const struct printed hex = printed_hex(BYTES_OF(root->owners[i].key.public));
+        if (json_object_get(k->keys, hex.text) == NULL)
             search_key(k, root->owners[i].key.public);
-        (void)json_object_set_new(k->keys, hex, json_true());
+        (void)json_object_set_new(k->keys, hex.text, json_true());
     }
 }
 

@@ -15,6 +15,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_lines.h"
@@ -567,10 +568,8 @@ static int parse_into(struct change *c, struct bytes input, const struct shelf *
     else if (c->text.len != input.len)
         return err_set(err, ERR_FORMAT, "there is text after the end of the change");
 
-    char hex[2 * HASH_LEN + 1];
     sha256(c->text, c->hash);
-    hex_encode(BYTES_OF(c->hash), hex);
-    WORDS_COPY(c->id, hex);
+    WORDS_COPY(c->id, printed_hex(BYTES_OF(c->hash)).text);
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -260,7 +261,7 @@ static void hold_if_not_allowed(void *arg, const struct guard_version *v)
         return;
     h->is_outage = v->effect == IMPACT_OUTAGE;
     (void)snprintf(h->first, sizeof(h->first), "version %" PRIu64 " of secret %.100s (%.200s)", d->version,
-                   d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
+                   printed_secret(d),
                    v->is_removed ? "it can be restored until its owner runs `enfilade secret destroy`" : v->why.text);
 }
 

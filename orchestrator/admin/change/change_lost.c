@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/client/remote/remote_items.h"
@@ -142,13 +143,11 @@ void change_lost_record_and_mark(struct remote *r, const struct change_pending *
 
 static struct description describe(struct lost_change lost)
 {
-    struct description text = {""};
-    description_add(&text, "",
-                    "change %s was not applied, because the network has changed in another way. It concerned: %s. "
-                    "Signed by: %s. If it is still wanted, its proposer runs their command again, and the others sign "
-                    "again",
-                    lost.id, lost.names, lost.signers[0] != '\0' ? lost.signers : "nobody");
-    return text;
+    return printed_text(
+        "change %s was not applied, because the network has changed in another way. It concerned: %s. "
+        "Signed by: %s. If it is still wanted, its proposer runs their command again, and the others sign "
+        "again",
+        lost.id, lost.names, lost.signers[0] != '\0' ? lost.signers : "nobody");
 }
 
 /* The note is not signed, and one that release 0.9 has stored may be about an applied change. So the change

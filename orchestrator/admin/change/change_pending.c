@@ -8,6 +8,7 @@
 #include "common/documents/delta.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -53,9 +54,7 @@ static bool is_named_by_hash(const struct remote_item *item)
 
 static struct description step_label(size_t step)
 {
-    struct description label = {""};
-    description_add(&label, "", "step %zu: ", step);
-    return label;
+    return printed_text("step %zu: ", step);
 }
 
 static void set_result(struct pending_change *p, struct bytes body)

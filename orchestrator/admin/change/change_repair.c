@@ -10,6 +10,7 @@
 #include "common/documents/roster_successors.h"
 #include "common/documents/shelf_team.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/versions/versions.h"
 #include "orchestrator/cli/description.h"
@@ -175,11 +176,6 @@ static bool is_movable_later(const struct holding *h, const struct chain_world *
     return find_route(h->repairs, &later, w->envelope, stage, m, &route, NULL) == 0;
 }
 
-static const char *name_of(const struct document *envelope)
-{
-    return envelope->envelope.secret_name[0] != '\0' ? envelope->envelope.secret_name : envelope->name;
-}
-
 /* The halt of a removed policy never ends, and an owner who has left signs nothing, so there must be another way. */
 static void note_obstacle(struct holding *h, const struct chain_world *w, const char *node, const struct err *why)
 {
@@ -188,7 +184,7 @@ static void note_obstacle(struct holding *h, const struct chain_world *w, const 
         "waiting, because the shares of %s cannot move yet: %.200s. That concerns version %" PRIu64
         " of %s, and `enfilade repair` says how to go on. If nobody needs such versions, run `enfilade change "
         "apply --skip-repair` on a signer's host, which lists what it gives up",
-        node, why->text, w->envelope->version, name_of(w->envelope));
+        node, why->text, w->envelope->version, printed_secret(w->envelope));
 }
 
 /* ERR_BUSY if the share can move now. It notes why a share can move only later. */
@@ -226,7 +222,7 @@ static int check_shares_moved(struct holding *h, const struct chain_world *w, st
 
 static int check_stays_open(struct holding *h, const struct chain_world *w, struct err *err)
 {
-    const char *name = name_of(w->envelope);
+    const char *name = printed_secret(w->envelope);
     if (holders_suffice(w->envelope, w->roster, w->status) && !holders_suffice(w->envelope, h->next_roster, w->status))
         return err_set(err, ERR_BUSY, "waiting, because secret %s would close; `enfilade repair --dry-run` says why",
                        name);

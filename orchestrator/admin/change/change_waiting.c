@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_repair.h"
@@ -141,8 +142,7 @@ static void advise_to_finish(struct remote *r, const char *old, const char *succ
 
 static struct description advise(struct remote *r, const char *old, const char *successor)
 {
-    struct description text = {""};
-    description_add(&text, "", "Node %s is to replace %s.", successor, old);
+    struct description text = printed_text("Node %s is to replace %s.", successor, old);
     if (is_revoked(r, successor)) {
         description_add(&text, " ", "Because %s is revoked,", successor);
     } else {

@@ -3,6 +3,7 @@
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/versions/versions.h"
 
 struct search {
@@ -64,7 +65,7 @@ static int check_version(void *search, const struct stored_version *v, struct er
     const struct search *s = search;
     const struct document *d = v->envelope;
     const struct key_impact_question *q = s->question;
-    const char *name = d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name;
+    const char *name = printed_secret(d);
     if (!versions_is_in_use(v) || !has_affected_policy(search, v->envelope) ||
         json_object_get(s->secrets, name) != NULL)
         return 0;

@@ -11,6 +11,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_state.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include <inttypes.h>
@@ -188,14 +189,12 @@ static void describe_earlier_restores(const struct change *c, struct change_word
         if (document_parse_note(c->base_notes[i], "the change", &d, NULL) != 0)
             continue;
 
-        char restored[CLOCK_TEXT_LEN + 1];
-        clock_text(d->issued_ms, restored);
         if (d->type == DOCUMENT_ROOT && d->version == restore_floor_of(d->version))
             change_words_add(
                 w, WORDS_WARNINGS,
                 "The backups have been through a restore at %s. If that restored only a copy of the network, "
                 "do not sign, because the copy's values would replace the real ones.",
-                restored);
+                printed_time(d->issued_ms).text);
     }
 }
 

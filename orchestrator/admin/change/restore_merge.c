@@ -7,6 +7,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/client/remote/remote_cache.h"
 #include <stdio.h>
@@ -59,13 +60,10 @@ static int check_one_history(const struct merging *m, struct err *err)
         if (time_ms <= m->restore.issued_ms + CLOCK_SKEW_MS || time_ms > now_ms() + CLOCK_SKEW_MS)
             continue;
 
-        char restored[CLOCK_TEXT_LEN + 1], continued[CLOCK_TEXT_LEN + 1];
-        clock_text(m->restore.issued_ms, restored);
-        clock_text(time_ms, continued);
         return err_set(err, ERR_CONFIG,
                        "%.500s comes from a copy of the network that was restored at %s, while the original still ran "
                        "at %s. Move away the backups and caches of the one that you do not want",
-                       m->restore.path.text, restored, continued);
+                       m->restore.path.text, printed_time(m->restore.issued_ms).text, printed_time(time_ms).text);
     }
     return 0;
 }

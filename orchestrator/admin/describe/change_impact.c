@@ -7,6 +7,7 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -37,10 +38,8 @@ struct describing {
 static struct description name_secret(const struct guard_version *v)
 {
     const struct document *d = v->envelope;
-    struct description name = {""};
-    description_add(&name, "", "%s of %s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
-                    v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner");
-    return name;
+    return printed_text("%s of %s", printed_secret(d),
+                        v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner");
 }
 
 /* Adds the line "Secret shop/db of frank WHAT (version 2)." */
@@ -87,7 +86,7 @@ static void describe_reduced(struct describing *k, const struct guard_version *v
     if (k->reduced_count > GUARD_NAMED_MAX)
         return;
 
-    struct description effect = {""}, version = {""};
+    struct description effect = {""};
     if (margin < v->failures.before)
         description_add(&effect, "", "tolerates %d node failures instead of %d, until %s", margin, v->failures.before,
                         remedy);
@@ -99,7 +98,7 @@ static void describe_reduced(struct describing *k, const struct guard_version *v
         return;
     }
 
-    description_add(&version, "", "%" PRIu64, v->envelope->version);
+    const struct description version = printed_text("%" PRIu64, v->envelope->version);
     json_auto_t *part = json_pack("{s{s{sb}}}", effect.text, name_secret(v).text, version.text, true);
     k->words->lines[WORDS_SECRETS].failed |= json_object_update_recursive(k->reduced, part) != 0;
 }
@@ -184,11 +183,10 @@ static void count_others(struct change_words *w, enum words_section section, siz
 
 static struct description list_versions(json_t *versions)
 {
-    struct description numbers = {""}, text = {""};
+    struct description numbers = {""};
     for (EACH_MEMBER(i, versions))
         description_add(&numbers, ", ", "%s", json_object_iter_key(i));
-    description_add(&text, "", "version%s %s", description_plural(json_object_size(versions)), numbers.text);
-    return text;
+    return printed_text("version%s %s", description_plural(json_object_size(versions)), numbers.text);
 }
 
 static void describe_effect(const char *effect, json_t *secrets, struct change_words *w)

@@ -11,6 +11,7 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -291,12 +292,11 @@ static void describe_version(const struct change_document *d, struct change_word
     const struct document *next = d->next;
     const char *what = next->type == DOCUMENT_POLICY ? "policy " : "the ";
     const char *name = next->type == DOCUMENT_POLICY ? next->name : document_type_name(next->type);
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(next->expires_ms, expires);
 
     const bool is_endless = next->expires_ms == LIFETIME_ENDLESS;
     change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which %s%.10s.", next->version, what, name,
-                     is_endless ? "does not expire" : "expires on ", is_endless ? "" : expires);
+                     is_endless ? "does not expire" : "expires on ",
+                     is_endless ? "" : printed_time(next->expires_ms).text);
 
     /* A policy's lifetime is compared with its rules. lifetimes_parse may have added a second. */
     if (next->type == DOCUMENT_POLICY || d->before == NULL || lifetime_of(next) <= lifetime_of(d->before) + 1000)
@@ -436,13 +436,12 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
 
-    char issued[CLOCK_TEXT_LEN + 1];
-    clock_text(c->base_status->issued_ms, issued);
+    const struct printed issued = printed_time(c->base_status->issued_ms);
     if (e->kind == CHANGE_RESET_CLOCK) {
         change_words_add(w, WORDS_CHANGES,
                          "Reset the clock: void status %" PRIu64 " of %s and all earlier ones, and let each log "
                          "continue at the present time.",
-                         c->base_status->version, issued);
+                         c->base_status->version, issued.text);
         change_words_add(w, WORDS_WEAKER,
                          "Each node trusts its own clock once, even if that was set back. Whatever has expired since "
                          "the time that it shows is valid again.");
@@ -450,7 +449,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     }
     if (e->kind == CHANGE_LIFT_HALT) {
         change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,
-                         c->base_status->version, issued);
+                         c->base_status->version, issued.text);
         change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has stopped can be opened again.", e->name);
     }
 }
@@ -472,8 +471,7 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
 
 static void describe_restore(const struct change *c, struct change_words *w)
 {
-    char since[CLOCK_TEXT_LEN + 1];
-    clock_text(c->restore_since_ms, since);
+    const struct printed since = printed_time(c->restore_since_ms);
 
     change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start at %" PRIu64 ".",
                      c->documents[CHANGE_RESTORE_ROOT].next->version);
@@ -482,10 +480,10 @@ static void describe_restore(const struct change *c, struct change_words *w)
         w, WORDS_WEAKER,
         "Revocations, halts, changes and removals of secrets since %s may be missing. Find out which there "
         "were, and repeat them as soon as the nodes serve.",
-        since);
+        since.text);
     change_words_add(w, WORDS_WEAKER,
                      "Every log continues after a gap, without its earlier entries. Quotas start again at zero.");
-    change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
+    change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since.text);
 }
 
 static bool can_be_short(const struct change *c)

@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/access_findings.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/change/change_repair.h"
@@ -361,8 +362,7 @@ static void join_people(struct access_findings *list)
                !(differ_only_in_person(to, f) && strlen(to->who) + added_len < sizeof(to->who)))
             to++;
 
-        struct description who = {""};
-        description_add(&who, "", "%s or %s", to->who, f->who);
+        const struct description who = printed_text("%s or %s", to->who, f->who);
         if (to < list->at + count)
             WORDS_COPY(to->who, who.text);
         else

@@ -5,6 +5,7 @@
 #include "orchestrator/admin/analysis/lint.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 #include <inttypes.h>
@@ -62,9 +63,7 @@ static struct description describe_span(uint64_t ms)
         unit = "minute";
     }
 
-    struct description text = {""};
-    description_add(&text, "", "%" PRIu64 " %s%s", count, unit, description_plural((size_t)count));
-    return text;
+    return printed_text("%" PRIu64 " %s%s", count, unit, description_plural((size_t)count));
 }
 
 static const struct approvals_terms *terms_of(const struct document *policy, size_t stage)

@@ -1,5 +1,6 @@
 /* describe_attestation: verifies the key attestations that a change adds, and says what they show. */
 #include "common/base/cleanup.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/join/attestation_source.h"
 
@@ -36,13 +37,11 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
     change_words_add(w, WORDS_CHANGES, "The keys of node %s were generated in %s %s, and cannot be exported.", n->name,
                      s.vendor, s.device);
 
-    char root[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(s.root), root);
     if (!s.is_vendor_root)
         change_words_add(w, WORDS_WEAKER,
                          "The key attestation of node %s ends at the root %s, which a policy names. It is not a known "
                          "root of %s.",
-                         n->name, root, s.vendor);
+                         n->name, printed_hex(BYTES_OF(s.root)).text, s.vendor);
 
     const struct roster *last = &change_last_roster(c)->roster;
     for (size_t i = 0; i < last->count; i++)

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/client/empty_stage.h"
 #include <string.h>
@@ -112,8 +113,7 @@ static void compare_entry(const struct compared *k, struct compared_policy *p, c
     if (source == NULL)
         return;
 
-    struct description key = {""};
-    description_add(&key, "", "%s %d %s", source, is_further, w->is_grouped ? "" : workload);
+    const struct description key = printed_text("%s %d %s", source, is_further, w->is_grouped ? "" : workload);
     json_auto_t *part =
         json_pack("{s{sssbs{sb}}}", key.text, "source", source, "is_further", is_further, "workloads", workload, true);
     w->lines[WORDS_ACCESS].failed |= json_object_update_recursive(found->copied, part) != 0;

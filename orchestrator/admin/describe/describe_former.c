@@ -1,6 +1,7 @@
 /* describe_former: compares the lines of two rosters that concern former nodes and successors. */
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_successors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include <string.h>
 
@@ -22,15 +23,13 @@ static void describe_former_nodes(const struct roster *before, const struct rost
         if (former_nodes_find_hsm(before, before->former[i].name) == NULL)
             describe_dropped_key(next, before->former[i].name, before->former[i].log_key, w);
 
-    char key[2 * ED25519_PUBLIC_LEN + 1];
     for (size_t i = 0; i < next->former_count; i++) {
         const struct former_node *n = &next->former[i];
-        hex_encode(BYTES_OF(n->log_key), key);
         if (!former_nodes_has_log_key(before, n->name, n->log_key))
             change_words_add(w, WORDS_WEAKER,
                              "The roster gets a new line for the former node %s. Whoever has the log key %s can sign "
                              "repair records in its name.",
-                             n->name, key);
+                             n->name, printed_hex(BYTES_OF(n->log_key)).text);
     }
 }
 

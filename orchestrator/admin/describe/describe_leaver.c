@@ -6,6 +6,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_leaver.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/cli/description.h"
@@ -51,10 +52,8 @@ static size_t find_earlier_value(const struct work *k)
 
 static struct description rollback_to(const struct work *k, size_t row)
 {
-    struct description command = {""};
-    description_add(&command, "", "enfilade secret rollback %s %" PRIu64 "%s", k->name, k->rows[row].generation,
-                    k->rows[row].access != SECRET_READABLE ? " --restore" : "");
-    return command;
+    return printed_text("enfilade secret rollback %s %" PRIu64 "%s", k->name, k->rows[row].generation,
+                        k->rows[row].access != SECRET_READABLE ? " --restore" : "");
 }
 
 static void describe_record(const struct work *k)
@@ -104,8 +103,7 @@ static bool has_chosen_policy(const struct work *k)
 static struct description undo_of(const struct work *k, enum leaver_deed deed)
 {
     struct description text = {""};
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(k->rows->id), id);
+    const struct printed id = printed_hex(BYTES_OF(k->rows->id));
 
     const bool is_in_use = matters(k, k->latest) && (deed == LEAVER_PUT ? is_value_of_leaver(k, k->latest)
                                                                         : k->versions[k->latest].deed == deed);
@@ -119,9 +117,9 @@ static struct description undo_of(const struct work *k, enum leaver_deed deed)
     else if (!is_in_use)
         description_add(&text, "", "That is no longer current.");
     else if (deed == LEAVER_RENEWED)
-        description_add(&text, "", "Undo: `enfilade document renew envelope-%s --expires %" PRIu64 "d`", id,
+        description_add(&text, "", "Undo: `enfilade document renew envelope-%s --expires %" PRIu64 "d`", id.text,
                         earlier_days(k));
-    else if (str_equal(k->name, id))
+    else if (str_equal(k->name, id.text))
         description_add(&text, "", "Undo, as the signer's operator: `enfilade document status --withdraw FILE`");
     else if (deed == LEAVER_RESEALED)
         description_add(&text, "", "Undo: `enfilade secret put %s`", k->name);

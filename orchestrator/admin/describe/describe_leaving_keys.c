@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/key_impact.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -36,9 +37,7 @@ struct leavers {
 
 static void describe_listing(const struct leavers *k, const struct note_key *key, const struct document *policy)
 {
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(key->public), hex);
-    const bool is_revoked = change_has_edit(k->change, CHANGE_REVOKE_KEY, hex) ||
+    const bool is_revoked = change_has_edit(k->change, CHANGE_REVOKE_KEY, printed_hex(BYTES_OF(key->public)).text) ||
                             status_revokes(k->change->base_status, REVOKED_APPROVER, BYTES_OF(key->public));
     const enum words_section section = is_revoked ? WORDS_AFTERWARDS : WORDS_WARNINGS;
     const char *verb = is_revoked ? "still lists the revoked" : "still trusts the";

@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/cli/description.h"
 
@@ -36,8 +37,7 @@ static void compare_prefix(const struct compared *k, const char *prefix, json_t 
         return;
 
     const bool fits = after < before && can_be_fitted(k, is);
-    struct description key = {""};
-    description_add(&key, "", "%d %d %d", before, after, fits);
+    const struct description key = printed_text("%d %d %d", before, after, fits);
     if (json_object_get(groups, key.text) == NULL)
         (void)json_object_set_new(groups, key.text, json_pack("[iib[]]", before, after, fits));
     (void)json_array_append_new(json_array_get(json_object_get(groups, key.text), 3), json_string(prefix));

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/base/denials.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/client/join/join_items.h"
@@ -80,8 +81,7 @@ static void describe_refusal(void *listing, const struct msg_explain *x)
     struct listing *l = listing;
     struct device d = {.ak_hash = {1}};
     WORDS_COPY_BYTES(d.id, x->device);
-    struct description host = {""};
-    description_add(&host, "", "%s at %.*s", d.id, PRINTF_BYTES(x->address));
+    const struct description host = printed_text("%s at %.*s", d.id, PRINTF_BYTES(x->address));
     if (json_object_get(l->shown, host.text) != NULL || l->line_count == LINES_PER_NODE_MAX)
         return;
 
@@ -92,10 +92,8 @@ static void describe_refusal(void *listing, const struct msg_explain *x)
         access_workloads_match(&l->after->policy, &d, values) <= access_workloads_match(&l->before->policy, &d, values))
         return;
 
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(x->time_ms, time);
     change_words_add(l->words, WORDS_ACCESS, "Policy %s admits the PCR values of %.128s, which %s refused at %s.",
-                     l->after->name, host.text, l->node->name, time);
+                     l->after->name, host.text, l->node->name, printed_time(x->time_ms).text);
     (void)json_object_set_new(l->shown, host.text, json_true());
     l->line_count++;
 }

@@ -4,6 +4,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -55,24 +56,21 @@ static int compare_withdrawal(void *arg, const struct withdrawal *row)
         (void)!remote_secret_get_latest(k->remote, row->owner, row->envelope, &s, NULL, &(struct err){0});
     const char *name = s.latest != NULL ? s.latest->envelope.secret_name : "";
 
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(row->envelope), id);
     change_words_add(k->words, WORDS_CHANGES,
                      "The status %s withdraws the versions below %" PRIu64 " of %s with the id %s.", k->adverb,
-                     row->least_generation, name[0] != '\0' ? name : "the secret", id);
+                     row->least_generation, name[0] != '\0' ? name : "the secret",
+                     printed_hex(BYTES_OF(row->envelope)).text);
     return 0;
 }
 
 static void compare_revocation(struct comparison *k, const struct revocation *row)
 {
     const bool is_node = row->kind == REVOKED_NODE;
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(row->hash), hash);
 
     if (row->kind == REVOKED_DEVICE)
         (void)compare_device(k, row->id);
     else if (!status_revokes(k->other, row->kind, is_node ? bytes_str(row->id) : BYTES_OF(row->hash)))
-        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : hash);
+        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : printed_hex(BYTES_OF(row->hash)).text);
 }
 
 static void add_halt(const struct comparison *k, const struct halt *h, const char *name)

@@ -1,6 +1,7 @@
 /* describe_root: compares the roles, auditors, device CAs and rules for admission of two roots. */
 #include "common/net/certificate.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/publish/status_keys.h"
@@ -39,8 +40,8 @@ static bool repeats_root_role(const struct document *root, enum role role)
 static void describe_holders(const struct document *root, enum role role, struct change_words *w)
 {
     const struct role_keys *b = &root->root.role[role];
-    struct description head = {""};
-    description_add(&head, "", "%s (%u of %zu must sign) include", role_words[role].people, b->threshold, b->count);
+    const struct description head =
+        printed_text("%s (%u of %zu must sign) include", role_words[role].people, b->threshold, b->count);
 
     const bool is_list = w->is_grouped && b->count > 1;
     if (is_list)

@@ -5,6 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_names.h"
 #include <stdio.h>
 #include <string.h>
@@ -28,8 +29,7 @@ static void add_traits(const struct roster_node *n, struct description *label)
 static void collect(void *groups, struct change_name n)
 {
     struct groups *g = groups;
-    struct description label = {""};
-    description_add(&label, "", "%s", n.name);
+    struct description label = printed_text("%s", n.name);
     if (n.node != NULL)
         add_traits(n.node, &label);
 

@@ -9,6 +9,7 @@
 #include "common/documents/secret_kind.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -279,14 +280,12 @@ static enum impact_effect worst_effect(struct checking *k, const struct compared
 static void report_version(struct checking *k, const struct guard_version *v)
 {
     const struct document *d = v->envelope;
-    char key[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(d->envelope.owner), key);
     k->report->closed_count += !v->may_close && v->effect != IMPACT_OUTAGE;
     guard_report_add(k->report, v->may_close ? GUARD_REMOVED : GUARD_VERSION,
                      "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
-                     v->owner != NULL ? v->owner->name : key, v->effect == IMPACT_UNVERIFIED ? "may" : "would",
-                     v->why.text);
+                     v->owner != NULL ? v->owner->name : printed_hex(BYTES_OF(d->envelope.owner)).text,
+                     v->effect == IMPACT_UNVERIFIED ? "may" : "would", v->why.text);
 }
 
 static bool has_expired(const struct document *d)

@@ -9,6 +9,7 @@
 #include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/client/path.h"
@@ -153,7 +154,6 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     const struct document *d = NULL;
     struct err reason = {0};
     uint8_t hash[HASH_LEN] = {0};
-    char hex[2 * HASH_LEN + 1];
 
     const bool may_have_parts = file->claim.type == DOCUMENT_INVENTORY || file->claim.type == DOCUMENT_STATUS;
     if (may_have_parts)
@@ -172,8 +172,8 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
 
     /* Two different documents have the same version. The hash lets the user tell them apart. */
     (void)!note_hash(buf_view(&file->note), hash, NULL);
-    hex_encode(BYTES_OF(hash), hex);
-    return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text, hex);
+    return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text,
+                   printed_hex(BYTES_OF(hash)).text);
 }
 
 /* Puts the files of one type (DOCUMENT_NONE: all but chains) on the shelf, oldest first, without checking expiry. */

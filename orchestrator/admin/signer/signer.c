@@ -4,6 +4,7 @@
 #include "common/base/minmax.h"
 #include "common/base/notify.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -78,7 +79,6 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
     struct remote *r = s->remote;
     struct status_result result = {.status = NULL};
     bool merges = r->status_count > 1 || r->is_ahead;
-    char until[CLOCK_TEXT_LEN + 1];
     *ret_has_more = true;
     if (!merges && !is_status_due(s, shelf_status(r->shelf)))
         return 0;
@@ -87,9 +87,9 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
     int rc =
         status_publish(r, &(struct status_request){.changes = &renewal, .span_ms = s->status_span_ms}, &result, err);
     if (rc == 0) {
-        clock_text(result.status->expires_ms, until);
         log_info("%s: version %" PRIu64 " is valid until %s",
-                 merges ? "merged statuses that had diverged" : "renewed the status", result.status->version, until);
+                 merges ? "merged statuses that had diverged" : "renewed the status", result.status->version,
+                 printed_time(result.status->expires_ms).text);
     }
     document_unref(result.status);
 

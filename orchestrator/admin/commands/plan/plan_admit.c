@@ -19,6 +19,7 @@
 #include "orchestrator/admin/analysis/policy_fleet.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
 #include "orchestrator/admin/base/denials.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/plan/plan_old_policies.h"
 #include "orchestrator/admin/commands/plan/plan_signers.h"
 #include <fnmatch.h>
@@ -183,17 +184,15 @@ static const json_t *latest_boot(const struct admission *a, json_t *by_policy)
 /* The result is borrowed, and the same tree is returned for the same document. */
 static json_t *tree_of(struct admission *a, const struct document *policy)
 {
-    char key[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(policy->hash), key);
-    if (json_object_get(a->trees, key) == NULL)
-        merge(a, a->trees, json_pack("{so}", key, policy_draft_tree(policy)));
-    return json_object_get(a->trees, key);
+    const struct printed key = printed_hex(BYTES_OF(policy->hash));
+    if (json_object_get(a->trees, key.text) == NULL)
+        merge(a, a->trees, json_pack("{so}", key.text, policy_draft_tree(policy)));
+    return json_object_get(a->trees, key.text);
 }
 
 static void leave_out(struct admission *a, const char *workload, const char *policy, const char *reason)
 {
-    struct description text = {""};
-    description_add(&text, "", "policy %s is not edited: %s", policy, reason);
+    const struct description text = printed_text("policy %s is not edited: %s", policy, reason);
     merge(a, a->left_out, json_pack("{s{s{sb}}}", policy, text.text, workload, true));
 }
 

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_entries.h"
 #include "orchestrator/admin/analysis/policy_prefixes.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -63,8 +64,7 @@ static void note_version(void *search, const struct prefix_version *v)
     if (access_workloads_admission(policy, &d->envelope, s->device) == ACCESS_REFUSED)
         return;
 
-    struct description what = {""};
-    description_add(&what, "", "%s under policy %s", d->envelope.secret_name, policy->name);
+    const struct description what = printed_text("%s under policy %s", d->envelope.secret_name, policy->name);
     if ((uint64_t)json_integer_value(json_object_get(s->found, what.text)) < d->version)
         (void)json_object_set_new(s->found, what.text, json_integer((json_int_t)d->version));
 }

@@ -5,6 +5,7 @@
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 
 struct revoking {
@@ -21,10 +22,8 @@ static void revoke_if_listed(void *revoking, const struct note_key *key)
         is_listed = is_listed || policy_approvers_find(p->document, key->public) != NULL ||
                     policy_approvers_has_other_use(p->document, key);
 
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(key->public), hex);
     if (is_listed)
-        change_draft_edit(r->draft, CHANGE_REVOKE_KEY, hex);
+        change_draft_edit(r->draft, CHANGE_REVOKE_KEY, printed_hex(BYTES_OF(key->public)).text);
 }
 
 int plan_leaving_keys_revoke(const struct planning *p, const char *choice, struct change_draft *d, struct err *err)

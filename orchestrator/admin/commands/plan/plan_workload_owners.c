@@ -12,6 +12,7 @@
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
 #include "orchestrator/admin/analysis/policy_leaves.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
@@ -112,8 +113,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     }
 
     const char *prefix = c->owner->parsed_prefix;
-    struct description text = {""};
-    description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
+    struct description text = printed_text("%s will not be admitted to the secrets of %s, because", w->name, c->holder);
     if (c->count == 0 && str_equal(c->holder, c->owner->members[0]))
         description_add(&text, " ", "that owner has no policy");
     else if (naming != NULL)
@@ -137,16 +137,15 @@ static void check_admitted(const struct checking *c, const struct file_member *w
 static void check_refused(const struct checking *c, const struct file_member *w)
 {
     for (size_t i = 0; i < c->count; i++) {
-        struct description text = {""};
         const bool may_be_shared = !policy_prefix_of(c->policies[i].policy).is_claimed;
         if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED ||
             (may_be_shared && network_file_is_for(c->plan->file, w, c->owner)))
             continue;
-        description_add(&text, "",
-                        "%s stays admitted to the secrets of %s, although its `for` does not name that owner. "
-                        "Add the owner there, or exclude the workload with " KEY " in %s. `enfilade remove %s --for "
-                        "policy/%s` does the latter",
-                        w->name, c->holder, place_of(&c->policies[i]).text, w->name, c->policies[i].policy->name);
+        struct description text =
+            printed_text("%s stays admitted to the secrets of %s, although its `for` does not name that owner. "
+                         "Add the owner there, or exclude the workload with " KEY " in %s. `enfilade remove %s --for "
+                         "policy/%s` does the latter",
+                         w->name, c->holder, place_of(&c->policies[i]).text, w->name, c->policies[i].policy->name);
         report(c, w, &text);
     }
 }

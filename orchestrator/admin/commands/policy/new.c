@@ -15,6 +15,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_checks.h"
 #include "orchestrator/admin/commands/policy/new_fleet.h"
@@ -305,17 +306,15 @@ static void write_given_stages(const struct answers *a, struct buf *out)
 
 static void write_policy(const struct answers *a, bool has_dates, struct buf *out)
 {
-    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
     const char *people = a->at[APPROVERS];
     uint64_t now = cli_now_s_ms();
 
-    clock_text(now, issued);
-    clock_text(now + LIFE_MS, expires);
     buf_init(out, DOCUMENT_MAX);
 
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
     if (has_dates)
-        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", issued, expires);
+        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", printed_time(now).text,
+                   printed_time(now + LIFE_MS).text);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");

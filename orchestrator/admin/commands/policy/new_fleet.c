@@ -18,6 +18,7 @@
 #include "orchestrator/admin/analysis/policy_layout.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/client/empty_stage.h"
@@ -54,9 +55,8 @@ static int add_key(struct fleet *f, X509 *certificate, struct err *err)
     if (machine_name_is_cloud_root(BYTES_OF(hash)))
         return err_set(err, ERR_USAGE, "this is a cloud's root, which certifies the machines of all its customers");
 
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(hash), hex);
-    json_auto_t *root = json_string(hex);
+    const struct printed hex = printed_hex(BYTES_OF(hash));
+    json_auto_t *root = json_string(hex.text);
     if (policy_body_list_has(f->roots, root))
         return 0;
     return json_array_append(f->roots, root) == 0 ? 0 : err_nomem(err);
@@ -268,8 +268,8 @@ static int edit_if_of_prefix(struct fleet *f, const struct prefix_policies *s, c
 /* The policies of a removed team stay in force, and nobody is left who could sign another version of them. */
 static int refuse_prefix(const struct prefix_policies *s, const char *prefix, struct err *err)
 {
-    struct description with_slash = {""}, left = {""};
-    description_add(&with_slash, "", "%s/", prefix);
+    struct description left = {""};
+    const struct description with_slash = printed_text("%s/", prefix);
     if (root_find_prefix(s->root, with_slash.text) != NULL)
         return err_set(err, ERR_USAGE, "--owners: write the prefix with its slash, as %.70s/", prefix);
 

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include <ctype.h>
 #include <stdarg.h>
 #include <string.h>
@@ -49,8 +50,7 @@ static const char *subject_of(struct survey *s, const struct finding *f)
     if (f->policy == NULL)
         return f->subject != NULL ? copy_printable(s, f->subject) : NULL;
 
-    struct description policy = {""};
-    description_add(&policy, "", "policy %s", f->policy);
+    const struct description policy = printed_text("policy %s", f->policy);
     return copy_printable(s, policy.text);
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/client/control.h"
@@ -139,9 +140,8 @@ static bool is_truncated(const struct margin_list *s)
 
 static void print_one(const struct msg_margin *m)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(m->id, id);
-    printf("envelope %s (%.*s, version %" PRIu64 ") ", id, PRINTF_BYTES(m->operation), m->generation);
+    printf("envelope %s (%.*s, version %" PRIu64 ") ", printed_hex(m->id).text, PRINTF_BYTES(m->operation),
+           m->generation);
     if (m->lacks > 0)
         printf("cannot be opened");
     else

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/margin_report.h"
@@ -15,7 +16,6 @@
 
 static void print_row(const struct msg_status *s)
 {
-    char until[CLOCK_TEXT_LEN + 1];
     printf("%-14.*s %-7.*s %-8.*s %9" PRIu64 "s %10" PRIu64 "  ", PRINTF_BYTES(s->node), PRINTF_BYTES(s->role),
            PRINTF_BYTES(s->token), s->uptime_ms / 1000, s->tree_size);
 
@@ -25,8 +25,8 @@ static void print_row(const struct msg_status *s)
             printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", PRINTF_BYTES(d->type), d->version);
     }
 
-    clock_text(s->status_expires_ms, until);
-    printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until : "");
+    const struct printed until = printed_time(s->status_expires_ms);
+    printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until.text : "");
 
     if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
         printf("%-14s ledger %.*s\n", "", PRINTF_BYTES(s->ledger));

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/client/control.h"
 #include <inttypes.h>
@@ -86,12 +87,11 @@ static void print_remote(const struct client_config *c, const char *observer, co
 static void draw(const struct client_config *c, const struct node_snapshot *all)
 {
     CLEANUP(health_report_done) struct health_report sum;
-    char now[CLOCK_TEXT_LEN + 1];
     size_t observer = 0;
-    clock_text(clock_system_now_ms(), now);
     health_report_init(&sum);
 
-    printf("%s%s at %s\n", isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "", c->network, now);
+    printf("%s%s at %s\n", isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "", c->network,
+           printed_time(clock_system_now_ms()).text);
     printf("%-14s %9s %7s %9s %15s %5s  %s\n", "node", "entries", "peers ", "releases", "denials", "", "state");
 
     for (size_t i = 0; i < c->node_count; i++) {

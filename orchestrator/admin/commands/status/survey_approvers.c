@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/cli/shell_word.h"
@@ -132,12 +133,11 @@ static void warn_if_of_leaver(void *leaver, const char *workload)
 static void check_key(void *search, const struct note_key *key)
 {
     struct search *s = search;
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(key->public), hex);
-    if (json_object_get(s->seen, hex) != NULL)
+    const struct printed hex = printed_hex(BYTES_OF(key->public));
+    if (json_object_get(s->seen, hex.text) != NULL)
         return;
 
-    (void)json_object_set_new(s->seen, hex, json_true());
+    (void)json_object_set_new(s->seen, hex.text, json_true());
     if (policy_approvers_has_role(&s->root->root, key->public))
         return;
 

@@ -1,5 +1,6 @@
 /* survey_changes: words the state of each change that the nodes hold. */
 #include "orchestrator/admin/commands/status/survey_changes.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_lost.h"
 #include "orchestrator/admin/change/change_waiting.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -48,13 +49,11 @@ static void find_delay(struct survey *s, const struct pending_change *p)
 
 struct description survey_changes_unfinished_advice(const char *old, const char *successor)
 {
-    struct description text = {""};
-    description_add(&text, "",
-                    "To finish that replacement, run `enfilade repair --replace %s=%s`. Once that has succeeded, the "
-                    "administrators run `enfilade remove %s`. If %s will never take the shares, the administrators run "
-                    "`enfilade remove %s`",
-                    old, successor, old, successor, successor);
-    return text;
+    return printed_text(
+        "To finish that replacement, run `enfilade repair --replace %s=%s`. Once that has succeeded, the "
+        "administrators run `enfilade remove %s`. If %s will never take the shares, the administrators run "
+        "`enfilade remove %s`",
+        old, successor, old, successor, successor);
 }
 
 /* An urgent change of the roster has overtaken such a replacement, or the nodes have dropped it after two months. */

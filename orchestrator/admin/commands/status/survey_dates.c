@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/status/survey_dates.h"
 #include "common/base/clock.h"
 #include "common/documents/lifetime.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include <stdio.h>
 #include <string.h>
@@ -28,10 +29,9 @@ static void add(struct dated *list, const char *kind, const char *name, uint64_t
 
 static void report(struct survey *s, struct finding finding, const struct dated *list, const char *remedy)
 {
-    char first[CLOCK_TEXT_LEN + 1];
-    clock_text(list->first_ms, first);
     if (list->count > 0)
-        findings_add_with(s, finding, UNCHOSEN "%s (the first is %.10s); %s", list->names, first, remedy);
+        findings_add_with(s, finding, UNCHOSEN "%s (the first is %.10s); %s", list->names,
+                          printed_time(list->first_ms).text, remedy);
 }
 
 static void find_documents(struct survey *s)

@@ -17,6 +17,7 @@
 #include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
@@ -437,17 +438,16 @@ static void find_waiting_repairs(struct survey *s)
     for (size_t i = 0; i < s->consents.count; i++) {
         const struct remote_consent *c = &s->consents.at[i];
         bool is_shown = s->secret_total > s->secret_count;
-        char given[CLOCK_TEXT_LEN + 1];
         for (size_t k = 0; k < s->secret_count && !is_shown; k++)
             is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
 
-        clock_text(c->given_ms, given);
         if (is_shown)
             findings_add(s, FINDING_REPAIR_WAITING, NULL,
                          "the operator of %s has consented to give shares of %s to %s, at %s. If that repair is "
                          "intended, `enfilade repair` continues it, and with --dry-run shows what is left. Otherwise "
                          "run `enfilade node consent --withdraw %s` on the host of %s",
-                         c->node, c->pair.replaced, c->pair.successor, given, c->pair.replaced, c->node);
+                         c->node, c->pair.replaced, c->pair.successor, printed_time(c->given_ms).text, c->pair.replaced,
+                         c->node);
     }
 }
 

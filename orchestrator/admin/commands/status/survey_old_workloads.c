@@ -6,6 +6,7 @@
 #include "common/base/prefix.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/remote/remote_old_workloads.h"
 #include "proto/level.h"
@@ -97,10 +98,10 @@ static void find_openings(struct survey *s)
     const struct opening *all = (const void *)old->openings.p;
     struct name_list l = {s, report_openings, {""}};
     for (size_t i = 0; i < old->openings.len / sizeof(*all); i++) {
-        struct description name = {""};
-        description_add(&name, "", "%s (release 0.%u, policy %s%s)",
-                        all[i].workload[0] != '\0' ? all[i].workload : "some that are not enrolled", all[i].release,
-                        all[i].policy, all[i].workload[0] != '\0' ? "" : ", listed for at least a week");
+        const struct description name =
+            printed_text("%s (release 0.%u, policy %s%s)",
+                         all[i].workload[0] != '\0' ? all[i].workload : "some that are not enrolled", all[i].release,
+                         all[i].policy, all[i].workload[0] != '\0' ? "" : ", listed for at least a week");
         add_name(&l, name.text);
     }
     flush_names(&l);

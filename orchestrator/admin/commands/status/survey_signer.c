@@ -1,6 +1,7 @@
 /* survey_signer: collects the signers from the nodes' Views. A host names its status key NETWORK/NODE. */
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -94,11 +95,8 @@ static void find_missing_links(struct survey *s, struct bytes key_name)
 
 struct description survey_signer_join_command(const struct roster_node *n, const char *address, bool signs)
 {
-    struct description command = {""};
-    description_add(&command, "", "enfilade node join INVITATION --address %s --region %s --operator %s%s%s", address,
-                    n->region, n->operator_, (n->roles & NODE_HSM) != 0 ? "" : " --role config",
-                    signs ? " --status-key" : "");
-    return command;
+    return printed_text("enfilade node join INVITATION --address %s --region %s --operator %s%s%s", address, n->region,
+                        n->operator_, (n->roles & NODE_HSM) != 0 ? "" : " --role config", signs ? " --status-key" : "");
 }
 
 /* A host that is down, and the absence of all signers, have findings of their own. The nodes cannot tell whether a
@@ -176,12 +174,10 @@ void survey_signer_find_absence(struct survey *s)
         return;
 
     if (is_status_valid(s)) {
-        char end[CLOCK_TEXT_LEN + 1];
-        clock_text(s->status->expires_ms, end);
         findings_add(s, FINDING_SIGNER_ABSENT, NULL,
                      "no status signer is active, so changes wait, and all secrets stop opening when the "
                      "status expires at %s; %s",
-                     end, remedy);
+                     printed_time(s->status->expires_ms).text, remedy);
     } else if (s->status != NULL) {
         findings_add_with(s, (struct finding){.name = FINDING_SIGNER_ABSENT, .state = SURVEY_OUTAGE},
                           "no status signer is active, so %s; %s",
@@ -198,9 +194,7 @@ void survey_signer_write_verdict(const struct survey *s, struct buf *out)
     if (s->signer[0] != '\0' || s->sync_error.code != 0 || !is_status_valid(s))
         return;
 
-    char end[CLOCK_TEXT_LEN + 1];
-    clock_text(s->status->expires_ms, end);
-    buf_printf(out, " Without a signer, all secrets stop opening at %s.", end);
+    buf_printf(out, " Without a signer, all secrets stop opening at %s.", printed_time(s->status->expires_ms).text);
 }
 
 /* A node that has just started lists no signers yet, so the keys decide then. */
@@ -279,13 +273,11 @@ bool survey_signer_describe_loss(const struct survey *s, char ret_text[SURVEY_TE
     if (host == NULL || host->state != SURVEY_EXCLUDED || s->status == NULL)
         return false;
 
-    char end[CLOCK_TEXT_LEN + 1];
-    clock_text(s->status->expires_ms, end);
     (void)snprintf(ret_text, SURVEY_TEXT_MAX,
                    "%s runs the %s, changes wait, and all secrets stop opening when the status expires at %s",
                    host->entry->name,
                    may_have_standby(s) ? "active status signer; check that a standby runs. Without one"
                                        : "only status signer; add a standby, or bring it back in time. Without it",
-                   end);
+                   printed_time(s->status->expires_ms).text);
     return true;
 }

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -138,12 +139,11 @@ static void note_deletion(struct survey *s, const struct document *record, uint6
 {
     const char *name = record->record.secret_name[0] != '\0' ? record->record.secret_name : record->name;
     const char *signer = signer_of(shelf_root(s->remote->shelf), record);
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(delete_ms, time);
+    const struct printed time = printed_time(delete_ms);
     findings_add_with(s, (struct finding){.name = FINDING_SECRET_DELETION_NEAR, .subject = name, .cause = signer},
                       "the nodes will delete %s%s, which %s has removed, at %s. Until then, a holder can run `enfilade "
                       "secret restore %s`",
-                      is_whole ? "" : "versions of ", name, signer, time, name);
+                      is_whole ? "" : "versions of ", name, signer, time.text, name);
 }
 
 static void find_deletions(struct survey *s, const struct remote_envelopes *all)

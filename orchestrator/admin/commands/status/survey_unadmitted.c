@@ -6,6 +6,7 @@
 #include "common/factors/own_secrets.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/survey/survey_secrets.h"
 
@@ -63,8 +64,7 @@ static void note_policy(struct survey *s, size_t first, bool *is_unadmitted)
             count++;
         }
 
-    struct description names = {""};
-    description_add(&names, "", "%s", secret->name);
+    struct description names = printed_text("%s", secret->name);
     if (count > 1)
         description_add(&names, " and ", "%zu more secret%s", count - 1, description_plural(count - 1));
 

@@ -4,6 +4,7 @@
 #include "common/base/prefix.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/survey_old_workloads.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
@@ -42,8 +43,7 @@ static void find_closures(struct survey *s, const struct survey_node *n)
 
         name_text policy;
         WORDS_COPY_BYTES(policy, c->policy);
-        struct description cause = {""};
-        description_add(&cause, "", "%.*s: %.*s", TEXT(c->template_name), TEXT(c->cause));
+        struct description cause = printed_text("%.*s: %.*s", TEXT(c->template_name), TEXT(c->cause));
         findings_add_with(
             s, (struct finding){.name = FINDING_POLICY_CLOSED, .node = n, .policy = policy, .cause = cause.text},
             "%s lets no workload pass %s%.*s%spolicy %.*s: %.*s", n->entry->name,
@@ -127,8 +127,7 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
 
     struct access_names names = {.count = 0};
     const size_t count = count_alike(l, first, &names);
-    struct description who = {""};
-    description_add(&who, "", "%zu workload%s", count, count == 1 ? "" : "s");
+    struct description who = printed_text("%zu workload%s", count, count == 1 ? "" : "s");
     if (names.count > 0)
         description_add(&who, " ", "(%s)", access_names_describe(&names).text);
 

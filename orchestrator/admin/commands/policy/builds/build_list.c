@@ -2,6 +2,7 @@
 #include "common/base/clock.h"
 #include "common/collateral/collateral_builds.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -21,14 +22,12 @@ struct listing {
 static void put_statement(void *arg, const struct build_statement *b, const struct note_key *signer)
 {
     struct listing *l = arg;
-    char issued[CLOCK_TEXT_LEN + 1];
     uint8_t hash[HASH_LEN];
     sha256(b->text, hash);
 
     if (l->json == NULL) {
-        clock_text(b->issued_ms, issued);
         buf_printf(&l->out, "%s@%-6" PRIu64 " %-8s %-7s %s  ", b->name, b->version, b->format->name,
-                   build_nodes_state(l->remote, b), issued);
+                   build_nodes_state(l->remote, b), printed_time(b->issued_ms).text);
         buf_hex(&l->out, BYTES(hash, 8));
         buf_printf(&l->out, "  %s\n", signer->name);
         return;

@@ -1,6 +1,7 @@
 /* list: lists the collateral of one node, page by page. */
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
@@ -11,11 +12,8 @@ static void print_item(const struct collateral_job *job, const struct msg_collat
 {
     bool is_expired = l->expires_ms <= cli_now_s_ms();
     if (job->json == NULL) {
-        char from[CLOCK_TEXT_LEN + 1], to[CLOCK_TEXT_LEN + 1];
-        clock_text(l->issued_ms, from);
-        clock_text(l->expires_ms, to);
-        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, from, is_expired ? "EXPIRED" : "expires",
-               to, l->serial, PRINTF_BYTES(l->name));
+        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, printed_time(l->issued_ms).text,
+               is_expired ? "EXPIRED" : "expires", printed_time(l->expires_ms).text, l->serial, PRINTF_BYTES(l->name));
         return;
     }
 

@@ -4,6 +4,7 @@
 #include "common/collateral/collateral_issuers.h"
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
@@ -142,12 +143,11 @@ static int publish(struct publication *p, struct err *err)
 static int print_result(const struct publication *p)
 {
     struct diagnostics_output o;
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(p->keys.expires_ms, expires);
     diagnostics_output_begin(&o, p->json);
     if (o.json == NULL) {
         buf_printf(&o.out, "%s has published %zu key%s as %s to %zu nodes, valid until %s\n", p->keys.signer.name,
-                   p->keys.count, p->keys.count == 1 ? "" : "s", p->name, p->stored_count, expires);
+                   p->keys.count, p->keys.count == 1 ? "" : "s", p->name, p->stored_count,
+                   printed_time(p->keys.expires_ms).text);
         return diagnostics_output_print(&o);
     }
 
