@@ -159,3 +159,19 @@ bool policy_body_has(const char *key, const json_t *value, policy_body_match mat
         is_found |= policy_body_has(json_object_iter_key(i), json_object_iter_value(i), matches, arg);
     return is_found;
 }
+
+static bool is_key(const void *wanted, const char *key, const char *)
+{
+    return str_equal(key, wanted);
+}
+
+bool policy_body_mentions(const json_t *value, const char *key)
+{
+    return policy_body_has("", value, is_key, key);
+}
+
+void policy_body_list_add_once(json_t *list, json_t *item)
+{
+    if (!policy_body_list_has(list, item))
+        (void)json_array_append(list, item);
+}

@@ -23,7 +23,10 @@ bool policy_body_list_has(const json_t *list, const json_t *item); /* false if `
 /* Does `value` match under `key`, or a part of it at any depth? Items have the key "", and only scalars a text. */
 typedef bool (*policy_body_match)(const void *arg, const char *key, const char *text);
 bool policy_body_has(const char *key, const json_t *value, policy_body_match matches, const void *arg);
+bool policy_body_mentions(const json_t *value, const char *key); /* Is it a key at any depth? */
 
 bool policy_body_list_includes(const json_t *list, const json_t *part); /* each item of `part` */
+
+void policy_body_list_add_once(json_t *list, json_t *item); /* takes a reference of its own */
 
 #endif

@@ -11,22 +11,6 @@
 
 #define ALTERNATIVES_MAX 256u /* before those without a name are dropped */
 
-static bool is_key(const void *wanted, const char *key, const char *)
-{
-    return str_equal(key, wanted);
-}
-
-static bool mentions(const json_t *factor, const char *key)
-{
-    return policy_body_has("", factor, is_key, key);
-}
-
-static void add_once(json_t *list, json_t *item)
-{
-    if (!policy_body_list_has(list, item))
-        (void)json_array_append(list, item);
-}
-
 /* Of two patterns that only overlap, neither counts. `a` is NULL for every name. */
 static json_t *common_names(const json_t *a, const json_t *b, const struct document *status)
 {
@@ -36,14 +20,14 @@ static json_t *common_names(const json_t *a, const json_t *b, const struct docum
         if (status != NULL && revoked_check_device(status, bytes_str(y), NULL) == ERR_REVOKED)
             continue;
         if (a == NULL)
-            add_once(common, json_array_get(b, k));
+            policy_body_list_add_once(common, json_array_get(b, k));
 
         for (size_t i = 0; i < json_array_size(a); i++) {
             const char *x = json_string_value(json_array_get(a, i));
             if (fnmatch(x, y, 0) == 0)
-                add_once(common, json_array_get(b, k));
+                policy_body_list_add_once(common, json_array_get(b, k));
             else if (fnmatch(y, x, 0) == 0)
-                add_once(common, json_array_get(a, i));
+                policy_body_list_add_once(common, json_array_get(a, i));
         }
     }
     return common;
@@ -59,7 +43,7 @@ static bool require(json_t *alternatives, json_t *factor, const struct document 
     if (all != NULL)
         return true;
 
-    if (any != NULL && mentions(any, "device_name")) {
+    if (any != NULL && policy_body_mentions(any, "device_name")) {
         json_auto_t *before = json_copy(alternatives);
         (void)json_array_clear(alternatives);
         for (size_t i = 0; i < json_array_size(any); i++) {
@@ -76,7 +60,7 @@ static bool require(json_t *alternatives, json_t *factor, const struct document 
         const json_t *names = json_object_get(one, "names");
         if (patterns == NULL) {
             if (names == NULL || json_object_get(factor, "device") == NULL) /* a name needs an enrolment anyway */
-                add_once(json_object_get(one, "conditions"), factor);
+                policy_body_list_add_once(json_object_get(one, "conditions"), factor);
             continue;
         }
 
@@ -98,7 +82,7 @@ static json_t *list_conditions(const struct document *policy)
         for (size_t k = 0; k < (all != NULL ? json_array_size(all) : 1); k++) {
             json_t *factor = all != NULL ? json_array_get(all, k) : top;
             if (json_object_get(factor, "approvals") == NULL && json_object_get(factor, "quota") == NULL)
-                add_once(conditions, factor);
+                policy_body_list_add_once(conditions, factor);
         }
     }
     return conditions;
@@ -110,7 +94,7 @@ static void keep_evidence(json_t *alternatives)
     for (size_t i = json_array_size(alternatives); i-- > 0;) {
         json_t *conditions = json_object_get(json_array_get(alternatives, i), "conditions");
         for (size_t k = json_array_size(conditions); k-- > 0;)
-            if (!mentions(json_array_get(conditions, k), "evidence"))
+            if (!policy_body_mentions(json_array_get(conditions, k), "evidence"))
                 (void)json_array_remove(conditions, k);
         if (json_array_size(conditions) == 0)
             (void)json_array_remove(alternatives, i);
@@ -152,7 +136,7 @@ static int copy_from(const struct document *policy, bool is_own, const struct do
         keep_evidence(found);
     if (json_array_size(found) == 0)
         return 0;
-    if (policy->policy.template_count > 1 || mentions(found, "approvals"))
+    if (policy->policy.template_count > 1 || policy_body_mentions(found, "approvals"))
         return err_set(err, ERR_USAGE,
                        "the checks of policy %s cannot be copied, because it has several templates, or approvals among "
                        "alternatives. Give --evidence FILE, or --evidence none",
@@ -181,7 +165,7 @@ int new_checks_find(const struct new_defaults *network, const struct document *o
 
     if (ret->alternatives == NULL || json_array_size(wanted) == 0)
         return 0;
-    if (mentions(ret->alternatives, "evidence"))
+    if (policy_body_mentions(ret->alternatives, "evidence"))
         return err_set(
             err, ERR_USAGE,
             "no policy has evidence for %.100s, so its key would be enough, unlike the others'. Leave it out, "

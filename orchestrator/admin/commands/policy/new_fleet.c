@@ -122,11 +122,6 @@ static bool has_keys(const struct fleet *f)
     return json_array_size(f->roots) > 1;
 }
 
-static bool is_evidence(const void *, const char *key, const char *)
-{
-    return str_equal(key, "evidence");
-}
-
 static bool is_replaced(const struct fleet *f, const json_t *condition)
 {
     if (json_object_get(condition, "evidence") != NULL)
@@ -157,7 +152,7 @@ static int set_roots(const struct fleet *f, json_t *conditions, struct err *err)
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(conditions); i++) {
         json_t *condition = json_array_get(conditions, i), *evidence = json_object_get(condition, "evidence");
-        if (evidence == NULL && policy_body_has("", condition, is_evidence, NULL))
+        if (evidence == NULL && policy_body_mentions(condition, "evidence"))
             return err_set(err, ERR_USAGE, "its evidence has alternatives, so edit their `ak_roots` by hand");
 
         const char *format = json_string_value(json_object_get(evidence, "format"));

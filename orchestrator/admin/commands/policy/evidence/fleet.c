@@ -96,8 +96,7 @@ static json_t *all_values(const struct fleet *f, const char *key, const char *in
         json_t *value = value_at(f, i, key, index);
         for (size_t j = 0; j < (json_is_array(value) ? json_array_size(value) : 1); j++) {
             json_t *one = json_is_array(value) ? json_array_get(value, j) : value;
-            if (!policy_body_list_has(all, one))
-                (void)json_array_append(all, one);
+            policy_body_list_add_once(all, one);
         }
     }
     return all;
@@ -172,8 +171,7 @@ static bool add_phases(const struct fleet *f, size_t sample, const char *own, js
         char hex[2 * HASH512_LEN + 1];
         hex_encode(BYTES(values.at[i].value, values.digest_len), hex);
         json_auto_t *value = json_string(hex);
-        if (!policy_body_list_has(to, value))
-            (void)json_array_append(to, value);
+        policy_body_list_add_once(to, value);
     }
     return true;
 }
@@ -366,7 +364,7 @@ int fleet_of_images(json_t *const *images, size_t count, json_t **ret, struct er
             return refuse_missing(&f, "each measurement");
     }
 
-    json_t *merged = json_object();
+    json_auto_t *merged = json_object();
     bool fits = true;
     for (void *at = json_object_iter(images[0]); at != NULL; at = json_object_iter_next(images[0], at)) {
         const char *key = json_object_iter_key(at);
@@ -380,10 +378,8 @@ int fleet_of_images(json_t *const *images, size_t count, json_t **ret, struct er
         (void)json_object_set_new(merged, key, value);
     }
 
-    if (!fits) {
-        json_decref(merged);
+    if (!fits)
         return refuse_too_many(&f);
-    }
-    *ret = merged;
+    *ret = json_incref(merged);
     return 0;
 }

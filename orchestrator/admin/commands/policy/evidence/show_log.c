@@ -46,13 +46,12 @@ static json_t *register_of(const struct boot_log *now, const struct boot_log *be
         hex_encode(BYTES(value, now->log.digest_len), hex);
 
     json_t *matches = claim != NULL ? json_boolean(boot_log_yields(now, index, claim)) : json_null();
-    json_t *one = json_pack("{sssisssososo*}", "register", name, "index", (int)index, "replayed", hex, "matches",
-                            matches, "events", events_of(&now->log, index), "changes",
-                            before != NULL ? changes_of(before, now, index) : NULL);
+    json_auto_t *one = json_pack("{sssisssososo*}", "register", name, "index", (int)index, "replayed", hex, "matches",
+                                 matches, "events", events_of(&now->log, index), "changes",
+                                 before != NULL ? changes_of(before, now, index) : NULL);
 
     if (json_array_size(json_object_get(one, "events")) + json_array_size(json_object_get(one, "changes")) > 0)
-        return one;
-    json_decref(one);
+        return json_incref(one);
     return NULL;
 }
 
