@@ -168,8 +168,7 @@ static bool verifies_under_newest_root(const struct shelf *s, const struct docum
 {
     const struct document_trust trust = {.root = shelf_root(s)};
     CLEANUP_POINTER(document_unref) struct document *verified = NULL;
-    int rc = document_open(d->note, trust, COPIES, &verified, NULL);
-    return rc == 0;
+    return document_open(d->note, trust, COPIES, &verified, NULL) == 0;
 }
 
 void active_versions_serve(const struct loader *l, const char *directory)

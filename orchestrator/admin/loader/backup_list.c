@@ -118,9 +118,7 @@ static int take_entry(struct cursor *entries, struct backup_entry *ret)
 
 static int take_head(struct backup_list *list)
 {
-    struct bytes head;
-    TRY(cursor_take(&list->entries, strlen(HEAD), &head));
-    if (!bytes_is(head, HEAD))
+    if (!bytes_take_prefix(&list->entries.left, HEAD))
         return ERR_FORMAT;
 
     struct bytes line;

@@ -5,6 +5,7 @@
 #include "common/documents/policy_owners.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/client/remote/remote_items.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -80,18 +81,15 @@ static bool has_known_author(const struct remote *r, const struct remote_items *
     return false;
 }
 
-static int send_copy(struct remote *r, const struct remote_items *list, const struct remote_item *item)
+static void send_copy(struct remote *r, const struct remote_items *list, const struct remote_item *item)
 {
     const struct message put = {.type = MESSAGE_ITEM_PUT, .item_put = {item->stored}};
-    const struct message **questions = calloc(r->count, sizeof(const struct message *));
-    if (questions == NULL)
-        return ERR_NOMEM;
+    const struct message **questions = alloc_zeroed(r->count, sizeof(const struct message *));
 
     for (size_t i = 0; i < r->count; i++)
         questions[i] = list->has_answered[i] && !item->holders[i] ? &put : NULL;
     (void)remote_ask_each(r, questions, MESSAGE_POSTED, REMOTE_WAIT_MAJORITY); /* a later call sees what is missing */
     free(questions);
-    return 0;
 }
 
 static int resend(struct remote *r, const struct remote_item *wanted, struct err *err)
@@ -101,7 +99,7 @@ static int resend(struct remote *r, const struct remote_item *wanted, struct err
 
     for (size_t i = 0; i < items.count; i++)
         if (hash_equal(items.at[i].hash, wanted->hash) && is_incomplete(r, &items, &items.at[i]))
-            TRY(send_copy(r, &items, &items.at[i]));
+            send_copy(r, &items, &items.at[i]);
     return 0;
 }
 

@@ -125,10 +125,8 @@ static int run(const struct arguments *a, collateral_action action, struct colla
 static int run_import(void *arguments, struct operands operands, struct err *err)
 {
     CLEANUP(buf_done) struct buf file;
-    int result = import_read(operands.at[0], &file, err);
-    if (result == 0)
-        result = run(arguments, import_into, (struct collateral_job){.file = buf_view(&file)}, err);
-    return result;
+    TRY(import_read(operands.at[0], &file, err));
+    return run(arguments, import_into, (struct collateral_job){.file = buf_view(&file)}, err);
 }
 
 static int run_list(void *arguments, struct operands, struct err *err)

@@ -50,14 +50,11 @@ static int read_options(struct publication *p, struct err *err)
 static int read_keys(struct publication *p, struct err *err)
 {
     CLEANUP(buf_done) struct buf file;
-    int rc = file_read(p->jwks, JWKS_MAX, &file, err);
-    if (rc == 0) {
-        rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped);
-        if (rc != 0)
-            (void)err_wrap(err, rc, "%s", p->jwks);
-    }
-
-    if (rc == 0)
+    TRY(file_read(p->jwks, JWKS_MAX, &file, err));
+    const int rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped);
+    if (rc != 0)
+        (void)err_wrap(err, rc, "%s", p->jwks);
+    else
         for (size_t i = 0; i < p->skipped.count; i++)
             (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
                           p->skipped.at[i].why);
