@@ -273,6 +273,12 @@ class Admit(Case):
         self.assertEqual(self.factors("large", "frank")["any"][2:], [own[1], {"all": [named("web-2"), evidence(KERNEL | DBX)]}], "room is lacking")
         until(lambda: self.opens("web-2", name="shop/large"), 10, "web-2 opens")
 
+    def step_9_no_new_workload_is_named_like_a_fleets_machine(self):
+        w, name = self.w, "web.0123456789ab"
+        line = f"workloads:\n  - {{name: {name}, fingerprint: {w.enroll(name, tpm=False)['fingerprint']}}}\n"
+        refused = w.on("alice", "add", "--workloads", name, "--weaker-evidence", name, "--dry-run", stdin=line.encode(), code=2)
+        self.assertIn("only a fleet's machines have names", refused.err)
+
 
 if __name__ == "__main__":
     unittest.main()
