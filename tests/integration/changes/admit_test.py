@@ -273,6 +273,24 @@ class Admit(Case):
         self.assertEqual(self.factors("large", "frank")["any"][2:], [own[1], {"all": [named("web-2"), evidence(KERNEL | DBX)]}], "room is lacking")
         until(lambda: self.opens("web-2", name="shop/large"), 10, "web-2 opens")
 
+    def step_9_an_outdated_file_is_ignored_unless_it_is_named(self):
+        self.boot("web-2", KERNEL | {7: "c7" * 32})
+        self.assertFalse(self.opens("web-2", name="shop/large"))
+
+        file, draft = self.w.home("frank") / "network.yaml", self.draft("large", "frank")
+        text, rules = file.read_text(), draft.read_text()
+        file.write_text(re.sub(r".*name: db-2\b.*\n", "", text))
+        self.assertIn("workload/db-2", self.admit("web-2", "network.yaml", code=2))
+        self.assertNotIn("db-2", str(self.admit("web-2", "--dry-run")["not_applied"]))
+        file.write_text("admins: [")
+        self.assertIsNotNone(self.admit("web-2", "--dry-run")["id"])
+        self.assertEqual(draft.read_text(), rules)
+
+        file.write_text(text)
+        draft.unlink()
+        self.sign(self.admit("web-2"))
+        until(lambda: self.opens("web-2", name="shop/large"), 10, "web-2 opens")
+
     def step_9_no_new_workload_is_named_like_a_fleets_machine(self):
         w, name = self.w, "web.0123456789ab"
         line = f"workloads:\n  - {{name: {name}, fingerprint: {w.enroll(name, tpm=False)['fingerprint']}}}\n"

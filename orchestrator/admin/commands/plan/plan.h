@@ -43,6 +43,7 @@ struct plan_options {
     bool skips_policies;     /* policies are not renewed */
     bool is_dry_run;         /* no policy file is written */
     bool allows_removals;    /* removes what the file lacks even if `removed` does not list it */
+    bool must_be_current;    /* a dry run fails too if the file would remove or undo something */
     bool allows_undo;        /* the file may change documents that its record does not know */
     struct buf *not_applied; /* gets a line for each difference from the file that the change does not remove */
     struct buf *requests;    /* NULL, or gets the fingerprints of the requests that were fetched */

@@ -39,6 +39,7 @@ struct invocation {
     struct buf not_applied, requests;
     const char *out, *expires;
     bool checks, signs, allows_outage, exports, may_lose_log, is_offline, resets_clock, has_default_file;
+    bool admits_without_file;
 };
 
 /* ---- making the change */
@@ -186,15 +187,11 @@ static void warn_of_silent_nodes(const struct remote *r)
                           r->nodes[i]->name);
 }
 
-/* If there is a network.yaml, `--admit` edits its files. */
-static bool admits_without_file(const struct invocation *o)
+static int admit_without_file(struct invocation *o, struct change **ret, struct err *err)
 {
-    return o->plan.admits != NULL && o->has_default_file && access(o->plan.path, F_OK) != 0;
-}
-
-static int admit_without_file(const struct invocation *o, struct change **ret, struct err *err)
-{
+    o->admits_without_file = true;
     network_edit_setup();
+
     json_auto_t *file = NULL;
     CLEANUP(buf_done) struct buf text = {0};
     TRY(network_edit_export(o->session.loader.shelf, &file, err));
@@ -206,10 +203,43 @@ static int admit_without_file(const struct invocation *o, struct change **ret, s
     return plan_make(&o->session.loader, &options, ret, err);
 }
 
-static int make_change(const struct invocation *o, struct change **ret, struct err *err)
+/* Would the file be refused even without --admit? */
+static bool is_file_unusable(const struct invocation *o)
 {
-    if (admits_without_file(o))
+    struct plan_options options = o->plan;
+    options.admits = NULL;
+    options.is_dry_run = true;
+
+    struct change *c = NULL;
+    const int rc = plan_make(&o->session.loader, &options, &c, &(struct err){0});
+    change_free(c);
+    return rc == ERR_CONFIG;
+}
+
+/* Without FILE, `--admit` edits the files of a network.yaml that is there. That may be an old copy from before the last
+ * `enfilade add`, which nobody has asked to use. */
+static int admit_with_default_file(struct invocation *o, struct change **ret, struct err *err)
+{
+    if (access(o->plan.path, F_OK) != 0)
         return admit_without_file(o, ret, err);
+
+    o->plan.must_be_current = true;
+    const int rc = plan_make(&o->session.loader, &o->plan, ret, err);
+    if (rc == 0 || !is_file_unusable(o))
+        return rc;
+
+    (void)fputs("enfilade: warning: network.yaml is outdated or invalid, so it is neither used nor edited; `enfilade "
+                "plan --check` says why, and `enfilade plan --export FILE` writes a current file\n",
+                stderr);
+    o->not_applied.len = 0;
+    o->requests.len = 0;
+    return admit_without_file(o, ret, err);
+}
+
+static int make_change(struct invocation *o, struct change **ret, struct err *err)
+{
+    if (o->plan.admits != NULL && o->has_default_file)
+        return admit_with_default_file(o, ret, err);
     if (!has_lifts(o) && !o->resets_clock)
         return plan_make(&o->session.loader, &o->plan, ret, err);
     TRY(warn_of_lost_policies(o->session.loader.remote, &o->lifts, err));
@@ -403,7 +433,7 @@ static int print_result(struct invocation *o)
     const bool matches = s->chosen == NULL && o->not_applied.len == 0;
     const int code = s->json ? print_json(o, matches) : EXIT_DONE;
 
-    if (s->chosen == NULL && admits_without_file(o))
+    if (s->chosen == NULL && o->admits_without_file)
         change_session_say(s, "no changes: the policies admit those values already");
     else if (matches)
         change_session_say(s, "no changes: the network matches the file%s",

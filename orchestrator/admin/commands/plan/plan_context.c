@@ -165,3 +165,12 @@ void plan_not_applied(const struct planning *p, const char *format, ...)
     if (buf_ok(lines))
         (void)fprintf(stderr, "enfilade: not applied: %.*s", (int)(lines->len - start), (const char *)lines->p + start);
 }
+
+int plan_refuse_file(const struct planning *p, const char *reason, struct err *err)
+{
+    if (!p->options->is_dry_run || p->options->must_be_current)
+        return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", reason);
+
+    plan_not_applied(p, "%s", reason);
+    return 0;
+}

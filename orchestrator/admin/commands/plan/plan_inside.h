@@ -63,6 +63,8 @@ MUST_CHECK int plan_fetch(const struct planning *p, enum join_kind kind, const c
 /* Reports, on stderr and in the JSON, something in the user's files that the network will not have after this plan.
  * The plan goes on, but it never says "no changes", and `plan --check` fails. Say what to do about it. */
 void plan_not_applied(const struct planning *p, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Refuses an outdated file with ERR_CONFIG. A dry run usually only reports the reason as not applied. */
+MUST_CHECK int plan_refuse_file(const struct planning *p, const char *reason, struct err *err);
 
 /* ---- plan_size.c */
 /* ERR_FULL if the planned documents leave no room for the change that removes an administrator. */

@@ -263,10 +263,7 @@ static int refuse(const struct planning *p, const struct record *r, struct err *
                    r->is_damaged ? "The record beside the file is damaged or unreadable"
                                  : "The network has changed that since the file was last exported or planned");
 
-    if (!p->options->is_dry_run)
-        return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", text);
-    plan_not_applied(p, "%s", text);
-    return 0;
+    return plan_refuse_file(p, text, err);
 }
 
 int plan_record_update(const struct planning *p, const struct change *c, struct err *err)

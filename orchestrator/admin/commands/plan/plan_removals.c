@@ -191,10 +191,7 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
                    "remove it, give --allow-removals, or add to the file's list `removed: [%.*s]`",
                    p->options->path, PRINTF_BYTES(items));
 
-    if (!p->options->is_dry_run)
-        return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", text);
-    plan_not_applied(p, "%s", text);
-    return 0;
+    return plan_refuse_file(p, text, err);
 }
 
 int plan_check_removals(const struct planning *p, struct err *err)
