@@ -173,15 +173,20 @@ void change_words_write(const struct change_words *w, struct buf *out)
     }
 }
 
+void change_words_write_section(const struct change_words *w, enum words_section section, struct json *j)
+{
+    j->out->failed |= !buf_ok(&w->lines[section]);
+
+    struct bytes line;
+    json_open(j, sections[section].key, '[');
+    for (struct cursor c = {buf_view(&w->lines[section])}; cursor_line(&c, &line) == 0;)
+        json_bytes(j, NULL, line);
+    json_close(j, ']');
+}
+
 void change_words_write_json(const struct change_words *w, struct json *j)
 {
-    struct bytes line;
-    for (size_t i = 0; i < WORDS_SECTIONS; i++) {
-        j->out->failed |= !buf_ok(&w->lines[i]);
-        json_open(j, sections[i].key, '[');
-        for (struct cursor c = {buf_view(&w->lines[i])}; cursor_line(&c, &line) == 0;)
-            json_bytes(j, NULL, line);
-        json_close(j, ']');
-    }
+    for (enum words_section section = 0; section < WORDS_SECTIONS; section++)
+        change_words_write_section(w, section, j);
     json_number(j, "outages", w->outage_count);
 }

@@ -64,5 +64,6 @@ void change_words_fold(struct change_words *w);
 
 void change_words_write(const struct change_words *w, struct buf *out);
 void change_words_write_json(const struct change_words *w, struct json *j); /* one array for each section */
+void change_words_write_section(const struct change_words *w, enum words_section section, struct json *j);
 
 #endif

@@ -52,7 +52,7 @@ change_words_typed compare compare_entry describe describe_admission describe_au
 describe_evidence describe_first_roles describe_gains describe_holders describe_kept describe_known_people describe_lint describe_new_hsms
 describe_in_force describe_new_mirrors describe_one describe_people describe_policy describe_published
 describe_reduced describe_removal describe_roles describe_small_network
-describe_holder describe_member describe_roster describe_step describe_teams list_missed list_workload say_other write_text write_weakenings
+describe_holder describe_member describe_roster describe_step describe_teams list_missed list_workload say_other write_text find_weakenings
 """.split())
 
 # No case here has these kinds, most of which need forged documents, failures or other hardware. Each is cut after 60 characters.
@@ -173,6 +173,7 @@ class Weakening(unittest.TestCase):
         """`change list` has the weakenings of the only pending change."""
         listed = re.findall(r"(?m)^    weaker: (.*)", self.w.on(who, "change", "list").out)
         self.assertEqual(listed or ["Nothing."], section(shown, WEAKER_HEADING))
+        self.assertEqual([row.get("weaker") for row in json.loads(self.w.on(who, "change", "list", "--json").out)["changes"]], [listed])
         return "\n".join(listed)
 
     def typed(self, command, names="", proposer="alice", other="carol", signers=()):

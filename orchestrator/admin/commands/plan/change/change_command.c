@@ -47,15 +47,20 @@ static void write_lost(void *out, const char *text)
     buf_str(out, "\n");
 }
 
+/* Returns whether w->lines[WORDS_WEAKER] is complete. It initialises `w` in any case. */
+static bool find_weakenings(const struct change_session *s, const struct pending_change *p, bool describes,
+                            struct change_words *w)
+{
+    change_words_init(w);
+    w->is_brief = w->is_grouped = true;
+    return describes && change_session_describe(s, p, w, &(struct err){0}) == 0 && buf_ok(&w->lines[WORDS_WEAKER]);
+}
+
 static void write_weakenings(const struct change_session *s, const struct pending_change *p, bool describes,
                              struct buf *out)
 {
     CLEANUP(change_words_done) struct change_words w;
-    change_words_init(&w);
-    w.is_brief = w.is_grouped = true;
-
-    const int rc = describes ? change_session_describe(s, p, &w, &(struct err){0}) : ERR_FULL;
-    if (rc != 0 || !buf_ok(&w.lines[WORDS_WEAKER])) {
+    if (!find_weakenings(s, p, describes, &w)) {
         buf_printf(out, "\n    weaker: not checked; see `enfilade change show %s`", p->change->id);
         return;
     }
@@ -91,6 +96,21 @@ static void write_entry(const struct change_session *s, const struct pending_cha
     buf_str(out, "\n");
 }
 
+static void write_json_entry(const struct change_session *s, const struct pending_change *p, bool describes,
+                             struct json *j)
+{
+    json_open(j, NULL, '{');
+    change_session_write_json(s, p, j);
+
+    /* An empty list would say that nothing becomes weaker. */
+    CLEANUP(change_words_done) struct change_words w;
+    if (find_weakenings(s, p, describes, &w))
+        change_words_write_section(&w, WORDS_WEAKER, j);
+    else
+        json_text(j, "weaker", NULL);
+    json_close(j, '}');
+}
+
 static int print_list(const struct change_session *s, bool lists_all, struct bytes notes)
 {
     struct diagnostics_output o;
@@ -102,14 +122,11 @@ static int print_list(const struct change_session *s, bool lists_all, struct byt
     for (const struct pending_change *p = s->pending.at; p != NULL && p < s->pending.at + s->pending.count; p++) {
         if (!lists_all && !change_pending_is_open(p))
             continue;
-        if (!s->json) {
+        if (s->json)
+            write_json_entry(s, p, count < DESCRIBED_MAX, o.json);
+        else
             write_entry(s, p, count < DESCRIBED_MAX, &o.out);
-            count++;
-            continue;
-        }
-        json_open(o.json, NULL, '{');
-        change_session_write_json(s, p, o.json);
-        json_close(o.json, '}');
+        count++;
     }
     if (s->json)
         json_close(o.json, ']');
