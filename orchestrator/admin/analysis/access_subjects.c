@@ -5,8 +5,9 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "common/factors/own_secrets.h"
-#include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/policy_fleet.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
+#include "orchestrator/admin/base/printed.h"
 #include <jansson.h>
 #include <string.h>
 
@@ -36,8 +37,7 @@ static void visit_once(const struct listing *l, const char *subject)
 
 static void visit_fleet_key(void *listing, const char *fingerprint)
 {
-    struct description subject = {""};
-    description_add(&subject, "", FLEET "%s", fingerprint);
+    const struct description subject = printed_text(FLEET "%s", fingerprint);
     visit_once(listing, subject.text);
 }
 
@@ -73,56 +73,33 @@ void access_subjects_each(const struct policy *p, const char *secret_name, acces
     json_decref(l.seen);
 }
 
-struct key_search {
-    const char *subject;
-    bool is_found;
-};
-
-static void compare_fleet_key(void *search, const char *fingerprint)
-{
-    struct key_search *s = search;
-    s->is_found |= str_starts_with(s->subject, FLEET) && str_equal(s->subject + strlen(FLEET), fingerprint);
-}
-
 static bool accepts(const struct factor *leaf, const char *subject)
 {
     if (subject_rule(leaf) != NULL)
         return !str_starts_with(subject, FLEET) && token_rule_accepts(subject_rule(leaf), subject);
 
-    struct key_search search = {subject, false};
-    (void)policy_fleet_each_key(leaf, compare_fleet_key, &search);
-    return search.is_found;
+    return str_starts_with(subject, FLEET) && policy_fleet_has_key(leaf, subject + strlen(FLEET));
 }
 
 bool access_subjects_include(const struct policy *p, const char *subject)
 {
-    for (size_t s = 0; s < p->stage_count; s++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(&p->stages[s].factors, leaves);
-        for (size_t i = 0; i < count; i++)
-            if (accepts(leaves[i], subject))
-                return true;
-    }
-    return false;
-}
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(p, leaves);
 
-static bool is_passable(const struct policy *p, bool (*may_meet)(const struct factor *, const void *), const void *arg)
-{
-    for (size_t i = 0; i < p->template_count; i++)
-        if (lint_template_is_passable(&p->templates[i], may_meet, arg))
+    for (size_t i = 0; i < count; i++)
+        if (accepts(leaves[i], subject))
             return true;
     return false;
 }
 
-static bool needs_no_subject(const struct factor *leaf, const void *arg)
+static bool needs_no_subject(const struct factor *leaf, const void *)
 {
-    (void)arg;
     return subject_rule(leaf) == NULL && !policy_fleet_is_factor(leaf);
 }
 
 bool access_subjects_are_required(const struct policy *p)
 {
-    return !is_passable(p, needs_no_subject, NULL);
+    return !policy_leaves_pass(p, needs_no_subject, NULL);
 }
 
 struct description access_subjects_describe(const char *subject)
@@ -153,7 +130,7 @@ int access_subjects_check_name(const struct policy *p, const char *secret_name, 
 {
     for (size_t i = 0; i < p->stage_count; i++) {
         const struct explanation places = own_secrets_places(&p->stages[i].factors, "CALLER/db");
-        if (places.expected[0] != '\0' && !is_passable(p, has_caller, secret_name))
+        if (places.expected[0] != '\0' && !policy_leaves_pass(p, has_caller, secret_name))
             return err_set(err, ERR_POLICY,
                            "no caller could open '%s' under policy %s: name it like %s, or give another --policy",
                            secret_name, p->name, places.expected);

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
 
@@ -49,14 +50,6 @@ static bool is_available(const struct question *q, const struct roster_node *n)
     return !q->is_alone && (status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name)));
 }
 
-static bool is_member(const struct envelope_stage *stage, const struct roster_node *n)
-{
-    for (size_t i = 0; i < stage->count; i++)
-        if (str_equal(stage->members[i].node, n->name))
-            return true;
-    return false;
-}
-
 /* Repeatedly picks the node that has the least in common with those already picked. */
 static void take_varied(const struct roster_node **some, size_t count, struct member_pool_stage *to)
 {
@@ -90,7 +83,7 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
         const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
         bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
         bool may_serve = (n->roles & NODE_HSM) != 0 && is_admitted && is_available(q, n);
-        if (may_serve && (sealed == NULL || is_member(sealed, n)))
+        if (may_serve && (sealed == NULL || members_include(sealed, n->name)))
             some[count++] = n;
     }
 
@@ -113,11 +106,10 @@ static bool can_confirm(const struct question *q, enum audit_level level)
 {
     const struct roster *all = q->context->roster;
     struct tolerance l = {.margin = 0};
-    size_t mirrors = 0, available = 0;
-    for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
-        mirrors += (n->roles & NODE_MIRROR) != 0;
+    const size_t mirrors = members_count_nodes(all, NODE_MIRROR);
+    size_t available = 0;
+    for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++)
         available += (n->roles & NODE_MIRROR) != 0 && is_available(q, n);
-    }
 
     if (mirrors > COMMITTEE_MAX + 1)
         return true;
@@ -367,10 +359,9 @@ static void report_attestations(const struct policy_context *s, struct diagnosti
                          lacking.text);
 
     for (size_t at = 0; at < p->hsm_roots.len; at += HASH_LEN) {
-        char root[2 * HASH_LEN + 1];
-        hex_encode(BYTES(p->hsm_roots.p + at, HASH_LEN), root);
-        diagnostics_note(r, TOPIC_ALONE, "hsm-root", root,
-                         "the holder of the root %s in hsm_roots can attest keys that are in no HSM", root);
+        const struct printed root = printed_hex(BYTES(p->hsm_roots.p + at, HASH_LEN));
+        diagnostics_note(r, TOPIC_ALONE, "hsm-root", root.text,
+                         "the holder of the root %s in hsm_roots can attest keys that are in no HSM", root.text);
     }
 }
 

@@ -44,15 +44,12 @@ void policy_body_write(struct bytes text, struct buf *out)
 
 bool policy_body_is_same(struct bytes a, struct bytes b)
 {
-    struct buf first, second;
+    CLEANUP(buf_done) struct buf first, second;
     buf_init(&first, a.len);
     buf_init(&second, b.len);
     policy_body_write(a, &first);
     policy_body_write(b, &second);
-    const bool is_same = buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
-    buf_done(&first);
-    buf_done(&second);
-    return is_same;
+    return buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
 }
 
 int policy_body_of_draft(const struct draft *whole, struct draft *ret, struct err *err)
@@ -145,6 +142,14 @@ bool policy_body_list_has(const json_t *list, const json_t *item)
     return false;
 }
 
+bool policy_body_list_includes(const json_t *list, const json_t *part)
+{
+    for (size_t i = 0; i < json_array_size(part); i++)
+        if (!policy_body_list_has(list, json_array_get(part, i)))
+            return false;
+    return true;
+}
+
 bool policy_body_has(const char *key, const json_t *value, policy_body_match matches, const void *arg)
 {
     bool is_found = matches(arg, key, json_is_string(value) ? json_string_value(value) : "");
@@ -153,4 +158,20 @@ bool policy_body_has(const char *key, const json_t *value, policy_body_match mat
     for (void *i = json_object_iter((json_t *)value); i != NULL; i = json_object_iter_next((json_t *)value, i))
         is_found |= policy_body_has(json_object_iter_key(i), json_object_iter_value(i), matches, arg);
     return is_found;
+}
+
+static bool is_key(const void *wanted, const char *key, const char *)
+{
+    return str_equal(key, wanted);
+}
+
+bool policy_body_mentions(const json_t *value, const char *key)
+{
+    return policy_body_has("", value, is_key, key);
+}
+
+void policy_body_list_add_once(json_t *list, json_t *item)
+{
+    if (!policy_body_list_has(list, item))
+        (void)json_array_append(list, item);
 }

@@ -10,6 +10,7 @@
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/base/spec.h"
 #include "orchestrator/admin/base/template.h"
 #include "orchestrator/client/path.h"
@@ -373,6 +374,18 @@ void policy_context_warn_unchecked(const struct policy_context *s, enum topic to
                          "%zu envelopes were not checked, because the policy's envelopes are sealed in more than %u "
                          "different ways; check them in batches with --documents",
                          s->unchecked_count, POLICY_CONTEXT_GROUPS_MAX);
+}
+
+struct description policy_context_name_group(const struct envelope_group *g, bool with_operation)
+{
+    const struct document *d = g->envelope;
+    struct description who = printed_text("%s", printed_secret(d));
+
+    if (with_operation)
+        description_add(&who, " ", "(%s)", d->envelope.operation);
+    if (g->count > 1)
+        description_add(&who, ", ", "and %zu more like it,", g->count - 1);
+    return who;
 }
 
 void policy_context_done(struct policy_context *s)

@@ -3,9 +3,11 @@
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
 #include "common/base/word_list.h"
+#include "common/documents/audit_levels.h"
 #include "common/factors/approvals.h"
 #include "common/walk/committee.h"
 #include "orchestrator/admin/analysis/members.h"
+#include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -37,14 +39,6 @@ static bool separates_operators(const struct policy_template *t)
     return separates;
 }
 
-static bool is_logged_only_locally(const struct policy_template *t)
-{
-    for (size_t i = 0; i < t->stage_count; i++)
-        if (t->stages[i].audit != AUDIT_LOCAL)
-            return false;
-    return true;
-}
-
 /* With three operators, two stages of one node each let one of them destroy a secret, and a single stage does not. */
 static bool survives_less(const struct policy_template *t, const struct document *roster,
                           const struct policy_shape *best)
@@ -67,7 +61,7 @@ bool policy_fit_is_weaker(const struct document *policy, const struct document *
 
     if (best->separates_operators && !separates_operators(t))
         return true;
-    if (best->is_confirmed && is_logged_only_locally(t))
+    if (best->is_confirmed && audit_levels_strongest(audit_levels_of(t->stages, t->stage_count)) == AUDIT_LOCAL)
         return true;
     return count_nodes(t) < count_shape_nodes(best) || survives_less(t, roster, best);
 }
@@ -127,7 +121,7 @@ bool policy_fit_is_outgrown(const struct document *policy, const struct document
 static const char *find_unknown_key(json_t *stage)
 {
     static const char *const known[] = {"name", "need", "min_operators", "audit", "factors"};
-    for (void *i = json_object_iter(stage); i != NULL; i = json_object_iter_next(stage, i))
+    for (EACH_MEMBER(i, stage))
         if (!word_list_has(known, COUNT_OF(known), json_object_iter_key(i)))
             return json_object_iter_key(i);
     return NULL;

@@ -46,12 +46,11 @@ static bool is_better_root(const struct document *d, const struct document *best
     return d->version < best->version;
 }
 
-static int consider_root(void *arg, const char *path, const char *name, struct err *err)
+static int consider_root(void *arg, const char *path, const char *name, struct err *)
 {
-    (void)err;
     struct checking *c = arg;
-    struct buf note = {0};
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf note = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (folder_is_document_name(name) && file_read(path, NOTE_MAX, &note, NULL) == 0 &&
         loader_has_type(buf_view(&note), DOCUMENT_ROOT))
         (void)!document_parse_note(buf_view(&note), path, &d, NULL);
@@ -63,14 +62,11 @@ static int consider_root(void *arg, const char *path, const char *name, struct e
         document_unref(c->root);
         c->root = document_ref(d);
     }
-    document_unref(d);
-    buf_done(&note);
     return 0;
 }
 
-static int consider_roots(void *arg, const char *backup, const char *name, struct err *err)
+static int consider_roots(void *arg, const char *backup, const char *, struct err *err)
 {
-    (void)name;
     return backup_directory_each_file(backup, consider_root, arg, err);
 }
 
@@ -112,9 +108,8 @@ static bool is_closed_on_purpose(const struct document *status, const struct env
            revoked_is_removed_policy(status, bytes_str(e->policy_name));
 }
 
-static int add_expected(void *arg, const struct indexed_envelope *found, struct err *err)
+static int add_expected(void *arg, const struct indexed_envelope *found, struct err *)
 {
-    (void)err;
     struct checking *c = arg;
     const struct envelope *e = &found->document->envelope;
     const struct remote_state *state = &c->merged.state;
@@ -139,9 +134,8 @@ static int check_opens(const struct checking *c, const struct document *d, bool 
     return impact_opens_repaired(&state, policy, d, err);
 }
 
-static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *err)
+static int add_if_it_opens(void *arg, const struct indexed_envelope *found, struct err *)
 {
-    (void)err;
     if (check_opens(arg, found->document, true, &(struct err){0}) == 0)
         add_version(arg, &found->document->envelope, true);
     return 0;
@@ -199,12 +193,11 @@ static void count_secrets(const struct checking *c)
 }
 
 /* This is only a notice. The network may have lost the version too, and then no backup would ever pass. */
-static int notice_if_lost(void *checking, const struct stored_version *stored, struct err *err)
+static int notice_if_lost(void *checking, const struct stored_version *stored, struct err *)
 {
     struct checking *c = checking;
     const struct version v = version_of(&stored->envelope->envelope, false);
     const size_t count = c->versions.len / sizeof(v);
-    (void)err;
     if (count > 0 && bsearch(&v, c->versions.p, count, sizeof(v), compare_numbers) != NULL)
         return 0;
 
@@ -293,11 +286,10 @@ static void print_lines(const char *lead, const struct buf *lines)
 {
     struct cursor rest = {buf_view(lines)};
     for (struct bytes line; cursor_line(&rest, &line) == 0;) {
-        struct buf text;
+        CLEANUP(buf_done) struct buf text;
         buf_init(&text, 4 * line.len + 1);
         buf_printable(&text, line);
         (void)fprintf(stderr, "enfilade: %s%.*s\n", lead, (int)text.len, text.len > 0 ? (const char *)text.p : "");
-        buf_done(&text);
     }
 }
 
@@ -316,7 +308,7 @@ static int print_damage(const char *directory, const struct backup_damage *damag
         return 0;
     }
 
-    struct backup_check c;
+    CLEANUP(backup_check_done) struct backup_check c;
     int rc = backup_check(directory, NULL, &c, err);
     if (rc == 0)
         backup_check_print(&c);
@@ -325,19 +317,17 @@ static int print_damage(const char *directory, const struct backup_damage *damag
     for (struct bytes name; cursor_line(&names, &name) == 0;)
         buf_printf(report, "%.*s would not come back as it was\n", PRINTF_BYTES(name));
     buf_put(report, buf_view(&damage->faults));
-    backup_check_done(&c);
     return rc;
 }
 
 static bool were_accepted(const char *directory, const struct buf *faults)
 {
-    struct buf accepted;
+    CLEANUP(buf_done) struct buf accepted;
     bool has_all = file_read(path_in(directory, ACCEPTED_FILE).text, BACKUP_LIST_MAX, &accepted, NULL) == 0;
 
     struct cursor rest = {buf_view(faults)};
     for (struct bytes line; has_all && cursor_line(&rest, &line) == 0;)
         has_all = accepted.len > 0 && memmem(accepted.p, accepted.len, line.p, line.len) != NULL;
-    buf_done(&accepted);
     return has_all;
 }
 
@@ -384,7 +374,7 @@ void backup_check_describe(const char *change_file, struct change_words *w)
     struct path accepted;
     (void)snprintf(accepted.text, sizeof(accepted.text), "%.*s" ACCEPTED_FILE, directory_len, change_file);
 
-    struct buf report;
+    CLEANUP(buf_done) struct buf report;
     (void)!file_read(accepted.text, BACKUP_LIST_MAX, &report, NULL);
     struct cursor rest = {buf_view(&report)};
     struct bytes line;
@@ -392,5 +382,4 @@ void backup_check_describe(const char *change_file, struct change_words *w)
         change_words_add(w, WORDS_SECRETS, "The backups are incomplete: %.*s.", PRINTF_BYTES(line));
     if (rest.left.len > 0)
         change_words_add(w, WORDS_SECRETS, "%s lists more such losses.", accepted.text);
-    buf_done(&report);
 }

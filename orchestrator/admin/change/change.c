@@ -15,6 +15,7 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_lines.h"
@@ -65,12 +66,19 @@ const struct document *change_find(const struct change *c, size_t phases, enum d
     return find_among(c, count, type, name);
 }
 
+bool change_phase_has_edit(const struct change_phase *phase, enum change_edit_kind kind, const char *name)
+{
+    for (size_t i = 0; i < phase->edit_count; i++)
+        if (phase->edits[i].kind == kind && (name == NULL || str_equal(phase->edits[i].name, name)))
+            return true;
+    return false;
+}
+
 bool change_has_edit(const struct change *c, enum change_edit_kind kind, const char *name)
 {
-    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++)
-        for (size_t i = 0; i < phase->edit_count; i++)
-            if (phase->edits[i].kind == kind && (name == NULL || str_equal(phase->edits[i].name, name)))
-                return true;
+    for (size_t i = 0; i < c->phase_count; i++)
+        if (change_phase_has_edit(&c->phases[i], kind, name))
+            return true;
     return false;
 }
 
@@ -560,10 +568,8 @@ static int parse_into(struct change *c, struct bytes input, const struct shelf *
     else if (c->text.len != input.len)
         return err_set(err, ERR_FORMAT, "there is text after the end of the change");
 
-    char hex[2 * HASH_LEN + 1];
     sha256(c->text, c->hash);
-    hex_encode(BYTES_OF(c->hash), hex);
-    WORDS_COPY(c->id, hex);
+    WORDS_COPY(c->id, printed_hex(BYTES_OF(c->hash)).text);
     return 0;
 }
 

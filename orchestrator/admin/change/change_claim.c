@@ -14,24 +14,20 @@ static void topic_of(const struct change *c, char ret[TOPIC_SIZE])
     (void)snprintf(ret, TOPIC_SIZE, "change/%s" CHANGE_CLAIM_TOPIC, c->id);
 }
 
-static bool can_be_applied(struct change_progress progress)
-{
-    return progress.state == CHANGE_READY || progress.state == CHANGE_APPLYING;
-}
-
 /* Returns the highest status version among the claims for p's next phase, or 0. */
 static int highest_claim(struct remote *r, const struct pending_change *p, uint64_t *ret_version, struct err *err)
 {
     struct change_progress progress = change_progress_of(&p->signatures, r->shelf); /* ignores a cancellation */
     *ret_version = 0;
-    if (!can_be_applied(progress))
+    if (!change_progress_can_be_applied(&progress))
         return 0;
 
-    struct remote_items items;
+    CLEANUP(remote_items_done) struct remote_items items;
     char topic[TOPIC_SIZE];
     topic_of(p->change, topic);
-    int rc = remote_items_list(r, topic, true, &items, err);
-    for (size_t i = 0; rc == 0 && i < items.count; i++) {
+    TRY(remote_items_list(r, topic, true, &items, err));
+
+    for (size_t i = 0; i < items.count; i++) {
         struct change_claim claim;
         if (change_claim_open(p->change, shelf_root(r->shelf), items.at[i].body, &claim) != 0 ||
             claim.phase != progress.phases_done + 1)
@@ -42,8 +38,7 @@ static int highest_claim(struct remote *r, const struct pending_change *p, uint6
         if (!is_abandoned && claim.status_version > *ret_version)
             *ret_version = claim.status_version;
     }
-    remote_items_done(&items);
-    return rc;
+    return 0;
 }
 
 int change_claim_find(struct remote *r, const struct change_pending *pending, const struct pending_change **ret,
@@ -116,15 +111,12 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
                       struct err *err)
 {
     struct change_progress progress = change_progress_of(s, r->shelf);
-    if (!can_be_applied(progress) || progress.phases_done != phase)
+    if (!change_progress_can_be_applied(&progress) || progress.phases_done != phase)
         return err_set(err, ERR_STALE, "the network's documents changed in the meantime");
 
-    struct change_pending pending = {.count = 0};
-    int rc = change_pending_read(r, r->shelf, &pending, err);
-    if (rc == 0)
-        rc = check_turn(r, &pending, s->change, err);
-    change_pending_done(&pending);
-    TRY(rc);
+    CLEANUP(change_pending_done) struct change_pending pending = {.count = 0};
+    TRY(change_pending_read(r, r->shelf, &pending, err));
+    TRY(check_turn(r, &pending, s->change, err));
 
     /* The list lacks a change that was finished since the last sync, so look for its documents. */
     const uint64_t change_count = r->change_count;
@@ -139,7 +131,7 @@ int change_claim_take(struct remote *r, const struct change_signatures *s, size_
     TRY(put_claim(r, s->change, &claim, err));
 
     /* If the reservation still holds, every later signer will read the claim and finish this change first. */
-    rc = remote_reserve_again(r, err);
+    const int rc = remote_reserve_again(r, err);
     if (rc == ERR_BUSY)
         return err_set(err, ERR_STALE, "another signer was faster");
     TRY(rc);

@@ -11,6 +11,7 @@
 #include "orchestrator/admin/change/change_base.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_hardware.h"
+#include "orchestrator/admin/change/change_lines.h"
 #include "orchestrator/admin/change/change_rows.h"
 #include "orchestrator/admin/publish/next_version.h"
 #include <stdio.h>
@@ -37,15 +38,9 @@ void change_draft_done(struct change_draft *d)
     buf_done(&d->phases);
 }
 
-static void write_block(const char *key, struct bytes text, struct buf *out)
-{
-    buf_printf(out, "%s: %zu\n", key, text.len);
-    buf_put(out, text);
-}
-
 void change_draft_older_root(struct change_draft *d, struct bytes note)
 {
-    write_block("base", note, &d->older_roots);
+    change_lines_write_block("base", note, &d->older_roots);
 }
 
 static void open_phase(struct change_draft *d)
@@ -64,7 +59,7 @@ void change_draft_end_phase(struct change_draft *d)
 void change_draft_document(struct change_draft *d, struct bytes text)
 {
     open_phase(d);
-    write_block("document", text, &d->phases);
+    change_lines_write_block("document", text, &d->phases);
     d->raises_level |= document_text_forms(text) > document_forms(shelf_root(d->base));
 
     name_text name = "";
@@ -133,18 +128,17 @@ void change_draft_remove_policy(struct change_draft *d, const char *name)
 void change_draft_attestation(struct change_draft *d, struct bytes text)
 {
     d->has_attestation = true;
-    write_block("key-attestation", text, &d->phases);
+    change_lines_write_block("key-attestation", text, &d->phases);
 }
 
 /* ---- parts */
 
 static void write_part(const char *key, const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, CHANGE_MAX);
     out->failed |= !parts_write_text(p, hash, &text) || !buf_ok(&text);
-    write_block(key, buf_view(&text), out);
-    buf_done(&text);
+    change_lines_write_block(key, buf_view(&text), out);
 }
 
 static int write_own_parts(const char *key, struct parts *p, const struct parts *other, struct buf *out,
@@ -190,12 +184,11 @@ int change_draft_parts(struct change_draft *d, struct parts *next, struct err *e
 int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, size_t count, struct err *err)
 {
     const struct document *status = shelf_last_status(d->base);
-    struct parts *next = NULL;
-    struct buf text = {0};
-    int rc = change_lifting_status(status, lifts, count, &text, err);
+    CLEANUP_POINTER(parts_unref) struct parts *next = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
+
+    TRY(change_lifting_status(status, lifts, count, &text, err));
     change_draft_document(d, buf_view(&text));
-    buf_done(&text);
-    TRY(rc);
 
     if (lifts->kind == CHANGE_DROP_DEVICES)
         TRY(add_parts(d, lifts->drop->inventory->parts, true, err));
@@ -204,13 +197,12 @@ int change_draft_lifts(struct change_draft *d, const struct change_edit *lifts, 
     if (change_lifts_row(status, lifts, count)) {
         TRY(write_own_parts("base-part", status->parts, NULL, &d->base_parts, err));
         TRY(change_lifting_parts(status, lifts, count, &next, err));
-        rc = write_own_parts("part", next, status->parts, &d->phases, err);
-        parts_unref(next);
+        TRY(write_own_parts("part", next, status->parts, &d->phases, err));
     }
 
     for (size_t i = 0; i < count; i++)
         change_draft_edit(d, lifts[i].kind, lifts[i].name);
-    return rc;
+    return 0;
 }
 
 /* ---- the whole text */
@@ -239,7 +231,7 @@ static void write_earlier_root(void *arg, struct document *d)
     if (d == shelf_root(w->draft->base) || (w->roots == ROOTS_WITH_NEW_ROLES && !has_new_roles(w->last_root, d)))
         return;
 
-    write_block("base", d->note, w->out);
+    change_lines_write_block("base", d->note, w->out);
     w->last_root = d;
 }
 
@@ -263,7 +255,7 @@ static void write_base(void *arg, struct document *d)
     const bool is_written_apart = d->type == DOCUMENT_ROOT || d->type == DOCUMENT_STATUS;
     if (document_type_info(d->type)->is_of_network && !is_written_apart && d->type != DOCUMENT_REMOVAL &&
         d == shelf_find(w->draft->base, d->type, bytes_str(d->name)))
-        write_block("base", d->note, w->out);
+        change_lines_write_block("base", d->note, w->out);
 }
 
 /* Replaces the text in *out, and returns whether it fits. */
@@ -289,11 +281,11 @@ static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_
         buf_put(out, buf_view(&d->older_roots));
     if (roots != ROOTS_NEWEST)
         shelf_roots_each_of_tail(d->base, write_earlier_root, &w);
-    write_block("base", shelf_root(d->base)->note, out);
+    change_lines_write_block("base", shelf_root(d->base)->note, out);
     shelf_each(d->base, write_base, &w);
-    write_block("base", status->note, out);
+    change_lines_write_block("base", status->note, out);
     if (d->keeps_baseline)
-        write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, out);
+        change_lines_write_block("base", shelf_baseline(d->base, DOCUMENT_STATUS)->note, out);
 
     buf_put(out, buf_view(&d->base_parts));
     buf_put(out, buf_view(&d->phases));
@@ -333,11 +325,10 @@ int change_draft_finish(const struct change_draft *d, uint64_t now_ms, struct ch
 int change_draft_renew(struct change_draft *d, const struct document *old, uint64_t now_ms, uint64_t lifetime_ms,
                        struct err *err)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     TRY(next_version_text(d->base, old, now_ms, lifetime_ms, &text, err));
     d->renewed_policy_count += old->type == DOCUMENT_POLICY;
     change_draft_document(d, buf_view(&text));
-    buf_done(&text);
     return 0;
 }
 

@@ -218,9 +218,8 @@ static int list_names(const struct change *c, struct listing k, struct err *err)
     static const struct document no_roster = {.type = DOCUMENT_ROSTER};
     const bool is_first = c->base_root->root.is_founding;
 
-    compare_people(&k, is_first ? &no_root : &c->base_root->root, &c->phases[c->phase_count - 1].root->root);
-    compare_nodes(&k, is_first ? &no_roster : shelf_roster(c->base),
-                  change_find(c, c->phase_count, DOCUMENT_ROSTER, ""));
+    compare_people(&k, is_first ? &no_root : &c->base_root->root, &change_last_root(c)->root);
+    compare_nodes(&k, is_first ? &no_roster : shelf_roster(c->base), change_last_roster(c));
     for (size_t i = 0; i < c->phase_count; i++)
         visit_edits(&k, &c->phases[i]);
     for (size_t i = 0; i < c->document_count; i++)
@@ -244,8 +243,7 @@ static size_t add_entries(const struct listing *k, const char *policy, json_t *e
     size_t count = 0;
     for (EACH_MEMBER(i, entries)) {
         const char *name = json_object_iter_key(i);
-        const bool is_placeholder = str_equal(name, EMPTY_STAGE_NAME) || str_equal(name, EMPTY_STAGE_OTHER_NAME);
-        if (is_placeholder || json_equal(json_object_iter_value(i), json_object_get(others, name)))
+        if (policy_entries_is_placeholder(name) || json_equal(json_object_iter_value(i), json_object_get(others, name)))
             continue;
         add_subject(k, "workload ", name, json_object_get(others, name) == NULL ? verb : "update in policy", policy);
         count++;
@@ -307,10 +305,8 @@ bool change_names_in_policy(const struct change_document *d, const char *name)
     return a != b && !json_equal(a, b);
 }
 
-static void skip_name(void *arg, struct change_name n)
+static void skip_name(void *, struct change_name)
 {
-    (void)arg;
-    (void)n;
 }
 
 /* Either object may be NULL. */

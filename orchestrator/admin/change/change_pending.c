@@ -8,6 +8,7 @@
 #include "common/documents/delta.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_names.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_team.h"
@@ -53,9 +54,7 @@ static bool is_named_by_hash(const struct remote_item *item)
 
 static struct description step_label(size_t step)
 {
-    struct description label = {""};
-    description_add(&label, "", "step %zu: ", step);
-    return label;
+    return printed_text("step %zu: ", step);
 }
 
 static void set_result(struct pending_change *p, struct bytes body)
@@ -69,12 +68,11 @@ static void set_result(struct pending_change *p, struct bytes body)
     if (label_len > 0)
         body = BYTES(body.p + label_len, body.len - label_len);
 
-    struct buf line;
+    CLEANUP(buf_done) struct buf line;
     buf_init(&line, 8 * sizeof(p->result));
     buf_printable(&line, BYTES(body.p, body.len < sizeof(p->result) ? body.len : sizeof(p->result)));
     const char *text = buf_cstr(&line);
     WORDS_COPY(p->result, text != NULL ? text : "");
-    buf_done(&line);
 }
 
 /* A report stays on the nodes for minutes, and another signer may apply its step meanwhile. */
@@ -149,11 +147,6 @@ static bool is_dated_ahead(const struct change *c, const struct shelf *live)
            c->created_ms > shelf_last_status(live)->expires_ms && !change_lifts_halts(c);
 }
 
-static bool is_unbegun(const struct pending_change *p)
-{
-    return p->progress.state == CHANGE_WAITING || p->progress.state == CHANGE_READY;
-}
-
 static bool has_removal_mark(const struct remote_item *change, const struct remote_item *end)
 {
     const size_t len = strlen(change->topic);
@@ -166,7 +159,7 @@ static bool has_removal_mark(const struct remote_item *change, const struct remo
 /* Every later root keeps the line of a removal, so that shows the change as applied however old it is. */
 static bool has_removal_of(const struct root *root, const struct change *c)
 {
-    const struct root *last = &c->phases[c->phase_count - 1].root->root;
+    const struct root *last = &change_last_root(c)->root;
     for (size_t i = c->base_root->root.team_line_count; i < last->team_line_count && i < root->team_line_count; i++)
         if (last->team_lines[i].role == TEAM_REMOVED)
             return hash_equal(last->team_lines[i].list_hash, root->team_lines[i].list_hash);
@@ -206,9 +199,9 @@ static int read_change(struct change_pending *list, const struct remote_item *it
         fetch_attachments(r, live, &p);
 
     find_progress(&p, live);
-    if (is_unbegun(&p) && p.is_cancelled)
+    if (change_progress_is_unbegun(&p.progress) && p.is_cancelled)
         p.progress.state = CHANGE_CANCELLED;
-    else if (is_unbegun(&p) && is_dated_ahead(p.change, live))
+    else if (change_progress_is_unbegun(&p.progress) && is_dated_ahead(p.change, live))
         p.progress =
             (struct change_progress){.state = CHANGE_OUTDATED, .why = "it was planned by a clock that was ahead"};
     else if (p.progress.state == CHANGE_OUTDATED && is_removal && has_removal_of(&root->root, p.change) &&
@@ -336,12 +329,11 @@ static struct msg_items_get list_request(bool without_finished)
 static int read_list(struct remote *r, const struct shelf *live, struct msg_items_get request,
                      struct change_pending *ret, struct err *err)
 {
-    struct remote_items items = {.count = 0};
+    CLEANUP(remote_items_done) struct remote_items items = {.count = 0};
     *ret = (struct change_pending){.count = 0};
     int rc = remote_items_get(r, request, &items, err);
     if (rc == 0 && read_changes(r, live, &items, ret) != 0)
         rc = err_nomem(err);
-    remote_items_done(&items);
 
     if (ret->count > 0)
         qsort(ret->at, ret->count, sizeof(*ret->at), by_age);
@@ -384,7 +376,7 @@ void change_pending_refresh(struct remote *r, struct pending_change *p)
 {
     fetch_attachments(r, r->shelf, p);
     find_progress(p, r->shelf);
-    if (is_unbegun(p) && p->is_cancelled)
+    if (change_progress_is_unbegun(&p->progress) && p->is_cancelled)
         p->progress.state = CHANGE_CANCELLED;
 }
 
@@ -559,7 +551,7 @@ void change_pending_write_summary(const struct pending_change *p, struct buf *ou
     const struct change *c = p->change;
     struct summary s = {.out = out};
     for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
-        const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+        const struct document *roster = change_last_roster(c);
         for (size_t i = 0; c->drop == NULL && i < phase->document_count; i++)
             mention_document(&s, &phase->documents[i]);
         if (phase->edits == NULL)
@@ -701,7 +693,7 @@ bool change_pending_is_finished(const struct remote *r, const struct pending_cha
 int change_pending_mark_finished(struct remote *r, const struct pending_change *p, struct err *err)
 {
     const struct change *c = p->change;
-    const struct root *last = &c->phases[c->phase_count - 1].root->root;
+    const struct root *last = &change_last_root(c)->root;
     const struct msg_item removal = {.expires_ms = clock_system_now_ms() + REMOVAL_KEPT_MS};
     const enum change_ending ending = change_pending_ending(p);
     if (ending != ENDING_UNKNOWN && p->recorded_endings == 0 && p->is_listed_by_majority)

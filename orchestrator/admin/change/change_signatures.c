@@ -31,18 +31,20 @@ bool change_keys_include(const struct note_key *keys, size_t count, const uint8_
     return note_keys_find(keys, count, key) != NULL;
 }
 
-static struct change_signer *find_signer(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
+bool change_role_has_name(const struct document *root, enum role role, const char *name)
+{
+    for (size_t i = 0; i < root->root.role[role].count; i++)
+        if (str_equal(change_key_name(root->network, &root->root.role[role].keys[i]), name))
+            return true;
+    return false;
+}
+
+struct change_signer *change_signatures_find(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     for (size_t i = 0; i < s->signer_count; i++)
         if (memcmp(s->signers[i].key->public, key, ED25519_PUBLIC_LEN) == 0)
             return &s->signers[i];
     return NULL;
-}
-
-const struct change_signer *change_signatures_find(const struct change_signatures *s,
-                                                   const uint8_t key[ED25519_PUBLIC_LEN])
-{
-    return find_signer(s, key);
 }
 
 /* ---- who must sign */
@@ -57,7 +59,7 @@ static bool is_same_need(const struct change_need *n, const char *what, const st
 static bool add_signers(struct change_signatures *s, const struct role_keys *who)
 {
     for (size_t i = 0; i < who->count; i++) {
-        if (find_signer(s, who->keys[i].public) != NULL)
+        if (change_signatures_find(s, who->keys[i].public) != NULL)
             continue;
         if (s->signer_count == CHANGE_SIGNERS_MAX)
             return false;
@@ -159,9 +161,8 @@ static const struct root_owner *find_claimed(const struct root *root, const stru
                                              const struct note_key *owner)
 {
     const struct policy_prefix claim = policy_prefix_of(policy);
-    const struct root_owner *o = root_owner_of(root, claim.text);
-    const bool is_found = claim.is_claimed && o != NULL && str_equal(o->prefix, claim.text);
-    return is_found && change_keys_include(&o->key, 1, owner->public) ? o : NULL;
+    const struct root_owner *o = root_find_prefix(root, claim.text);
+    return claim.is_claimed && root_owner_has_key(o, owner->public) ? o : NULL;
 }
 
 bool change_can_sign_later(const struct change *c, const struct change_document *d, const struct root_owner *claimed)
@@ -383,16 +384,11 @@ static int write_signature(const char *line, struct bytes text, const struct ed2
     return 0;
 }
 
-static const struct document *last_root(const struct change *c)
-{
-    return c->phases[c->phase_count - 1].root;
-}
-
 static bool read_signature(const struct change *c, struct cursor *in, const char *line, struct bytes text,
                            const uint8_t *key, struct signature *ret)
 {
     return change_lines_signature(in, line, ret) &&
-           signature_verify(document_forms(last_root(c)), key, text, signature_view(ret), NULL) == 0;
+           signature_verify(document_forms(change_last_root(c)), key, text, signature_view(ret), NULL) == 0;
 }
 
 static int read_signatures(const struct change_signatures *s, struct cursor *in, const struct note_key *key,
@@ -429,7 +425,7 @@ static int add_record(struct change_signatures *s, struct cursor *in, struct err
 
     if (!hash_equal(hash, s->change->hash))
         return err_set(err, ERR_SIGNATURE, "a signature belongs to another change, or the change was edited");
-    struct change_signer *signer = find_signer(s, key);
+    struct change_signer *signer = change_signatures_find(s, key);
     if (signer == NULL)
         return err_set(err, ERR_SIGNATURE, "a signature was made with a key that the change does not need");
 
@@ -489,12 +485,12 @@ static size_t count_texts(const struct change_signatures *s, const uint8_t key[E
 
 int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err)
 {
-    if (find_signer(s, key->public) == NULL)
+    if (change_signatures_find(s, key->public) == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need this key", s->change->id);
 
     CLEANUP(buf_done) struct buf record;
     buf_init(&record, RECORD_MAX);
-    hardware_key_follow(last_root(s->change));
+    hardware_key_follow(change_last_root(s->change));
     hardware_key_announce(key, "this change", count_texts(s, key->public));
     const int rc = write_record(s, key, &record, err);
     hardware_key_follow(s->change->base_root);
@@ -506,7 +502,7 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
 
 bool change_signatures_has(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    const struct change_signer *signer = find_signer(s, key);
+    const struct change_signer *signer = change_signatures_find(s, key);
     return signer != NULL && signer->signatures != NULL;
 }
 
@@ -548,7 +544,8 @@ static bool is_redundant(const struct change_signatures *s, const struct change_
 /* An administrator whose key is replaced may sign with either, but each counts for another root. */
 static const char *which_key(const struct change *c, const struct note_key *key)
 {
-    const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT], *after = &last_root(c)->root.role[ROLE_ROOT];
+    const struct role_keys *before = &c->base_root->root.role[ROLE_ROOT],
+                           *after = &change_last_root(c)->root.role[ROLE_ROOT];
     const bool is_old = role_keys_include(before, key->public);
     const struct role_keys *other = is_old ? after : before;
     if (is_old != role_keys_include(after, key->public))
@@ -645,7 +642,7 @@ const char *change_key_name(const char *network, const struct note_key *key)
 static bool may_cancel(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     const struct change *c = s->change;
-    const struct root *before = &c->base_root->root, *after = &last_root(c)->root;
+    const struct root *before = &c->base_root->root, *after = &change_last_root(c)->root;
     if (change_team_removes(before, after, key))
         return false;
 
@@ -683,7 +680,7 @@ int change_signatures_cancel(const struct change_signatures *s, const struct ed2
 
     char text[STATEMENT_MAX];
     write_hex("key", BYTES_OF(key->public), out);
-    hardware_key_follow(last_root(s->change));
+    hardware_key_follow(change_last_root(s->change));
     const int rc = write_signature("cancellation", statement(s->change, "cancellation", text), key, out, err);
     hardware_key_follow(s->change->base_root);
     return rc;
@@ -747,7 +744,7 @@ int change_signatures_note(const struct change_signatures *s, const struct chang
             continue;
 
         for (size_t i = 0; i < n->count; i++) {
-            const struct change_signer *signer = find_signer(s, n->keys[i].public);
+            const struct change_signer *signer = change_signatures_find(s, n->keys[i].public);
             if (signer != NULL && signer->signatures != NULL)
                 TRY(add_to_note(ret_note, &n->keys[i], &signer->signatures[number], err));
         }

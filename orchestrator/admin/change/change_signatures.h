@@ -42,6 +42,8 @@ struct change_signatures {       /* a zeroed one is empty */
 };
 
 bool change_keys_include(const struct note_key *keys, size_t count, const uint8_t key[ED25519_PUBLIC_LEN]);
+/* Does a holder of the role have this name, as change_key_name gives it? */
+bool change_role_has_name(const struct document *root, enum role role, const char *name);
 const char *change_key_name(const char *network, const struct note_key *key); /* without "NETWORK/"; borrowed */
 
 /* Starts without signatures. Call change_signatures_done also after a failure. Errors: ERR_FORMAT if nodes would refuse
@@ -56,8 +58,7 @@ MUST_CHECK int change_signatures_add(struct change_signatures *s, struct bytes r
 MUST_CHECK int change_signatures_sign(struct change_signatures *s, const struct ed25519_signer *key, struct err *err);
 
 /* Returns NULL if the change does not need this key. */
-const struct change_signer *change_signatures_find(const struct change_signatures *s,
-                                                   const uint8_t key[ED25519_PUBLIC_LEN]);
+struct change_signer *change_signatures_find(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN]);
 bool change_signatures_has(const struct change_signatures *s, const uint8_t key[ED25519_PUBLIC_LEN]);
 unsigned change_signatures_lacking(const struct change_signatures *s, const struct change_need *need);
 bool change_signatures_are_complete(const struct change_signatures *s);

@@ -1,6 +1,7 @@
 /* restore_losses: lists all envelopes and records of the backups, and goes through that list secret by secret. */
 #include "orchestrator/admin/change/restore_losses.h"
 #include "common/admission/impact.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
@@ -10,6 +11,7 @@
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_state.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include <inttypes.h>
@@ -39,10 +41,8 @@ struct listing {
 /* ---- reading */
 
 /* A result of 1 ends the search. */
-static int find_payload(void *envelope, const char *backup, const char *name, struct err *err)
+static int find_payload(void *envelope, const char *backup, const char *, struct err *)
 {
-    (void)name;
-    (void)err;
     return backup_directory_has_payload(backup, envelope);
 }
 
@@ -80,24 +80,19 @@ static void add_row(struct listing *l, struct document *d)
     buf_put(&l->rows, BYTES_OF_VALUE(row));
 }
 
-static int add_file(void *listing, const char *path, const char *name, struct err *err)
+static int add_file(void *listing, const char *path, const char *, struct err *)
 {
-    struct buf note = {0};
-    struct document *d = NULL;
-    (void)name;
-    (void)err;
+    CLEANUP(buf_done) struct buf note = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     const bool is_parsed =
         file_read(path, NOTE_MAX, &note, NULL) == 0 && document_parse_note(buf_view(&note), path, &d, NULL) == 0;
     if (is_parsed && document_type_info(d->type)->is_of_secret)
         add_row(listing, d);
-    document_unref(d);
-    buf_done(&note);
     return 0;
 }
 
-static int add_backup(void *listing, const char *backup, const char *name, struct err *err)
+static int add_backup(void *listing, const char *backup, const char *, struct err *err)
 {
-    (void)name;
     TRY(backup_directory_each_file(path_in(backup, BACKUP_RECORDS).text, add_file, listing, err));
     return backup_directory_each_file(path_in(backup, BACKUP_ENVELOPES).text, add_file, listing, err);
 }
@@ -190,19 +185,16 @@ static void describe_old_keys(const struct listing *l, struct change_words *w)
 static void describe_earlier_restores(const struct change *c, struct change_words *w)
 {
     for (size_t i = 0; i < c->base_note_count; i++) {
-        struct document *d = NULL;
+        CLEANUP_POINTER(document_unref) struct document *d = NULL;
         if (document_parse_note(c->base_notes[i], "the change", &d, NULL) != 0)
             continue;
 
-        char restored[CLOCK_TEXT_LEN + 1];
-        clock_text(d->issued_ms, restored);
         if (d->type == DOCUMENT_ROOT && d->version == restore_floor_of(d->version))
             change_words_add(
                 w, WORDS_WARNINGS,
                 "The backups have been through a restore at %s. If that restored only a copy of the network, "
                 "do not sign, because the copy's values would replace the real ones.",
-                restored);
-        document_unref(d);
+                printed_time(d->issued_ms).text);
     }
 }
 

@@ -7,6 +7,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/client/remote/remote_cache.h"
 #include <stdio.h>
@@ -25,13 +26,11 @@ struct merging {
 /* Returns 0 if the note is damaged or belongs to another network. */
 static uint64_t issued_ms(const struct merging *m, const struct remote_candidate *c)
 {
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (!str_equal(c->claim.network, m->request->network) || document_parse_note(c->note, "a backup", &d, NULL) != 0)
         return 0;
 
-    const uint64_t time_ms = d->issued_ms;
-    document_unref(d);
-    return time_ms;
+    return d->issued_ms;
 }
 
 static void notice_restore(struct merging *m, const struct remote_candidate *c, const char *path)
@@ -61,13 +60,10 @@ static int check_one_history(const struct merging *m, struct err *err)
         if (time_ms <= m->restore.issued_ms + CLOCK_SKEW_MS || time_ms > now_ms() + CLOCK_SKEW_MS)
             continue;
 
-        char restored[CLOCK_TEXT_LEN + 1], continued[CLOCK_TEXT_LEN + 1];
-        clock_text(m->restore.issued_ms, restored);
-        clock_text(time_ms, continued);
         return err_set(err, ERR_CONFIG,
                        "%.500s comes from a copy of the network that was restored at %s, while the original still ran "
                        "at %s. Move away the backups and caches of the one that you do not want",
-                       m->restore.path.text, restored, continued);
+                       m->restore.path.text, printed_time(m->restore.issued_ms).text, printed_time(time_ms).text);
     }
     return 0;
 }
@@ -75,11 +71,10 @@ static int check_one_history(const struct merging *m, struct err *err)
 static int add_note(void *arg, const char *path, const char *name, struct err *err)
 {
     struct merging *m = arg;
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     const struct remote_candidate *added = NULL;
     if (folder_is_document_name(name + (name[0] == '.')) && file_read(path, NOTE_MAX, &note, NULL) == 0)
         added = remote_candidates_add(&m->candidates, buf_view(&note), false);
-    buf_done(&note);
 
     if (added != NULL)
         notice_restore(m, added, path);
@@ -89,10 +84,9 @@ static int add_note(void *arg, const char *path, const char *name, struct err *e
 }
 
 /* The copy is named by its own hash, so a damaged part cannot replace an intact one. */
-static int add_part(void *arg, const char *path, const char *name, struct err *err)
+static int add_part(void *arg, const char *path, const char *, struct err *err)
 {
     const struct merging *m = arg;
-    (void)name;
     CLEANUP(buf_done) struct buf text = {0};
     if (file_read(path, NOTE_MAX, &text, NULL) != 0 || !parts_is_text(buf_view(&text)))
         return 0;
@@ -108,11 +102,10 @@ static int add_part(void *arg, const char *path, const char *name, struct err *e
     return file_write(path_in(m->request->out, copy).text, buf_view(&text), 0644, err);
 }
 
-static int add_backup(void *arg, const char *backup, const char *name, struct err *err)
+static int add_backup(void *arg, const char *backup, const char *, struct err *err)
 {
     struct merging *m = arg;
     const uint64_t as_of_ms = backup_directory_read_time(path_in(backup, BACKUP_AS_OF).text);
-    (void)name;
     m->since_ms = max_u64(m->since_ms, as_of_ms);
 
     TRY(backup_directory_each_file(backup, add_note, m, err));

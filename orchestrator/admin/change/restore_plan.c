@@ -1,9 +1,11 @@
 /* restore_plan: writes the next root, roster, inventory and status from the newest ones in the backups. */
 #include "orchestrator/admin/change/restore_plan.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
+#include "common/base/word_list.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/parts_files.h"
@@ -68,7 +70,7 @@ static uint64_t choose_floor(const struct planning *p)
 static int add_document(struct planning *p, struct document next, struct err *err)
 {
     struct status_entry *e = &p->named[p->named_count++];
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     next.version = p->floor;
     next.expires_ms = lifetime_end_ms(p->now_ms, lifetime_of(&next));
     next.issued_ms = p->now_ms;
@@ -82,18 +84,9 @@ static int add_document(struct planning *p, struct document next, struct err *er
     *e = (struct status_entry){.type = next.type, .version = next.version};
     sha256(buf_view(&text), e->hash);
     change_draft_document(&p->draft, buf_view(&text));
-    buf_done(&text);
     if (rc != 0)
         return err_wrap(err, rc, "the next %s", document_type_name(next.type));
     return 0;
-}
-
-static bool is_left_out(const struct planning *p, const char *name)
-{
-    for (size_t i = 0; i < p->options->without.count; i++)
-        if (str_equal(p->options->without.at[i], name))
-            return true;
-    return false;
 }
 
 static bool is_revoked(const struct planning *p, const char *name)
@@ -106,7 +99,7 @@ static bool is_revoked(const struct planning *p, const char *name)
 
 static bool stays(const struct planning *p, const char *node)
 {
-    return !is_left_out(p, node) && !is_revoked(p, node);
+    return !word_list_has(p->options->without.at, p->options->without.count, node) && !is_revoked(p, node);
 }
 
 /* A node's status key leaves with it, unless no key would remain. */
@@ -212,31 +205,27 @@ static int add_renamed_status(struct planning *p, struct document *status, struc
         TRY(parts_save(status->parts, directory.text, p->now_ms, err));
     }
 
-    struct buf text = {0};
-    int rc = document_write(status, &text, err);
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(document_write(status, &text, err));
     change_draft_document(&p->draft, buf_view(&text));
-    buf_done(&text);
-    return rc;
+    return 0;
 }
 
 static int add_status(struct planning *p, struct err *err)
 {
     const uint64_t span_ms = 1000, issued_ms = p->now_ms - CLOCK_SKEW_MS - 2 * span_ms;
+
     p->status.version = status_version(p);
     p->status.is_renewal = true;
     p->status.merged = p->merged.state.statuses;
     p->status.merged_count = p->merged.state.status_count;
 
-    struct document *status = NULL;
-    struct buf text = {0};
-    int rc = renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err);
-    if (rc == 0)
-        rc = document_parse(buf_view(&text), "the next status", &status, err);
-    if (rc == 0)
-        rc = add_renamed_status(p, status, err);
-    document_unref(status);
-    buf_done(&text);
-    return rc;
+    CLEANUP(buf_done) struct buf text = {0};
+    TRY(renew_status(&p->documents, &p->status, issued_ms, span_ms, &text, err));
+
+    CLEANUP_POINTER(document_unref) struct document *status = NULL;
+    TRY(document_parse(buf_view(&text), "the next status", &status, err));
+    return add_renamed_status(p, status, err);
 }
 
 /* ---- the whole change */

@@ -7,6 +7,7 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_guard.h"
 #include "orchestrator/admin/change/change_repair.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -37,10 +38,8 @@ struct describing {
 static struct description name_secret(const struct guard_version *v)
 {
     const struct document *d = v->envelope;
-    struct description name = {""};
-    description_add(&name, "", "%s of %s", d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name,
-                    v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner");
-    return name;
+    return printed_text("%s of %s", printed_secret(d),
+                        v->owner != NULL ? change_key_name(d->network, v->owner) : "a former owner");
 }
 
 /* Adds the line "Secret shop/db of frank WHAT (version 2)." */
@@ -87,7 +86,7 @@ static void describe_reduced(struct describing *k, const struct guard_version *v
     if (k->reduced_count > GUARD_NAMED_MAX)
         return;
 
-    struct description effect = {""}, version = {""};
+    struct description effect = {""};
     if (margin < v->failures.before)
         description_add(&effect, "", "tolerates %d node failures instead of %d, until %s", margin, v->failures.before,
                         remedy);
@@ -99,7 +98,7 @@ static void describe_reduced(struct describing *k, const struct guard_version *v
         return;
     }
 
-    description_add(&version, "", "%" PRIu64, v->envelope->version);
+    const struct description version = printed_text("%" PRIu64, v->envelope->version);
     json_auto_t *part = json_pack("{s{s{sb}}}", effect.text, name_secret(v).text, version.text, true);
     k->words->lines[WORDS_SECRETS].failed |= json_object_update_recursive(k->reduced, part) != 0;
 }
@@ -113,8 +112,7 @@ static bool loses_mirrors(const struct guard_version *v)
 static bool can_rebuild(struct describing *k, const struct document *envelope)
 {
     const struct chain_world w = {shelf_policy_in_force(k->live, bytes_str(envelope->envelope.policy_name)), envelope,
-                                  change_find(k->change, k->change->phase_count, DOCUMENT_ROSTER, ""),
-                                  shelf_last_status(k->live)};
+                                  change_last_roster(k->change), shelf_last_status(k->live)};
     const struct document *repaired = NULL;
     struct err why = {0};
     return k->words->skips_repair && w.policy != NULL &&
@@ -185,11 +183,10 @@ static void count_others(struct change_words *w, enum words_section section, siz
 
 static struct description list_versions(json_t *versions)
 {
-    struct description numbers = {""}, text = {""};
+    struct description numbers = {""};
     for (EACH_MEMBER(i, versions))
         description_add(&numbers, ", ", "%s", json_object_iter_key(i));
-    description_add(&text, "", "version%s %s", description_plural(json_object_size(versions)), numbers.text);
-    return text;
+    return printed_text("version%s %s", description_plural(json_object_size(versions)), numbers.text);
 }
 
 static void describe_effect(const char *effect, json_t *secrets, struct change_words *w)
@@ -257,7 +254,7 @@ static void describe_early_removals(const struct change *c, size_t phases_done, 
     if (!change_repair_is_allowed(live))
         return;
 
-    const struct roster *roster = &change_find(c, phases_done, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *roster = &change_roster(c, phases_done)->roster;
     for (const struct roster_node *n = roster->nodes; n < roster->nodes + roster->count; n++)
         if (change_repair_removes_early(c, n) &&
             !status_revokes(shelf_last_status(live), REVOKED_NODE, bytes_str(n->name)))
@@ -327,8 +324,7 @@ static void describe_new_mirrors(const struct change *c, size_t phases_done, str
     struct description names = {""};
     size_t count = 0;
     for (size_t i = phases_done; i < c->phase_count; i++) {
-        count +=
-            add_new_mirrors(change_find(c, i, DOCUMENT_ROSTER, ""), change_find(c, i + 1, DOCUMENT_ROSTER, ""), &names);
+        count += add_new_mirrors(change_roster(c, i), change_roster(c, i + 1), &names);
         if (count == 0 || (w->is_grouped && i + 1 < c->phase_count))
             continue;
 
@@ -371,7 +367,7 @@ static void check_policies(const struct change *c, struct change_words *w)
         if (d->type != DOCUMENT_POLICY)
             continue;
 
-        const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+        const struct document *roster = change_last_roster(c);
         const struct tolerance t = members_tolerance((struct members_request){d, .roster = roster});
         if (t.margin < 0)
             change_words_add(w, WORDS_SECRETS, "Policy %s has too few nodes: %s.", d->name, t.why);
@@ -380,23 +376,18 @@ static void check_policies(const struct change *c, struct change_words *w)
 
 static bool concerns_secrets(const struct change *c)
 {
-    for (const struct change_phase *phase = c->phases; phase < c->phases + c->phase_count; phase++) {
-        for (size_t i = 0; i < phase->document_count; i++)
-            if (phase->documents[i].next->type == DOCUMENT_ROSTER || phase->documents[i].next->type == DOCUMENT_POLICY)
-                return true;
-        for (size_t i = 0; i < phase->edit_count; i++)
-            if (phase->edits[i].kind == CHANGE_REVOKE_NODE || phase->edits[i].kind == CHANGE_HALT_POLICY)
-                return true;
-    }
-    return false;
+    for (size_t i = 0; i < c->document_count; i++)
+        if (c->documents[i].next->type == DOCUMENT_ROSTER || c->documents[i].next->type == DOCUMENT_POLICY)
+            return true;
+    return change_has_edit(c, CHANGE_REVOKE_NODE, NULL) || change_has_edit(c, CHANGE_HALT_POLICY, NULL);
 }
 
 /* The root role's signature lets the next status omit whatever this one omits, so compare it with the current one. */
 static void check_lift(const struct change *c, const struct loader *live, struct change_words *w)
 {
     const struct document *lifting = c->documents[c->document_count - 1].next;
-    struct document *current = NULL;
-    struct buf text = {0};
+    CLEANUP_POINTER(document_unref) struct document *current = NULL;
+    CLEANUP(buf_done) struct buf text = {0};
     struct err why = {0};
 
     int rc =
@@ -413,9 +404,6 @@ static void check_lift(const struct change *c, const struct loader *live, struct
                          "The status has changed since this was planned. The signer service keeps what is new, but a "
                          "stolen status key could omit it, because the status to sign %.*s.",
                          (int)strcspn(why.text, ":"), why.text);
-
-    document_unref(current);
-    buf_done(&text);
 }
 
 int change_impact(const struct change *c, size_t phases_done, const struct loader *live, struct change_words *w,
@@ -451,19 +439,18 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
                                      .wants_versions = wants_versions,
                                      .on_version = describe_version,
                                      .arg = &k};
-    struct guard_report report;
     describe_early_removals(c, phases_done, live->shelf, w);
     describe_new_mirrors(c, phases_done, w);
-    const struct document *before = change_find(c, phases_done, DOCUMENT_ROSTER, "");
-    const struct document *after = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *before = change_roster(c, phases_done);
+    const struct document *after = change_last_roster(c);
     describe_replaced_servers(before, after, live->shelf, w);
     describe_set_aside(before, after, live->remote, w);
     describe_list(c, w);
+    CLEANUP(guard_report_done) struct guard_report report;
     int rc = change_guard_ask(c, phases_done, c->phase_count, &q, &report, err);
     if (rc == 0)
         describe_rest(&k, &report);
 
-    guard_report_done(&report);
     change_repair_done(&k.repairs);
     return rc;
 }
@@ -471,16 +458,14 @@ int change_impact(const struct change *c, size_t phases_done, const struct loade
 int change_impact_list_closing(const struct loader *live, struct change **c, struct err *err)
 {
     struct change *listing = NULL;
-    struct change_words words;
-    struct buf list;
+    CLEANUP(change_words_done) struct change_words words;
+    CLEANUP(buf_done) struct buf list;
     change_words_init(&words);
     change_guard_list_init(&list);
 
     int rc = change_impact(*c, 0, live, &words, &list, err);
     if (rc == 0 && list.len > 0)
         rc = change_guard_list_attach(*c, &list, &listing, err);
-    buf_done(&list);
-    change_words_done(&words);
 
     if (rc != 0 || listing != NULL) {
         change_free(*c);

@@ -11,6 +11,7 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -36,7 +37,7 @@ static int add_node(const char *verb, const struct document *roster, const struc
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     TRY(join_request_node_fingerprint(n, roster->network, fingerprint, err));
 
-    struct buf addresses;
+    CLEANUP(buf_done) struct buf addresses;
     buf_init(&addresses, 1024);
     for (size_t i = 0; i < n->address_count; i++)
         buf_printf(&addresses, " %s", n->addresses[i]);
@@ -52,7 +53,6 @@ static int add_node(const char *verb, const struct document *roster, const struc
                      (n->roles & NODE_MIRROR) != 0 ? " mirror," : "",
                      (n->roles & NODE_CONFIG) != 0 ? " configuration server," : "", n->region, n->operator_, n->vendor,
                      succeeds);
-    buf_done(&addresses);
 
     if ((n->roles & NODE_HSM) != 0 && !roster_shares_in_token(n))
         change_words_add(w, WORDS_WEAKER, "Node %s has profile %" PRIu64 ", so its shares pass through host memory.",
@@ -292,12 +292,11 @@ static void describe_version(const struct change_document *d, struct change_word
     const struct document *next = d->next;
     const char *what = next->type == DOCUMENT_POLICY ? "policy " : "the ";
     const char *name = next->type == DOCUMENT_POLICY ? next->name : document_type_name(next->type);
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(next->expires_ms, expires);
 
     const bool is_endless = next->expires_ms == LIFETIME_ENDLESS;
     change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which %s%.10s.", next->version, what, name,
-                     is_endless ? "does not expire" : "expires on ", is_endless ? "" : expires);
+                     is_endless ? "does not expire" : "expires on ",
+                     is_endless ? "" : printed_time(next->expires_ms).text);
 
     /* A policy's lifetime is compared with its rules. lifetimes_parse may have added a second. */
     if (next->type == DOCUMENT_POLICY || d->before == NULL || lifetime_of(next) <= lifetime_of(d->before) + 1000)
@@ -373,7 +372,7 @@ static int describe_document(const struct change *c, const struct shelf *live, s
 static void describe_lifted_withdrawal(const struct change *c, struct remote *r, const char *id, struct change_words *w)
 {
     const struct withdrawal *row = change_find_withdrawal(c->base_status, id);
-    struct remote_secret held = {.count = 0};
+    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
     const char *kind = "envelope", *name = id;
     const bool is_held = r != NULL && row != NULL &&
                          remote_secret_get_latest(r, row->owner, row->envelope, &held, NULL, &(struct err){0}) == 0 &&
@@ -386,7 +385,6 @@ static void describe_lifted_withdrawal(const struct change *c, struct remote *r,
     change_words_add(w, WORDS_CHANGES, "Lift the withdrawal of %s %s in the status.", kind, name);
     change_words_add(w, WORDS_WEAKER, "All versions of %s %s that only the status withdraws can be opened again.", kind,
                      name);
-    remote_secret_done(&held);
 }
 
 static void describe_drop(const struct change_drop *drop, struct change_words *w)
@@ -438,13 +436,12 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
 
-    char issued[CLOCK_TEXT_LEN + 1];
-    clock_text(c->base_status->issued_ms, issued);
+    const struct printed issued = printed_time(c->base_status->issued_ms);
     if (e->kind == CHANGE_RESET_CLOCK) {
         change_words_add(w, WORDS_CHANGES,
                          "Reset the clock: void status %" PRIu64 " of %s and all earlier ones, and let each log "
                          "continue at the present time.",
-                         c->base_status->version, issued);
+                         c->base_status->version, issued.text);
         change_words_add(w, WORDS_WEAKER,
                          "Each node trusts its own clock once, even if that was set back. Whatever has expired since "
                          "the time that it shows is valid again.");
@@ -452,7 +449,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     }
     if (e->kind == CHANGE_LIFT_HALT) {
         change_words_add(w, WORDS_CHANGES, "Lift the halt of %s, as listed in status %" PRIu64 " of %s.", e->name,
-                         c->base_status->version, issued);
+                         c->base_status->version, issued.text);
         change_words_add(w, WORDS_WEAKER, "Secrets that the halt of %s has stopped can be opened again.", e->name);
     }
 }
@@ -474,8 +471,7 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
 
 static void describe_restore(const struct change *c, struct change_words *w)
 {
-    char since[CLOCK_TEXT_LEN + 1];
-    clock_text(c->restore_since_ms, since);
+    const struct printed since = printed_time(c->restore_since_ms);
 
     change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start at %" PRIu64 ".",
                      c->documents[CHANGE_RESTORE_ROOT].next->version);
@@ -484,20 +480,17 @@ static void describe_restore(const struct change *c, struct change_words *w)
         w, WORDS_WEAKER,
         "Revocations, halts, changes and removals of secrets since %s may be missing. Find out which there "
         "were, and repeat them as soon as the nodes serve.",
-        since);
+        since.text);
     change_words_add(w, WORDS_WEAKER,
                      "Every log continues after a gap, without its earlier entries. Quotas start again at zero.");
-    change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since);
+    change_words_add(w, WORDS_SECRETS, "Versions that were stored since %s may be missing.", since.text);
 }
 
 static bool can_be_short(const struct change *c)
 {
-    for (size_t i = 0; i < c->phase_count; i++)
-        for (size_t j = 0; j < c->phases[i].document_count; j++) {
-            const struct change_document *d = &c->phases[i].documents[j];
-            if (d->next->type == DOCUMENT_POLICY && describe_policy_needs_conditions(c, d))
-                return false;
-        }
+    for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
+        if (d->next->type == DOCUMENT_POLICY && describe_policy_needs_conditions(c, d))
+            return false;
     return true;
 }
 

@@ -1,4 +1,6 @@
 /* describe_attestation: verifies the key attestations that a change adds, and says what they show. */
+#include "common/base/cleanup.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/join/attestation_source.h"
 
@@ -10,14 +12,12 @@ static int verify(const struct change *c, const struct roster_node *n, struct ke
     if (at == c->attestation_count)
         return err_set(err, ERR_DOCUMENTS, "the change lacks the key attestation of %s", n->name);
 
-    struct buf roots;
+    CLEANUP(buf_done) struct buf roots;
     attestation_source_roots(c->base, &roots);
     for (size_t i = 0; i < c->document_count; i++)
         if (c->documents[i].next->type == DOCUMENT_POLICY)
             buf_put(&roots, c->documents[i].next->policy.hsm_roots);
-    int rc = key_attestation_verify(c->attestations[at], n, buf_view(&roots), ret, err);
-    buf_done(&roots);
-    return rc;
+    return key_attestation_verify(c->attestations[at], n, buf_view(&roots), ret, err);
 }
 
 int describe_attestation(const struct change *c, const struct roster_node *before, const struct roster_node *n,
@@ -37,15 +37,13 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
     change_words_add(w, WORDS_CHANGES, "The keys of node %s were generated in %s %s, and cannot be exported.", n->name,
                      s.vendor, s.device);
 
-    char root[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(s.root), root);
     if (!s.is_vendor_root)
         change_words_add(w, WORDS_WEAKER,
                          "The key attestation of node %s ends at the root %s, which a policy names. It is not a known "
                          "root of %s.",
-                         n->name, root, s.vendor);
+                         n->name, printed_hex(BYTES_OF(s.root)).text, s.vendor);
 
-    const struct roster *last = &change_find(c, c->phase_count, DOCUMENT_ROSTER, "")->roster;
+    const struct roster *last = &change_last_roster(c)->roster;
     for (size_t i = 0; i < last->count; i++)
         if (roster_attestation_shares_device(n, &last->nodes[i]))
             change_words_add(w, WORDS_WEAKER, "Node %s uses the same device as %s, so no secret can be sealed to both.",

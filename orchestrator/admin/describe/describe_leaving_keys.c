@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/key_impact.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -36,9 +37,7 @@ struct leavers {
 
 static void describe_listing(const struct leavers *k, const struct note_key *key, const struct document *policy)
 {
-    char hex[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(key->public), hex);
-    const bool is_revoked = change_has_edit(k->change, CHANGE_REVOKE_KEY, hex) ||
+    const bool is_revoked = change_has_edit(k->change, CHANGE_REVOKE_KEY, printed_hex(BYTES_OF(key->public)).text) ||
                             status_revokes(k->change->base_status, REVOKED_APPROVER, BYTES_OF(key->public));
     const enum words_section section = is_revoked ? WORDS_AFTERWARDS : WORDS_WARNINGS;
     const char *verb = is_revoked ? "still lists the revoked" : "still trusts the";
@@ -86,7 +85,7 @@ static void describe_cause(void *words, const char *cause)
 /* Edited policies follow the revocation in a step of their own. If nodes come or go, that step may wait for days. */
 static size_t count_prompt_phases(const struct change *c)
 {
-    const struct document *roster = change_find(c, c->phase_count, DOCUMENT_ROSTER, "");
+    const struct document *roster = change_last_roster(c);
     return guard_nodes_differ(shelf_roster(c->base), roster) ? 1 : c->phase_count;
 }
 

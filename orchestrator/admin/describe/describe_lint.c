@@ -9,8 +9,9 @@
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "orchestrator/admin/analysis/lint.h"
-#include "orchestrator/admin/analysis/lint_inside.h"
+#include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_shape.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/describe/describe_compared.h"
@@ -269,13 +270,7 @@ static bool is_settled(const struct compared *both, const struct compared_policy
     const struct policy *policy = &p->version[AFTER]->policy;
     if (status == NULL || !str_equal(m->code, "no-evidence"))
         return false;
-    if (p->has_named_unchecked)
-        return true;
-
-    for (size_t i = 0; i < policy->template_count; i++)
-        if (lint_template_is_passable(&policy->templates[i], is_met_without_evidence, status))
-            return false;
-    return true;
+    return p->has_named_unchecked || !policy_leaves_pass(policy, is_met_without_evidence, status);
 }
 
 static int describe_one(const struct compared *both, const struct compared_policy *p, struct warnings k,
@@ -310,11 +305,8 @@ static int describe_one(const struct compared *both, const struct compared_polic
 /* The warning about the only HSM node has said this already. */
 static void describe_small_network(const struct compared *both, struct change_words *w)
 {
-    const struct document *roster = change_find(both->change, both->change->phase_count, DOCUMENT_ROSTER, "");
-    size_t hsm_count = 0;
-    for (size_t i = 0; i < roster->roster.count; i++)
-        hsm_count += (roster->roster.nodes[i].roles & NODE_HSM) != 0;
-    if (w->is_brief && hsm_count == 1)
+    const struct document *roster = change_last_roster(both->change);
+    if (w->is_brief && members_count_nodes(&roster->roster, NODE_HSM) == 1)
         return;
 
     struct policy_shape best;

@@ -4,18 +4,13 @@
 #include "common/base/macros.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_fit.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_compared.h"
 #include "orchestrator/cli/description.h"
 
 static const struct document *roster_on(const struct compared *k, enum side side)
 {
-    return change_find(k->change, side == BEFORE ? 0 : k->change->phase_count, DOCUMENT_ROSTER, "");
-}
-
-static const struct document *own_policy(const struct compared *k, enum side side, const char *prefix)
-{
-    const struct root_owner *o = prefix_policies_find_prefix(&k->in_force[side], prefix);
-    return o != NULL ? prefix_policies_own(&k->in_force[side], o) : NULL;
+    return side == BEFORE ? change_roster(k->change, 0) : change_last_roster(k->change);
 }
 
 static bool can_be_fitted(const struct compared *k, const struct document *policy)
@@ -31,7 +26,8 @@ static bool can_be_fitted(const struct compared *k, const struct document *polic
 /* `groups` is {KEY: [BEFORE, AFTER, CAN BE FITTED, [PREFIX]]}. */
 static void compare_prefix(const struct compared *k, const char *prefix, json_t *groups)
 {
-    const struct document *was = own_policy(k, BEFORE, prefix), *is = own_policy(k, AFTER, prefix);
+    const struct document *was = prefix_policies_own_of(&k->in_force[BEFORE], prefix),
+                          *is = prefix_policies_own_of(&k->in_force[AFTER], prefix);
     if (was == NULL || is == NULL || (was == is && roster_on(k, BEFORE) == roster_on(k, AFTER)))
         return;
 
@@ -41,8 +37,7 @@ static void compare_prefix(const struct compared *k, const char *prefix, json_t 
         return;
 
     const bool fits = after < before && can_be_fitted(k, is);
-    struct description key = {""};
-    description_add(&key, "", "%d %d %d", before, after, fits);
+    const struct description key = printed_text("%d %d %d", before, after, fits);
     if (json_object_get(groups, key.text) == NULL)
         (void)json_object_set_new(groups, key.text, json_pack("[iib[]]", before, after, fits));
     (void)json_array_append_new(json_array_get(json_object_get(groups, key.text), 3), json_string(prefix));

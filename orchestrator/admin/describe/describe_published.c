@@ -4,6 +4,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -55,24 +56,21 @@ static int compare_withdrawal(void *arg, const struct withdrawal *row)
         (void)!remote_secret_get_latest(k->remote, row->owner, row->envelope, &s, NULL, &(struct err){0});
     const char *name = s.latest != NULL ? s.latest->envelope.secret_name : "";
 
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(row->envelope), id);
     change_words_add(k->words, WORDS_CHANGES,
                      "The status %s withdraws the versions below %" PRIu64 " of %s with the id %s.", k->adverb,
-                     row->least_generation, name[0] != '\0' ? name : "the secret", id);
+                     row->least_generation, name[0] != '\0' ? name : "the secret",
+                     printed_hex(BYTES_OF(row->envelope)).text);
     return 0;
 }
 
 static void compare_revocation(struct comparison *k, const struct revocation *row)
 {
     const bool is_node = row->kind == REVOKED_NODE;
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(row->hash), hash);
 
     if (row->kind == REVOKED_DEVICE)
         (void)compare_device(k, row->id);
     else if (!status_revokes(k->other, row->kind, is_node ? bytes_str(row->id) : BYTES_OF(row->hash)))
-        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : hash);
+        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : printed_hex(BYTES_OF(row->hash)).text);
 }
 
 static void add_halt(const struct comparison *k, const struct halt *h, const char *name)
@@ -124,13 +122,8 @@ static int describe_status(const struct document *before, const struct document 
 
 const char *describe_published_member(const struct root *root, const uint8_t key[ED25519_PUBLIC_LEN])
 {
-    for (size_t i = 0; i < root->owner_count; i++)
-        if (change_keys_include(&root->owners[i].key, 1, key))
-            return root->owners[i].key.name;
-    for (size_t i = 0; i < root->team_line_count; i++)
-        if (change_keys_include(&root->team_lines[i].key, 1, key))
-            return root->team_lines[i].key.name;
-    return NULL;
+    const struct note_key *found = change_team_find_key(root, key);
+    return found != NULL ? found->name : NULL;
 }
 
 /* A change only appends lines, but a root that was written by hand can also replace grants. */
@@ -181,12 +174,6 @@ int describe_published(const struct change_document *d, struct bytes removed, st
     compare_teams(before, &next->root, "no longer", w);
     compare_teams(next, &before->root, "now", w);
     return 0;
-}
-
-int describe_published_in_full(const struct document *policy, const char *reason, struct change_words *w,
-                               struct err *err)
-{
-    return describe_all_conditions(policy, reason, w, err);
 }
 
 bool describe_published_gap(const struct document *before, uint64_t last, const struct document *next,

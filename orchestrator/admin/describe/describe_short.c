@@ -5,6 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_names.h"
 #include <stdio.h>
 #include <string.h>
@@ -28,8 +29,7 @@ static void add_traits(const struct roster_node *n, struct description *label)
 static void collect(void *groups, struct change_name n)
 {
     struct groups *g = groups;
-    struct description label = {""};
-    description_add(&label, "", "%s", n.name);
+    struct description label = printed_text("%s", n.name);
     if (n.node != NULL)
         add_traits(n.node, &label);
 
@@ -94,7 +94,7 @@ int describe_short(const struct change *c, struct change_words *w, struct err *e
 
     w->lines[WORDS_CHANGES].len = 0;
     const bool had_all_names = root_find_prefix(&c->base_root->root, "") != NULL;
-    if (!had_all_names && root_find_prefix(&c->phases[c->phase_count - 1].root->root, "") != NULL)
+    if (!had_all_names && root_find_prefix(&change_last_root(c)->root, "") != NULL)
         change_words_add(w, WORDS_CHANGES,
                          "A team without a prefix gets all other names: every one that no prefix covers. If a prefix "
                          "is missing before the = of --team, do not sign.");

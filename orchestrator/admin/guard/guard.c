@@ -9,6 +9,7 @@
 #include "common/documents/secret_kind.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -64,9 +65,10 @@ static void find_states(struct checking *k)
 
 static int find_serving(struct checking *k, struct err *err)
 {
-    struct guard_nodes nodes;
-    int rc = guard_nodes_ask(k->question, &nodes, err);
-    for (size_t phases = 0; rc == 0 && phases <= k->last; phases++) {
+    CLEANUP(guard_nodes_done) struct guard_nodes nodes;
+    TRY(guard_nodes_ask(k->question, &nodes, err));
+
+    for (size_t phases = 0; phases <= k->last; phases++) {
         const struct impact_state state = k->during[phases];
         if (state.roster == NULL)
             continue;
@@ -86,8 +88,7 @@ static int find_serving(struct checking *k, struct err *err)
         guard_nodes_cut_links(&nodes, state.roster, kinds[ALL_LINKED]);
     }
 
-    guard_nodes_done(&nodes);
-    return rc;
+    return 0;
 }
 
 static bool stops_more(const struct checking *k)
@@ -180,7 +181,7 @@ static void check_quorums(struct checking *k, size_t phases)
     const struct impact_state *after = &k->during[phases];
     const struct roster *r = &after->roster->roster;
     unsigned levels = 0;
-    struct buf silent;
+    CLEANUP(buf_done) struct buf silent = {0};
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL)
             levels |= audit_levels_of_policy(p->versions[phases]);
@@ -197,7 +198,6 @@ static void check_quorums(struct checking *k, size_t phases)
                              r->nodes[i].name, need, after->nodes[i].have, (int)silent.len,
                              silent.len > 0 ? (const char *)silent.p : "");
     }
-    buf_done(&silent);
 }
 
 /* ---- one version */
@@ -280,14 +280,12 @@ static enum impact_effect worst_effect(struct checking *k, const struct compared
 static void report_version(struct checking *k, const struct guard_version *v)
 {
     const struct document *d = v->envelope;
-    char key[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(d->envelope.owner), key);
     k->report->closed_count += !v->may_close && v->effect != IMPACT_OUTAGE;
     guard_report_add(k->report, v->may_close ? GUARD_REMOVED : GUARD_VERSION,
                      "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
-                     v->owner != NULL ? v->owner->name : key, v->effect == IMPACT_UNVERIFIED ? "may" : "would",
-                     v->why.text);
+                     v->owner != NULL ? v->owner->name : printed_hex(BYTES_OF(d->envelope.owner)).text,
+                     v->effect == IMPACT_UNVERIFIED ? "may" : "would", v->why.text);
 }
 
 static bool has_expired(const struct document *d)

@@ -32,12 +32,11 @@ struct search {
 };
 
 /* Returns 1 when it is found, which ends folder_each. */
-static int try_note(void *arg, const char *path, struct bytes note, const struct err *unread)
+static int try_note(void *arg, const char *, struct bytes note, const struct err *unread)
 {
     struct search *q = arg;
     struct document *d = NULL;
     uint8_t hash[HASH_LEN];
-    (void)path;
     if (unread != NULL || note_hash(note, hash, NULL) != 0)
         return 0;
 
@@ -169,8 +168,7 @@ static bool verifies_under_newest_root(const struct shelf *s, const struct docum
 {
     const struct document_trust trust = {.root = shelf_root(s)};
     CLEANUP_POINTER(document_unref) struct document *verified = NULL;
-    int rc = document_open(d->note, trust, COPIES, &verified, NULL);
-    return rc == 0;
+    return document_open(d->note, trust, COPIES, &verified, NULL) == 0;
 }
 
 void active_versions_serve(const struct loader *l, const char *directory)

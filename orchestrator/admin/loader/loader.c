@@ -9,6 +9,7 @@
 #include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/client/path.h"
@@ -37,9 +38,8 @@ bool loader_has_type(struct bytes text, enum document_type type)
 }
 
 /* A filter for folder.omits_file: true omits the file. */
-static bool has_other_type(void *type, const char *path, struct bytes text)
+static bool has_other_type(void *type, const char *, struct bytes text)
 {
-    (void)path;
     return !loader_has_type(text, *(const enum document_type *)type);
 }
 
@@ -154,7 +154,6 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     const struct document *d = NULL;
     struct err reason = {0};
     uint8_t hash[HASH_LEN] = {0};
-    char hex[2 * HASH_LEN + 1];
 
     const bool may_have_parts = file->claim.type == DOCUMENT_INVENTORY || file->claim.type == DOCUMENT_STATUS;
     if (may_have_parts)
@@ -173,8 +172,8 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
 
     /* Two different documents have the same version. The hash lets the user tell them apart. */
     (void)!note_hash(buf_view(&file->note), hash, NULL);
-    hex_encode(BYTES_OF(hash), hex);
-    return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text, hex);
+    return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text,
+                   printed_hex(BYTES_OF(hash)).text);
 }
 
 /* Puts the files of one type (DOCUMENT_NONE: all but chains) on the shelf, oldest first, without checking expiry. */
@@ -247,9 +246,8 @@ static int load_directory(struct loader *l, const struct loader_source *source, 
 }
 
 /* A filter for folder.omits_file. A directory may hold millions of envelopes, and only those with this id matter. */
-static bool is_unrelated_envelope(void *id, const char *path, struct bytes text)
+static bool is_unrelated_envelope(void *id, const char *, struct bytes text)
 {
-    (void)path;
     return loader_has_type(text, DOCUMENT_ENVELOPE) && !bytes_contain(text, id);
 }
 
@@ -567,10 +565,9 @@ struct status_search {
 };
 
 /* A test network's main directory may be older than what its nodes were given. Unreadable copies are ignored. */
-static int add_newer_status(void *arg, const char *directory, struct err *err)
+static int add_newer_status(void *arg, const char *directory, struct err *)
 {
     struct status_search *s = arg;
-    (void)err;
     if (folder_add(&s->files, path_in(directory, "status.note").text, NULL) != 0)
         return 0;
 

@@ -45,12 +45,11 @@ static bool is_mine(const struct remote *r, bool is_active, const struct change 
 
 static void log_phase(const struct pending_change *p, size_t phase)
 {
-    struct buf summary;
+    CLEANUP(buf_done) struct buf summary;
     buf_init(&summary, LOG_LINE_MAX);
     change_pending_write_summary(p, &summary);
     log_info("applied step %zu of %zu of change %s: %.*s", phase + 1, p->change->phase_count, p->change->id,
              PRINTF_BYTES(summary));
-    buf_done(&summary);
 }
 
 /* Each report is a new item, so their rate is limited. */
@@ -156,7 +155,7 @@ static bool is_proposed(const struct change_pending *pending, uint64_t now_ms)
         uint64_t created_ms = p->change->created_ms;
         if (created_ms > now_ms + CLOCK_SKEW_MS) /* a wrong clock has dated it, so nobody can sign it */
             continue;
-        if (change_find(p->change, p->change->phase_count, DOCUMENT_ROSTER, "")->expires_ms <= now_ms)
+        if (change_last_roster(p->change)->expires_ms <= now_ms)
             continue;
 
         bool is_recent = created_ms + DAY_MS > now_ms;

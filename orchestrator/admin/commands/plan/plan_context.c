@@ -58,7 +58,7 @@ int plan_next_version(const struct planning *p, const struct document *before, s
                       struct err *err)
 {
     CLEANUP(buf_done) struct buf text = {0};
-    struct arena memory = {0};
+    CLEANUP(arena_done) struct arena memory = {0};
 
     d.type = before->type;
     memcpy(d.network, before->network, sizeof(d.network));
@@ -78,7 +78,6 @@ int plan_next_version(const struct planning *p, const struct document *before, s
     if (rc == 0)
         rc = document_parse(buf_view(&text), "the next version", ret, err);
 
-    arena_done(&memory);
     if (rc == ERR_TOO_LONG)
         rc = ERR_FULL;
     if (rc != 0)
@@ -165,4 +164,13 @@ void plan_not_applied(const struct planning *p, const char *format, ...)
     buf_str(lines, "\n");
     if (buf_ok(lines))
         (void)fprintf(stderr, "enfilade: not applied: %.*s", (int)(lines->len - start), (const char *)lines->p + start);
+}
+
+int plan_refuse_file(const struct planning *p, const char *reason, struct err *err)
+{
+    if (!p->options->is_dry_run || p->options->must_be_current)
+        return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", reason);
+
+    plan_not_applied(p, "%s", reason);
+    return 0;
 }

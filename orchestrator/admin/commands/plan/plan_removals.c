@@ -3,6 +3,7 @@
  * A file from before a colleague's change lacks their workload, just like a file from which it was deleted on purpose.
  * Only the second one can know its name. */
 #include "orchestrator/admin/commands/plan/plan_removals.h"
+#include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -90,7 +91,7 @@ static int check_listed_items(const struct planning *p, struct err *err)
 
 struct missing {
     const struct planning *plan;
-    struct buf items; /* those that `removed` lacks, separated by commas */
+    struct buf *items; /* those that `removed` lacks, separated by commas */
 };
 
 static bool is_listed(const struct network_file *f, const struct file_removal *wanted)
@@ -111,11 +112,11 @@ static void add(struct missing *m, const struct file_removal *r)
     if (is_kept(m->plan, r) || is_listed(m->plan->file, r))
         return;
 
-    buf_printf(&m->items, "%s%s", m->items.len > 0 ? ", " : "", network_file_removal_word(r->kind));
+    buf_printf(m->items, "%s%s", m->items->len > 0 ? ", " : "", network_file_removal_word(r->kind));
     if (r->kind == REMOVAL_KEY)
-        note_key_text(&r->key, &m->items);
+        note_key_text(&r->key, m->items);
     else
-        buf_str(&m->items, r->name);
+        buf_str(m->items, r->name);
 }
 
 static void add_name(struct missing *m, enum removal_kind kind, const char *name)
@@ -131,10 +132,9 @@ static bool leaves_with_node(const struct planning *p, const struct note_key *ke
     return is_status_key && plan_removes_node(p, change_key_name(p->file->network, key));
 }
 
-static void add_key(void *arg, const struct root_owner *owner, const struct note_key *key)
+static void add_key(void *arg, const struct root_owner *, const struct note_key *key)
 {
     struct missing *m = arg;
-    (void)owner;
     const bool is_first_place = plan_root_find(&plan_current(m->plan, DOCUMENT_ROOT)->root, key->public) == key;
     if (is_first_place && !leaves_with_node(m->plan, key))
         add(m, &(struct file_removal){.kind = REMOVAL_KEY, .name = key->name, .key = *key});
@@ -191,24 +191,20 @@ static int refuse(const struct planning *p, struct bytes items, struct err *err)
                    "remove it, give --allow-removals, or add to the file's list `removed: [%.*s]`",
                    p->options->path, PRINTF_BYTES(items));
 
-    if (!p->options->is_dry_run)
-        return err_set(err, ERR_CONFIG, "nothing was proposed, because %s", text);
-    plan_not_applied(p, "%s", text);
-    return 0;
+    return plan_refuse_file(p, text, err);
 }
 
 int plan_check_removals(const struct planning *p, struct err *err)
 {
-    struct missing m = {.plan = p};
     TRY(check_listed_items(p, err));
     if (p->options->allows_removals)
         return 0;
 
-    buf_init(&m.items, NETWORK_FILE_MAX);
-    add_all(&m);
-    int rc = buf_ok(&m.items) ? 0 : err_nomem(err);
-    if (rc == 0 && m.items.len > 0)
-        rc = refuse(p, buf_view(&m.items), err);
-    buf_done(&m.items);
-    return rc;
+    CLEANUP(buf_done) struct buf items;
+    buf_init(&items, NETWORK_FILE_MAX);
+    add_all(&(struct missing){p, &items});
+
+    if (!buf_ok(&items))
+        return err_nomem(err);
+    return items.len > 0 ? refuse(p, buf_view(&items), err) : 0;
 }

@@ -5,11 +5,14 @@
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "common/documents/devices.h"
+#include "common/documents/secret_name.h"
 #include "common/factors/device.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
 #include "orchestrator/admin/analysis/policy_devices.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/plan/plan_targets.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/shell_word.h"
@@ -110,8 +113,7 @@ static void check_admitted(const struct checking *c, const struct file_member *w
     }
 
     const char *prefix = c->owner->parsed_prefix;
-    struct description text = {""};
-    description_add(&text, "", "%s will not be admitted to the secrets of %s, because", w->name, c->holder);
+    struct description text = printed_text("%s will not be admitted to the secrets of %s, because", w->name, c->holder);
     if (c->count == 0 && str_equal(c->holder, c->owner->members[0]))
         description_add(&text, " ", "that owner has no policy");
     else if (naming != NULL)
@@ -135,16 +137,15 @@ static void check_admitted(const struct checking *c, const struct file_member *w
 static void check_refused(const struct checking *c, const struct file_member *w)
 {
     for (size_t i = 0; i < c->count; i++) {
-        struct description text = {""};
         const bool may_be_shared = !policy_prefix_of(c->policies[i].policy).is_claimed;
         if (policy_devices_admission(c->policies[i].policy, w->name) != DEVICE_ADMITTED ||
             (may_be_shared && network_file_is_for(c->plan->file, w, c->owner)))
             continue;
-        description_add(&text, "",
-                        "%s stays admitted to the secrets of %s, although its `for` does not name that owner. "
-                        "Add the owner there, or exclude the workload with " KEY " in %s. `enfilade remove %s --for "
-                        "policy/%s` does the latter",
-                        w->name, c->holder, place_of(&c->policies[i]).text, w->name, c->policies[i].policy->name);
+        struct description text =
+            printed_text("%s stays admitted to the secrets of %s, although its `for` does not name that owner. "
+                         "Add the owner there, or exclude the workload with " KEY " in %s. `enfilade remove %s --for "
+                         "policy/%s` does the latter",
+                         w->name, c->holder, place_of(&c->policies[i]).text, w->name, c->policies[i].policy->name);
         report(c, w, &text);
     }
 }
@@ -185,12 +186,10 @@ static void mark_candidates(const struct network_file *f, const struct document 
     if (policy_devices_admission(policy, "") == DEVICE_ADMITTED)
         mark_names(f, "", marks);
 
-    for (size_t stage = 0; stage < policy->policy.stage_count; stage++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(&policy->policy.stages[stage].factors, leaves);
-        for (size_t i = 0; i < count; i++)
-            mark_leaf(f, leaves[i], marks);
-    }
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(&policy->policy, leaves);
+    for (size_t i = 0; i < count; i++)
+        mark_leaf(f, leaves[i], marks);
 }
 
 /* Returns whether `for` names this prefix in each of the owner's workloads that the policy admits. */
@@ -271,7 +270,7 @@ void plan_workload_owners(const struct planning *p)
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     plan_targets_open_policies(p, &s);
     for (size_t i = 0; i < p->file->owners_count; i++) {
-        const struct root_owner *o = prefix_policies_find_prefix(&s, p->file->owners[i].parsed_prefix);
+        const struct root_owner *o = root_find_prefix(s.root, p->file->owners[i].parsed_prefix);
         if (o != NULL)
             check_prefix(p, &s, &p->file->owners[i], o);
     }

@@ -15,6 +15,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_checks.h"
 #include "orchestrator/admin/commands/policy/new_fleet.h"
@@ -305,17 +306,15 @@ static void write_given_stages(const struct answers *a, struct buf *out)
 
 static void write_policy(const struct answers *a, bool has_dates, struct buf *out)
 {
-    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1];
     const char *people = a->at[APPROVERS];
     uint64_t now = cli_now_s_ms();
 
-    clock_text(now, issued);
-    clock_text(now + LIFE_MS, expires);
     buf_init(out, DOCUMENT_MAX);
 
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
     if (has_dates)
-        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", issued, expires);
+        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", printed_time(now).text,
+                   printed_time(now + LIFE_MS).text);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");
@@ -434,8 +433,8 @@ static int take_approvers(struct answers *a, struct err *err)
 
 static int take(struct answers *a, int question, const char *answer, struct err *err)
 {
-    struct buf draft, text;
-    struct document *d = NULL;
+    CLEANUP(buf_done) struct buf draft = {0}, text = {0};
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     struct err why = {.code = 0};
     char said[USER_TEXT_NOTICE_MAX];
     if (strlen(answer) >= ANSWER_MAX || answer[strcspn(answer, "\"\\\n#{}")] != '\0')
@@ -460,9 +459,6 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     if (rc == 0 && question == PER_DAY && has(a, PER_DAY))
         rc = new_quota_divide(&a->network, d, answer, &a->quota, &why);
 
-    document_unref(d);
-    buf_done(&draft);
-    buf_done(&text);
     return rc != 0 ? strip_location(&why, err) : 0;
 }
 
@@ -615,13 +611,12 @@ static int write_fleet(const struct arguments *a, struct answers *answers, struc
     return new_fleet_write(&order, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct arguments *a = arguments;
     const char **given = a->given;
     struct answers answers = {.admits_guests = a->admits_guests};
     struct stat st;
-    (void)operands;
     given[EVIDENCE] = select_evidence_files(&a->evidence_files, &answers.evidence_files);
 
     if (a->fleet_keys.count > 0) {

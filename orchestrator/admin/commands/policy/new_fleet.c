@@ -18,6 +18,7 @@
 #include "orchestrator/admin/analysis/policy_layout.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/precheck.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/client/empty_stage.h"
@@ -54,9 +55,8 @@ static int add_key(struct fleet *f, X509 *certificate, struct err *err)
     if (machine_name_is_cloud_root(BYTES_OF(hash)))
         return err_set(err, ERR_USAGE, "this is a cloud's root, which certifies the machines of all its customers");
 
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(hash), hex);
-    json_auto_t *root = json_string(hex);
+    const struct printed hex = printed_hex(BYTES_OF(hash));
+    json_auto_t *root = json_string(hex.text);
     if (policy_body_list_has(f->roots, root))
         return 0;
     return json_array_append(f->roots, root) == 0 ? 0 : err_nomem(err);
@@ -122,13 +122,6 @@ static bool has_keys(const struct fleet *f)
     return json_array_size(f->roots) > 1;
 }
 
-static bool is_evidence(const void *arg, const char *key, const char *text)
-{
-    (void)arg;
-    (void)text;
-    return str_equal(key, "evidence");
-}
-
 static bool is_replaced(const struct fleet *f, const json_t *condition)
 {
     if (json_object_get(condition, "evidence") != NULL)
@@ -159,7 +152,7 @@ static int set_roots(const struct fleet *f, json_t *conditions, struct err *err)
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(conditions); i++) {
         json_t *condition = json_array_get(conditions, i), *evidence = json_object_get(condition, "evidence");
-        if (evidence == NULL && policy_body_has("", condition, is_evidence, NULL))
+        if (evidence == NULL && policy_body_mentions(condition, "evidence"))
             return err_set(err, ERR_USAGE, "its evidence has alternatives, so edit their `ak_roots` by hand");
 
         const char *format = json_string_value(json_object_get(evidence, "format"));
@@ -270,15 +263,15 @@ static int edit_if_of_prefix(struct fleet *f, const struct prefix_policies *s, c
 /* The policies of a removed team stay in force, and nobody is left who could sign another version of them. */
 static int refuse_prefix(const struct prefix_policies *s, const char *prefix, struct err *err)
 {
-    struct description with_slash = {""}, left = {""};
-    description_add(&with_slash, "", "%s/", prefix);
-    if (prefix_policies_find_prefix(s, with_slash.text) != NULL)
+    struct description left = {""};
+    const struct description with_slash = printed_text("%s/", prefix);
+    if (root_find_prefix(s->root, with_slash.text) != NULL)
         return err_set(err, ERR_USAGE, "--owners: write the prefix with its slash, as %.70s/", prefix);
 
     for (const struct prefix_policy *p = s->at; p < s->at + s->count; p++)
         if (p->claim.is_claimed && str_equal(p->claim.text, prefix))
             description_add(&left, " ", "policy/%s", p->document->name);
-    if (left.text[0] != '\0' && prefix_policies_find_prefix(s, prefix) == NULL)
+    if (left.text[0] != '\0' && root_find_prefix(s->root, prefix) == NULL)
         return err_set(err, ERR_USAGE,
                        "--owners: %.70s has no owner any more. To close it, remove its policies, also any further "
                        "ones: `enfilade remove %.300s`",
@@ -296,7 +289,7 @@ static int edit_prefix(struct fleet *f, const struct shelf *shelf, struct err *e
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     prefix_policies_open_with_halted(&s, shelf);
 
-    const struct root_owner *o = prefix_policies_find_prefix(&s, f->order->prefix);
+    const struct root_owner *o = root_find_prefix(s.root, f->order->prefix);
     const struct document *own = o != NULL ? prefix_policies_own(&s, o) : NULL;
     if (!policy_prefix_of(own).is_claimed)
         return refuse_prefix(&s, f->order->prefix, err);

@@ -1,7 +1,9 @@
 /* network_status: enfilade network status: reads the options, and reports on this host's nodes. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/margin_report.h"
@@ -14,7 +16,6 @@
 
 static void print_row(const struct msg_status *s)
 {
-    char until[CLOCK_TEXT_LEN + 1];
     printf("%-14.*s %-7.*s %-8.*s %9" PRIu64 "s %10" PRIu64 "  ", PRINTF_BYTES(s->node), PRINTF_BYTES(s->role),
            PRINTF_BYTES(s->token), s->uptime_ms / 1000, s->tree_size);
 
@@ -24,8 +25,8 @@ static void print_row(const struct msg_status *s)
             printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", PRINTF_BYTES(d->type), d->version);
     }
 
-    clock_text(s->status_expires_ms, until);
-    printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until : "");
+    const struct printed until = printed_time(s->status_expires_ms);
+    printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until.text : "");
 
     if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))
         printf("%-14s ledger %.*s\n", "", PRINTF_BYTES(s->ledger));
@@ -109,8 +110,8 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
 {
     struct buf b;
     struct json j;
-    struct health_report sum;
-    struct exposure_report exposed = {.codes = {0}};
+    CLEANUP(health_report_done) struct health_report sum;
+    CLEANUP(exposure_report_done) struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
     health_report_init(&sum);
 
@@ -132,9 +133,6 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
         exposure_report_print(&exposed, stdout);
         health_report_print(&sum);
     }
-
-    health_report_done(&sum);
-    exposure_report_done(&exposed);
 
     json_close(&j, ']');
     buf_str(&b, "\n");
@@ -165,12 +163,11 @@ static int show_local(const struct client_config *c, const struct survey_options
     return show_nodes(c, &o->without, o->local, o->json);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct survey_options *o = arguments;
     struct client_config *c = NULL;
     const bool all = o->all || o->full || o->key != NULL || o->html != NULL;
-    (void)operands;
     if (o->watch && (o->json || o->envelopes))
         return err_set(err, ERR_USAGE, "network status: --watch cannot be combined with --json or --envelopes");
     if (o->local && all)

@@ -2,7 +2,9 @@
 #include "orchestrator/admin/commands/status/survey_findings.h"
 #include "common/admission/enrolled_keys.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair_record.h"
@@ -12,8 +14,10 @@
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
+#include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
@@ -430,24 +434,21 @@ static bool covers_secret(const struct survey *s, const struct remote_consent *c
 /* A consent outlasts its repair, so it is shown only while it covers a secret, or may cover an unexamined one. */
 static void find_waiting_repairs(struct survey *s)
 {
-    struct remote_rosters rosters = {.first = NULL};
+    CLEANUP(remote_rosters_done) struct remote_rosters rosters = {.first = NULL};
     for (size_t i = 0; i < s->consents.count; i++) {
         const struct remote_consent *c = &s->consents.at[i];
         bool is_shown = s->secret_total > s->secret_count;
-        char given[CLOCK_TEXT_LEN + 1];
         for (size_t k = 0; k < s->secret_count && !is_shown; k++)
             is_shown = covers_secret(s, c, &s->secrets[k], remote_rosters_past(&rosters, s->remote));
 
-        clock_text(c->given_ms, given);
         if (is_shown)
             findings_add(s, FINDING_REPAIR_WAITING, NULL,
                          "the operator of %s has consented to give shares of %s to %s, at %s. If that repair is "
                          "intended, `enfilade repair` continues it, and with --dry-run shows what is left. Otherwise "
                          "run `enfilade node consent --withdraw %s` on the host of %s",
-                         c->node, c->pair.replaced, c->pair.successor, given, c->pair.replaced, c->node);
+                         c->node, c->pair.replaced, c->pair.successor, printed_time(c->given_ms).text, c->pair.replaced,
+                         c->node);
     }
-
-    remote_rosters_done(&rosters);
 }
 
 static void find_payload_faults(struct survey *s)
@@ -565,13 +566,12 @@ static void find_document_faults(struct survey *s)
 
 static const char *command_line_gap_of(const struct policy *p)
 {
+    const struct factor *leaves[POLICY_LEAVES_MAX];
+    const size_t count = policy_leaves(p, leaves);
+
     const char *gap = NULL;
-    for (size_t stage = 0; stage < p->stage_count; stage++) {
-        const struct factor *leaves[FACTOR_LEAVES_MAX];
-        const size_t count = factors_leaves(&p->stages[stage].factors, leaves);
-        for (size_t i = 0; i < count && gap == NULL; i++)
-            gap = evidence_of(leaves[i]) != NULL ? boot_pcrs_command_line_gap(leaves[i]->terms) : NULL;
-    }
+    for (size_t i = 0; i < count && gap == NULL; i++)
+        gap = evidence_of(leaves[i]) != NULL ? boot_pcrs_command_line_gap(leaves[i]->terms) : NULL;
     return gap;
 }
 
@@ -661,8 +661,9 @@ static void find_low_capacity(struct survey *s)
             worn);
 
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
-        if (n->status != NULL && health_report_owner_names_percent(&n->status->status) > names_percent)
-            names_percent = health_report_owner_names_percent(&n->status->status);
+        if (n->status != NULL)
+            names_percent = max_u64(names_percent, health_report_counter(&n->status->status, "owner_names_percent"));
+    /* An owner may only ever use a limited number of names. */
     if (capacity_is_low(names_percent, 100))
         findings_add(s, FINDING_OWNER_LIMIT_NEAR, NULL,
                      "an owner has used %" PRIu64 " %% of the secret names that one key may ever use: "

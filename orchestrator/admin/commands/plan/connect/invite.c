@@ -1,31 +1,28 @@
 /* invite: `enfilade invite` prints the network's current invitation. */
+#include "common/base/cleanup.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/status_order.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/cli/json.h"
 #include <string.h>
 
 static int print_invitation(const struct invitation *invitation, bool json)
 {
     char text[INVITATION_TEXT_MAX];
-    struct buf out;
-    struct json j;
-    buf_init(&out, (size_t)4 * INVITATION_TEXT_MAX);
     (void)invitation_print(invitation, text);
 
+    struct diagnostics_output o;
+    diagnostics_output_begin(&o, json);
     if (json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
-        json_text(&j, "invitation", text);
-        json_text(&j, "network", invitation->network);
-        json_hex(&j, "root_hash", BYTES_OF(invitation->root_hash));
-        json_close(&j, '}');
+        json_text(o.json, "invitation", text);
+        json_text(o.json, "network", invitation->network);
+        json_hex(o.json, "root_hash", BYTES_OF(invitation->root_hash));
     } else {
-        buf_str(&out, text);
+        buf_printf(&o.out, "%s\n", text);
     }
-    buf_str(&out, "\n");
-    return cli_print(&out);
+    return diagnostics_output_print(&o);
 }
 
 /* A root may have replaced all status keys before a new one has signed. The next change starts from the last status,
@@ -42,7 +39,7 @@ struct arguments {
     bool is_offline, json;
 };
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     const struct arguments *a = arguments;
     const bool is_connected = loader_is_connected(cli_config(a->config), NULL);
@@ -51,15 +48,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
                                          .is_offline = a->is_offline,
                                          .accepts_minority = true,
                                          .skips_bad_envelopes = true};
-    struct loader documents;
+    CLEANUP(loader_close) struct loader documents = {0};
     struct invitation invitation;
-    (void)operands;
 
     TRY(loader_open(&source, &documents, err));
-    int rc = invitation_from_shelf(documents.shelf, &invitation, err);
+    TRY(invitation_from_shelf(documents.shelf, &invitation, err));
     name_root_of_status(documents.shelf, &invitation);
-    loader_close(&documents);
-    return rc == 0 ? print_invitation(&invitation, a->json) : rc;
+    return print_invitation(&invitation, a->json);
 }
 
 static const struct command_option options[] = {

@@ -4,6 +4,7 @@
 #include "common/collateral/collateral_issuers.h"
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
@@ -49,14 +50,11 @@ static int read_options(struct publication *p, struct err *err)
 static int read_keys(struct publication *p, struct err *err)
 {
     CLEANUP(buf_done) struct buf file;
-    int rc = file_read(p->jwks, JWKS_MAX, &file, err);
-    if (rc == 0) {
-        rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped);
-        if (rc != 0)
-            (void)err_wrap(err, rc, "%s", p->jwks);
-    }
-
-    if (rc == 0)
+    TRY(file_read(p->jwks, JWKS_MAX, &file, err));
+    const int rc = jwks_read(&p->q, buf_view(&file), &p->keys, &p->skipped);
+    if (rc != 0)
+        (void)err_wrap(err, rc, "%s", p->jwks);
+    else
         for (size_t i = 0; i < p->skipped.count; i++)
             (void)fprintf(stderr, "enfilade: warning: %s: key %zu is skipped: %s\n", p->jwks, p->skipped.at[i].number,
                           p->skipped.at[i].why);
@@ -142,12 +140,11 @@ static int publish(struct publication *p, struct err *err)
 static int print_result(const struct publication *p)
 {
     struct diagnostics_output o;
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(p->keys.expires_ms, expires);
     diagnostics_output_begin(&o, p->json);
     if (o.json == NULL) {
         buf_printf(&o.out, "%s has published %zu key%s as %s to %zu nodes, valid until %s\n", p->keys.signer.name,
-                   p->keys.count, p->keys.count == 1 ? "" : "s", p->name, p->stored_count, expires);
+                   p->keys.count, p->keys.count == 1 ? "" : "s", p->name, p->stored_count,
+                   printed_time(p->keys.expires_ms).text);
         return diagnostics_output_print(&o);
     }
 
@@ -179,10 +176,9 @@ static int print_result(const struct publication *p)
     return diagnostics_output_print(&o);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
+static int run(void *arguments, struct operands, struct err *err)
 {
     struct publication *p = arguments;
-    (void)operands;
     if (p->name == NULL || p->issuer == NULL || p->jwks == NULL)
         return err_set(err, ERR_USAGE, "issuer publish needs --name, --issuer and --jwks");
 
