@@ -282,9 +282,9 @@ static void on_reply(struct ask *a, struct message *m)
         restart_later_requests(a, p->id);
     if (m->type == p->reply) {
         /* Parallel releases end shortly after each other, so each is measured from its own start. A further share costs
-         * about two thirds of a whole release. */
+         * a third of a whole release, or less if idle workers take a part. */
         const uint64_t from_ms = m->type == MESSAGE_TOKEN_ANSWER ? p->taken_ms : p->since_ms;
-        speed_add(&a->speed, m->type, (uv_now(a->loop) - from_ms) * 3 / (3 + 2 * p->other_shares));
+        speed_add(&a->speed, m->type, (uv_now(a->loop) - from_ms) * 3 / (3 + p->other_shares));
         complete(a, p, m, &err);
         return;
     }

@@ -3,7 +3,7 @@ add_library(enf_tokend STATIC canary.c config.c door.c init.c keys.c leaf.c mast
                               key_import.c key_pair.c keys_owner.c owner_sign.c pkcs11.c pkcs11_codes.c pkcs11_slots.c probe.c probe_report.c probe_trace.c provision.c release.c
                               release_ops_host.c release_ops_token.c request.c rotation.c serve.c sessions.c softhsm.c token_pkey.c token_query.c
                               vault.c waiver.c watchdog.c
-                              consent.c consent_command.c counts.c parcel.c transfer.c transfer_request.c
+                              consent.c consent_command.c counts.c parcel.c parts.c transfer.c transfer_request.c
                               approval_verify.c tpm_check.c tpm_files.c tpm_quote.c tpm_update.c)
 # The headers of pkcs11 and libp11 are system headers to us.
 target_include_directories(enf_tokend SYSTEM PUBLIC ${P11KIT_INCLUDE_DIRS} ${P11_INCLUDE_DIRS})

@@ -192,7 +192,7 @@ static int release_and_compare(struct canary *c, struct vault *v, struct err *er
 
     CLEANUP(buf_done) struct buf answer;
     buf_init(&answer, message_max(MESSAGE_ANSWER));
-    rc = release_make(v, &c->release, &answer, err);
+    rc = release_make(v, &c->release, &(struct parts){}, &answer, err);
     if (rc != 0)
         return err_wrap(err, rc, "canary");
     return compare(c, v, buf_view(&answer), err);

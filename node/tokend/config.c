@@ -175,6 +175,7 @@ static int take_numbers(const struct raw *raw, struct tokend_config *c, struct e
     c->wait_s = 0;
     c->uid = geteuid();
     c->workers = 2;
+    c->has_default_workers = raw->workers == NULL;
     c->spare_workers = TOKEND_SPARE_WORKERS;
     c->requests = TOKEND_REQUESTS;
 

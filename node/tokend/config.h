@@ -10,8 +10,9 @@
 #include <sys/types.h>
 
 #define TOKEND_WORKERS_MAX 16
-#define TOKEND_SPARE_WORKERS 2 /* one for a share, one for signatures (node/spare_workers.h) */
-#define TOKEND_REQUESTS 4000   /* SoftHSM leaks about 2 KB of each release */
+#define TOKEND_PARALLEL_WORKERS 4 /* the default if the self-test finds that they suit the token */
+#define TOKEND_SPARE_WORKERS 2    /* one for a share, one for signatures (node/spare_workers.h) */
+#define TOKEND_REQUESTS 4000      /* SoftHSM leaks about 2 KB of each release */
 #define TOKEND_REQUESTS_MAX 1000000
 #define TOKEND_PATH_MAX 512
 #define TOKEND_TIMEOUT_S 30
@@ -52,6 +53,7 @@ struct tokend_config {
     char socket[TOKEND_PATH_MAX];
     uid_t uid; /* the node's */
     unsigned workers, spare_workers;
+    bool has_default_workers;
     unsigned requests; /* a worker is replaced after this many */
 };
 

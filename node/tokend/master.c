@@ -53,6 +53,7 @@ struct connection {
     uint64_t not_before_ms;
     unsigned backoff_ms;
     bool owes_died; /* TOKEN_DIED could not be sent yet */
+    int queue[2];   /* its workers' struct parts_queue */
 };
 
 struct master {
@@ -98,8 +99,8 @@ static void end_with(pid_t master)
         _exit(EXIT_INTERNAL);
 }
 
-/* The child's side: dies with the master, plain signals, three descriptors and its own. */
-static void settle(pid_t master, int fd, int ready)
+/* The child's side: dies with the master, plain signals, and `fds` as its descriptors from 3 on. */
+static void settle(pid_t master, int *fds, int count)
 {
     end_with(master);
 
@@ -108,31 +109,35 @@ static void settle(pid_t master, int fd, int ready)
     if (sigprocmask(SIG_SETMASK, &none, NULL) != 0)
         fail_child("unblock its signals");
 
-    int high = fcntl(ready, F_DUPFD_CLOEXEC, 10), from = fcntl(fd, F_DUPFD_CLOEXEC, 10);
-    if (high < 0 || from < 0 || dup3(from, 3, O_CLOEXEC) != 3 || dup3(high, 4, O_CLOEXEC) != 4)
-        fail_child("take over its connection");
-    closefrom(5);
+    for (int i = 0; i < count; i++)
+        fds[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, 3 + count);
+    for (int i = 0; i < count; i++)
+        if (fds[i] < 0 || dup3(fds[i], 3 + i, O_CLOEXEC) < 0)
+            fail_child("take over its connection");
+    closefrom(3 + count);
 }
 
 /* Workers share the requests evenly. If all had as many to answer they would leave together, and nobody would serve
  * until the next have logged in. So the first ones leave early, one after the other. */
-static int work(const struct tokend_config *config, const struct connection *c)
+static int work(const struct master *m, pid_t master, const struct connection *c)
 {
-    struct tokend_config own = *config;
+    settle(master, (int[]){c->fd, m->ready[1], c->queue[0], c->queue[1]}, 4);
+
+    struct tokend_config own = *m->config;
     if (c->made < c->workers)
         own.requests -= own.requests * c->made / c->workers;
-    return serve_requests(&own, 3, 4);
+    return serve_requests(&own, 3, 4, (struct parts_queue){5, 6});
 }
 
 static int spawn(struct master *m, int connection, int fd)
 {
     struct child *child = find_child(m, 0);
     pid_t self = getpid(), pid = child != NULL ? fork() : -1;
+    if (pid == 0 && connection >= 0)
+        _exit(work(m, self, &m->connection[connection]));
     if (pid == 0) {
-        settle(self, fd, m->ready[1]);
-        if (connection == LIST_CHILD)
-            _exit(tpm_update_serve(m->config, 3));
-        _exit(connection == LEAF_CHILD ? serve_leaf(m->config, 3) : work(m->config, &m->connection[connection]));
+        settle(self, &fd, 1);
+        _exit(connection == LEAF_CHILD ? serve_leaf(m->config, 3) : tpm_update_serve(m->config, 3));
     }
     if (pid < 0) {
         log_error("cannot start a worker: %s", strerror(errno));
@@ -168,6 +173,8 @@ static void send_died(struct connection *c)
 static void hang_up(struct master *m, int i)
 {
     (void)close(m->connection[i].fd); /* the workers read the end of it by themselves */
+    (void)close(m->connection[i].queue[0]);
+    (void)close(m->connection[i].queue[1]);
     m->connection[i] = (struct connection){.fd = -1};
     log_info("%s", i == SIDE ? "stopping the spare workers" : "the node closed its connection");
 }
@@ -267,7 +274,14 @@ static void on_door(struct master *m, int door, int i, unsigned workers)
             log_warn("%s", err.text);
         return;
     }
-    m->connection[i] = (struct connection){.fd = fd, .missing = workers, .workers = workers};
+
+    struct connection c = {.fd = fd, .missing = workers, .workers = workers};
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, c.queue) != 0) {
+        log_error("cannot start the workers: %s", strerror(errno));
+        (void)close(fd);
+        return;
+    }
+    m->connection[i] = c;
     log_info("%s", i == SIDE ? "the node requested the spare workers" : "the node connected");
 }
 
@@ -497,7 +511,7 @@ static void stop(struct master *m)
     }
 }
 
-int master_run(const struct tokend_config *c)
+int master_run(struct tokend_config *c)
 {
     static struct master m;
     struct err err = {0};
@@ -510,7 +524,9 @@ int master_run(const struct tokend_config *c)
         rc = ERR_BUSY;
     if (rc == 0) {
         int code = await_token(&m);
-        if (code != 0)
+        if (code == SERVE_EXIT_PARALLEL)
+            c->workers = TOKEND_PARALLEL_WORKERS;
+        else if (code != 0)
             return code;
         rc = start(&m, &err);
     }

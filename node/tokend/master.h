@@ -18,7 +18,7 @@
 #define MASTER_LEAVES_MAX 4        /* at a time; further callers wait in the backlog */
 
 /* Probes the keys in a child, opens the doors, says "ready" on stdout, serves until SIGTERM or SIGINT. Returns an exit
- * code. */
-int master_run(const struct tokend_config *c);
+ * code. It may raise the default of c->workers. */
+int master_run(struct tokend_config *c);
 
 #endif

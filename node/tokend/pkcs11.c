@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "common/base/macros.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
 #include "node/tokend/pkcs11_codes.h"
@@ -194,6 +195,24 @@ bool pkcs11_use_write_session(struct partition *t)
 
     t->session = t->write_session;
     return true;
+}
+
+bool pkcs11_has_sessions(const struct partition *t, size_t count)
+{
+    const CK_FLAGS flags = CKF_SERIAL_SESSION | (t->session == t->write_session ? CKF_RW_SESSION : 0);
+    CK_SESSION_HANDLE sessions[4 * TOKEND_WORKERS_MAX];
+    size_t opened = 0;
+    for (; opened < count && opened < COUNT_OF(sessions); opened++) {
+        watchdog_reset(); /* a signal waits, because only this function can close these sessions */
+        if (t->call->C_OpenSession(t->slot, flags, NULL, NULL, &sessions[opened]) != CKR_OK)
+            break;
+    }
+
+    for (size_t i = 0; i < opened; i++) {
+        watchdog_reset();
+        (void)t->call->C_CloseSession(sessions[i]);
+    }
+    return opened == count;
 }
 
 bool pkcs11_offers(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_FLAGS flag)

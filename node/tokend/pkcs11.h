@@ -69,6 +69,8 @@ MUST_CHECK int pkcs11_reload(struct pkcs11 *p, struct err *err);
 /* Uses a read-write session from now on, for a token that refuses session objects in a read-only one. Returns false if
  * the session is read-write already or none can be opened. */
 bool pkcs11_use_write_session(struct partition *t);
+/* Can this many further sessions be open at once? It tries, because few modules report their limit. */
+bool pkcs11_has_sessions(const struct partition *t, size_t count);
 
 /* Does the token list the mechanism with this flag? A vendor's number can mean something else in another vendor's
  * module, so ask before trying one. */

@@ -162,15 +162,16 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
 
 /* ---- the answer */
 
-static int make_answer(struct vault *v, const struct release *r, const struct session_keys *s, struct buf *ret_answer,
-                       struct err *err)
+static int make_answer(struct vault *v, const struct release *r, const struct session_keys *s,
+                       const struct parts *offered, struct buf *ret_answer, struct err *err)
 {
     uint8_t wrapped[CHAIN_ENVELOPES_MAX * SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[KEY_RESULT_WRAPPED_MAX];
     struct msg_wrapped_tag at[SLOT_MAX];
     struct message m = {.type = MESSAGE_ANSWER, .answer = {.share = BYTES(wrapped, SEALED_LEN)}};
 
     for (size_t i = 0; i < r->share_count; i++)
-        TRY(rewrap_share(v, r, &r->shares[i], s->kek, wrapped + i * SEALED_LEN, err));
+        if (!parts_get(offered, i, wrapped + i * SEALED_LEN))
+            TRY(rewrap_share(v, r, &r->shares[i], s->kek, wrapped + i * SEALED_LEN, err));
     m.answer.other_shares = BYTES(wrapped + SEALED_LEN, (r->share_count - 1) * SEALED_LEN);
 
     for (size_t i = 0; i < r->next_count; i++) {
@@ -185,17 +186,30 @@ static int make_answer(struct vault *v, const struct release *r, const struct se
 
     /* The answer must not leave if a module that reconnected has given one of the handles to another key. */
     TRY(vault_confirm(v, err));
-    return message_pack(&m, ret_answer, err);
+    if (!r->is_part)
+        return message_pack(&m, ret_answer, err);
+
+    buf_put(ret_answer, BYTES(wrapped, r->share_count * SEALED_LEN));
+    return buf_ok(ret_answer) ? 0 : err_nomem(err);
 }
 
-int release_make(struct vault *v, const struct release *r, struct buf *ret_answer, struct err *err)
+void release_keep_part(struct release *r, const struct part *part)
+{
+    memmove(r->shares, r->shares + part->first, part->share_count * sizeof(r->shares[0]));
+    r->share_count = part->share_count;
+    r->next_count = 0;
+    r->is_part = true;
+}
+
+int release_make(struct vault *v, const struct release *r, const struct parts *offered, struct buf *ret_answer,
+                 struct err *err)
 {
     struct session_keys s = {.kek = {0}};
     int rc = make_context(v, r, s.ctx, err);
     if (rc == 0)
         rc = derive_for_session(v, r, s.ctx, USE_WRAP, &s.kek, err);
     if (rc == 0)
-        rc = make_answer(v, r, &s, ret_answer, err);
+        rc = make_answer(v, r, &s, offered, ret_answer, err);
 
     release_ops_for(v)->drop(v, &s.kek);
     wipe(s.ctx, sizeof(s.ctx));

@@ -11,6 +11,7 @@
 #ifndef ENFILADE_NODE_TOKEND_RELEASE_H
 #define ENFILADE_NODE_TOKEND_RELEASE_H
 
+#include "node/tokend/parts.h"
 #include "node/tokend/release_ops.h"
 
 const struct release_ops *release_ops_for(const struct vault *v); /* those of its profile */
@@ -19,6 +20,9 @@ const struct release_ops *release_ops_for(const struct vault *v); /* those of it
  * answers a sealed share that does not open with CKR_GENERAL_ERROR, so the code says nothing about the token's health.
  * ERR_KEYS: it has no key for the input.
  */
-MUST_CHECK int release_make(struct vault *v, const struct release *r, struct buf *ret_answer, struct err *err);
+MUST_CHECK int release_make(struct vault *v, const struct release *r, const struct parts *offered,
+                            struct buf *ret_answer, struct err *err);
+/* Reduces r to the shares of a part. The answer of release_make is then only those shares, wrapped and concatenated. */
+void release_keep_part(struct release *r, const struct part *part);
 
 #endif

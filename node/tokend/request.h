@@ -40,6 +40,7 @@ struct release {
     uint8_t key_id[HASH_LEN];                            /* of the key for it */
     uint8_t met[TEMPLATES_MAX][HASH_LEN];                /* the rules of that key that this walk would meet */
     size_t met_count;
+    bool is_part; /* see release_keep_part */
 };
 
 struct request_self { /* who this tokend is */

@@ -1,5 +1,6 @@
 /* serve: what tokend's forked processes do. */
 #include "node/tokend/serve.h"
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/ledger/checkpoint.h"
@@ -18,6 +19,7 @@
 #include "proto/counts_state.h"
 #include "proto/frame.h"
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +34,8 @@
 struct server {
     const struct tokend_config *config;
     int fd;
+    struct parts_queue queue;
+    struct part part; /* its fd is -1 unless the record is another worker's */
     struct vault vault;
     struct leaf_key *leaf_key;
     size_t garbage_max;  /* the vault's during a release */
@@ -40,6 +44,7 @@ struct server {
     struct buf scratch;  /* what a reply's views point to */
     uint8_t sig[ED25519_SIGNATURE_LEN];
     struct transfer_result transferred;
+    size_t record_len;
     uint8_t record[RECORD_MAX + 1];
 };
 
@@ -88,6 +93,7 @@ static struct server *server_new(const struct tokend_config *c, int fd)
     struct server *s = &only;
     s->config = c;
     s->fd = fd;
+    s->part.fd = s->queue.take_fd = -1;
     buf_init(&s->identity, IDENTITY_MAX);
     buf_init(&s->scratch, REPLY_MAX);
     return s;
@@ -167,21 +173,27 @@ static int check_rules(struct server *s, const struct release *r, struct err *er
 }
 
 /* The objects of a release are destroyed after its answer has left. Modules have no common code for a lack of room, so
- * any refusal is tried once more without those objects. If that helps, this worker keeps fewer from then on. */
-static int make_release(struct server *s, const struct release *r, struct err *err)
+ * any refusal is tried once more, alone and without those objects. If that helps, this worker keeps fewer afterwards.
+ */
+static int make_release(struct server *s, const struct release *r, const struct parts *offered, struct err *err)
 {
     struct vault *v = &s->vault;
+    vault_sweep(v, SWEEP_FIRST_COUNT);
+
     v->garbage_max = s->garbage_max;
-    const int rc = release_make(v, r, &s->scratch, err);
+    const int rc = release_make(v, r, offered, &s->scratch, err);
     v->garbage_max = 0;
-    if (rc != ERR_TOKEN || s->garbage_max == 0 || v->is_stale)
+    const bool may_gain_room = s->garbage_max > 0 || offered->count > 0;
+    if (rc != ERR_TOKEN || !may_gain_room || v->is_stale)
         return rc;
 
     /* If the module has reconnected instead, the handles of those objects may belong to others by now. */
     if (vault_confirm(v, NULL) != 0)
         return rc;
     vault_sweep(v, VAULT_GARBAGE_MAX);
-    TRY(release_make(v, r, &s->scratch, err));
+    parts_await(offered);
+
+    TRY(release_make(v, r, &(struct parts){}, &s->scratch, err));
     s->garbage_max /= 2;
     return 0;
 }
@@ -191,10 +203,17 @@ static int on_release(struct server *s, const struct message *m, struct message 
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
     TRY(tpm_check_release(&m->token_release, &self, &r, err));
-    vault_sweep(&s->vault, SWEEP_FIRST_COUNT);
     if (r.input.use != KEY_USE_NONE)
         TRY(check_rules(s, &r, err));
-    TRY(make_release(s, &r, err));
+
+    if (s->part.fd >= 0) {
+        release_keep_part(&r, &s->part);
+        return make_release(s, &r, &(struct parts){}, err);
+    }
+
+    CLEANUP(parts_close)
+    struct parts offered = parts_offer(s->queue, BYTES(s->record, s->record_len), r.share_count, s->config->workers);
+    TRY(make_release(s, &r, &offered, err));
     TRY(counts_add_release(&m->token_release, r.input.use != KEY_USE_NONE, err));
     reply->type = MESSAGE_TOKEN_ANSWER;
     reply->token_answer.answer = buf_view(&s->scratch);
@@ -366,21 +385,39 @@ static int unpack(struct bytes record, struct message **ret, struct err *err)
     return 0;
 }
 
-/* Destroys the objects of earlier releases while no request is waiting, and then waits for one. */
-static ssize_t next_record(struct server *s)
+/* Destroys the objects of earlier releases while no record is waiting, and then waits for one. */
+static void await_record(struct server *s)
 {
-    while (s->vault.garbage_count > 0) {
-        ssize_t n = recv(s->fd, s->record, sizeof(s->record), MSG_TRUNC | MSG_DONTWAIT);
-        if (n >= 0 || errno != EAGAIN)
-            return n;
+    struct pollfd at[] = {{s->fd, POLLIN, 0}, {s->queue.take_fd, POLLIN, 0}};
+    while (s->vault.garbage_count > 0 && poll(at, 2, 0) == 0) {
         watchdog_start(s->config->timeout_s);
         vault_sweep(&s->vault, 1);
         watchdog_stop();
     }
+
+    if (s->part.fd >= 0)
+        (void)close(s->part.fd);
+    s->part.fd = -1;
+
     sessions_set_idle(true);
-    ssize_t n = recv(s->fd, s->record, sizeof(s->record), MSG_TRUNC);
+    if (s->vault.garbage_count == 0)
+        (void)poll(at, 2, -1);
     sessions_set_idle(false);
-    return n;
+}
+
+/* The node's requests come before the parts of other workers. */
+static ssize_t next_record(struct server *s)
+{
+    for (;;) {
+        await_record(s);
+        ssize_t n = recv(s->fd, s->record, sizeof(s->record), MSG_TRUNC | MSG_DONTWAIT);
+        if (n >= 0 || errno != EAGAIN)
+            return n;
+
+        n = parts_take(s->queue, s->record, sizeof(s->record), &s->part);
+        if (n >= 0)
+            return n;
+    }
 }
 
 /* One record; *ret_message NULL when the node closed. What cannot be unpacked is answered with id 0 and passed over. */
@@ -389,12 +426,11 @@ static int receive(struct server *s, struct message **ret_message, struct err *e
     for (;;) {
         struct err why = {0};
         ssize_t n = next_record(s);
-        if (n < 0 && errno == EINTR)
-            continue;
         *ret_message = NULL;
         if (n <= 0)
             return 0;
-        int rc = unpack(BYTES(s->record, (size_t)n), ret_message, &why);
+        s->record_len = (size_t)n;
+        int rc = unpack(BYTES(s->record, s->record_len), ret_message, &why);
         if (rc == 0)
             return 0;
         TRY(send_failure(s->fd, 0, rc, &why, err));
@@ -408,10 +444,16 @@ static int answer(struct server *s, struct message *m, struct err *err)
     uint64_t id = *ids_of(m);
     s->scratch.len = 0;
     int rc = handle(s, m, &reply, &why);
-    if (rc != 0) {
-        /* If it is the token's fault, this worker ends without a word and the next one is asked. */
-        if (s->vault.is_stale || ((rc == ERR_TOKEN || rc == ERR_CONFIG) && canary_run(&s->vault, err) != 0))
-            return err_set(err, ERR_TOKEN, "%s", why.text);
+
+    /* If it is the token's fault, this worker ends without a word and the next one is asked. */
+    const bool may_be_token = rc == ERR_TOKEN || rc == ERR_CONFIG;
+    const bool is_part = s->part.fd >= 0; /* whose failure may be a lack of room, which the canary would meet too */
+    if (rc != 0 && (s->vault.is_stale || (may_be_token && !is_part && canary_run(&s->vault, err) != 0)))
+        return err_set(err, ERR_TOKEN, "%s", why.text);
+
+    if (is_part) {
+        (void)send(s->part.fd, s->scratch.p, rc == 0 ? s->scratch.len : 0, MSG_NOSIGNAL);
+    } else if (rc != 0) {
         TRY(send_failure(s->fd, id, rc == ERR_CONFIG ? ERR_TOKEN : rc, &why, err));
     } else {
         *ids_of(&reply) = id;
@@ -439,12 +481,27 @@ static int serve(struct server *s, struct err *err, int *ret_exit)
     return 0;
 }
 
+/* More workers gain nothing with SoftHSM, or with a YubiHSM, which does one thing at a time. They must not take the
+ * sessions that the spare workers and a certificate need, and each process may need two. */
+static bool suits_parallel_workers(const struct server *s)
+{
+    const struct partition *main = &s->vault.p.token[PKCS11_MAIN];
+    const size_t more_count = 2 * (TOKEND_PARALLEL_WORKERS + (size_t)s->config->spare_workers);
+    if (main->is_softhsm || main->is_yubihsm || !pkcs11_has_sessions(main, more_count))
+        return false;
+    return s->vault.p.is_one_token || pkcs11_has_sessions(&s->vault.p.token[PKCS11_LOG], more_count);
+}
+
 int serve_probe(const struct tokend_config *c)
 {
     struct err err = {0};
     struct server *s = server_new(c, -1);
     int rc = server_open(s, &err);
+    const bool is_parallel = rc == 0 && c->has_default_workers && suits_parallel_workers(s);
     server_close(s);
+    if (is_parallel)
+        return SERVE_EXIT_PARALLEL;
+
     if (rc == ERR_NOT_FOUND && c->wait_s > 0)
         rc = ERR_TOKEN; /* it may come */
     if (rc != 0)
@@ -460,11 +517,12 @@ static int say_ready(int ready_fd, struct err *err)
     return 0;
 }
 
-int serve_requests(const struct tokend_config *c, int fd, int ready_fd)
+int serve_requests(const struct tokend_config *c, int fd, int ready_fd, struct parts_queue queue)
 {
     struct err err = {0};
     int code = EXIT_INTERNAL;
     struct server *s = server_new(c, fd);
+    s->queue = queue;
     int rc = server_open(s, &err);
     watchdog_stop();
     if (rc == 0)

@@ -15,9 +15,11 @@ void watchdog_start(unsigned limit_s)
     (void)alarm(limit_s);
 }
 
-void watchdog_stop(void)
+unsigned watchdog_stop(void)
 {
+    const unsigned limit_s = running_limit_s;
     watchdog_start(0);
+    return limit_s;
 }
 
 void watchdog_reset(void)

@@ -6,7 +6,7 @@
 #define ENFILADE_NODE_TOKEND_WATCHDOG_H
 
 void watchdog_start(unsigned limit_s);
-void watchdog_stop(void);
+unsigned watchdog_stop(void); /* returns the limit that was running, or 0 */
 /* Reports that a call has returned. Does nothing while the watchdog is stopped. */
 void watchdog_reset(void);
 
