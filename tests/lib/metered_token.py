@@ -53,6 +53,11 @@ class Meter:
         """The names of all calls that have begun, in order."""
         return [line.partition(" ")[2] for line in (self.dir / "calls").read_text().splitlines()]
 
+    def count(self, *names):
+        """{pid: how many calls it has begun whose name starts with one of these}"""
+        lines = map(str.split, (self.dir / "calls").read_text().splitlines())
+        return collections.Counter(int(pid) for pid, name in lines if name.startswith(names))
+
 
 class MeteredToken(Meter):
     """An initialised token without keys. `configuration` has its lines for tokend.yaml. With profile 3 (NSS), the log keys are in a

@@ -9,12 +9,14 @@ import types
 
 import world
 from enfilade_ref import mlkem, proto, shamir, transfer, walk, wrap
+from metered_token import MeteredToken
 from pkcs11_tokens import SOFTHSM, Token
 
 NETWORK = "example.test"
+SEALED_LEN = 72
 MOVE, SPLIT, SUM, ACCEPT, RESEAL = range(1, 6)
 TYPES = {"TokenRelease": 0x40, "TokenAnswer": 0x41, "TokenPublicGet": 0x46, "TokenPublic": 0x47, "TokenFailure": 0x48,
-         "TokenRepair": 0x4b, "TokenRepaired": 0x4c}
+         "TokenDied": 0x49, "TokenRepair": 0x4b, "TokenRepaired": 0x4c}
 CODES = {6: "format", 27: "stage", 42: "token", 43: "storage", 44: "commitment", 47: "integrity", 48: "keys", 52: "refused"}
 
 
@@ -49,8 +51,9 @@ class Party:
 
 
 class Tokend(Party):
-    """kind is one of pkcs11_tokens. Without one, tokend creates its own SoftHSM token."""
+    """kind is "metered", or one of pkcs11_tokens. Without one, tokend creates its own SoftHSM token."""
     network = NETWORK
+    outlasts_deaths = False  # of workers, while it waits for an answer
 
     def __init__(self, name, folder, tag_profile, profile, kind=None):
         super().__init__(name)
@@ -59,8 +62,12 @@ class Tokend(Party):
         if kind is None:
             self.dir.mkdir()
             lines = f"module: {SOFTHSM}\nsofthsm_conf: softhsm2.conf\npin_file: pin\ntoken: enfilade\nlog_token: enfilade-log\n"
+        elif kind == "metered":
+            self.meter = MeteredToken(profile, self.dir)
+            lines = self.meter.configuration
         else:
-            lines = re.sub(r"(?m)^(tag_)?profile: .*\n", "", Token(kind, self.dir).configuration(tag_profile))
+            lines = Token(kind, self.dir).configuration(tag_profile)
+        lines = re.sub(r"(?m)^(tag_)?profile: .*\n", "", lines)
         self.config.write_text(f"enfilade: tokend/v1\nnetwork: {NETWORK}\nnode: {name}\nidentity: identity.pem\nsocket: sock\n"
                                f"workers: 1\nprofile: {profile}\ntag_profile: {tag_profile}\n{lines}")
         (self.dir / "tpm-check-off").touch()  # It has no network, from whose documents it could make a list.
@@ -105,7 +112,8 @@ class Tokend(Party):
     def call(self, message, **fields):
         request = bytes([TYPES[message]]) + proto.pack(message, {"id": 1, **fields})
         self.socket.send(request)
-        record = self.socket.recv(65536)
+        while (record := self.socket.recv(65536))[0] == TYPES["TokenDied"] and self.outlasts_deaths:
+            continue
         self.traffic += [request, record]
         name, = [name for name, number in TYPES.items() if number == record[0]]
         reply = proto.unpack(name, record[1:])
@@ -114,9 +122,11 @@ class Tokend(Party):
         return reply
 
     def release(self, stage, slot, sealed, operation="unlock", template="routine", **changes):
-        """Opens a sealed share by an ordinary release, and returns share ‖ salt."""
+        """Opens a sealed share by an ordinary release, and returns share ‖ salt, followed by that of each share in `others`."""
         e, zeros = Party("e"), bytes(32)
+        others = ", ".join(hashlib.sha256(other["sealed"]).hexdigest() for other in changes.get("others", ()))
         chain = (f"enfilade: chain/v1\nnetwork: {self.network}\noperation: {operation}\npolicy: '{zeros.hex()}'\nenvelope: '{zeros.hex()}'\n"
+                 + (f"other_envelopes: [{others}]\n" if others else "")
                  + (f"template: {template}\n" if template else "") + "not_after: 2100-01-01T00:00:00Z\n"
                  f"stages:\n  - {{name: vault, need: 1, members: [{{slot: {slot}, node: {self.name}}}]}}\n").encode()
         fields = {name: value for name, value in {**stage.fields, **changes}.items() if name not in ("operation", "template_name")}
@@ -125,7 +135,9 @@ class Tokend(Party):
                            client_key_hash=zeros, client_nonce=zeros, prevhash=walk.prevhash([]), tag_profile=self.tag_profile)["answer"]
         sid = walk.sid(self.network, walk.eid(e.seal), zeros, zeros, hashlib.sha256(chain).digest())
         ctx = walk.session_context(self.profile, self.name, wrap.point_spki_hash(self.kem), 1, slot, sid, walk.prevhash([]), [])
-        return wrap.keyunwrap(wrap.derive(self.profile, e.key, self.kem, ctx), proto.unpack("Answer", answer)["share"])
+        kek, made = wrap.derive(self.profile, e.key, self.kem, ctx), proto.unpack("Answer", answer)
+        wrapped = made["share"] + made["other_shares"]
+        return b"".join(wrap.keyunwrap(kek, wrapped[at:at + SEALED_LEN]) for at in range(0, len(wrapped), SEALED_LEN))
 
 
 def counts_in(path):

@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 import logins
+import metered_token
 import node_relay
 import repair_records
 import secret_sets
@@ -184,7 +185,14 @@ class SharedWalk(unittest.TestCase):
         return e.note
 
     def test_an_approver_sees_all_names_and_answers_once(self):
-        some = names("approved", 3)
+        """n3's tokend verifies the approval, and two of its workers each release half of the shares."""
+        self.w.localnet("stop", "n3")
+        meter, config = metered_token.attach(self.w, "n3"), self.w.net / "nodes/n3/tokend.yaml"
+        config.write_text(config.read_text().replace("workers: 2", "workers: 3"))
+        self.w.localnet("start", "n3")
+        self.sets.replicas.await_caught_up()
+
+        some = names("approved", 8)
         self.sets.store(*some, policy="approved")
         key = ("--key", self.w.owner_key)
         with subprocess.Popen(self.sets.open_command(*some), stdout=subprocess.PIPE, text=True, env=self.w.env) as workload:
@@ -194,11 +202,15 @@ class SharedWalk(unittest.TestCase):
                 shown = self.w.enfilade("approve", *key).out
                 for one in request["other_secrets"]:
                     self.assertIn(one.get("secret_name", one["secret"]), shown)
+                meter.slow_down(metered_token.Model({"UnwrapKey": 200}, False))
+                wrapped = meter.count("WrapKey")
                 self.assertEqual(self.w.enfilade("approve", "yes", request["id"], *key).code, 0)
                 opened = parse(workload.communicate(timeout=world.LONG_S)[0])
             finally:
                 workload.kill()
+                meter.slow_down(metered_token.INSTANT)
         self.assertEqual((opened.results, opened.walks), (values(some), 1))
+        self.assertEqual(sum(count >= 4 for count in (meter.count("WrapKey") - wrapped).values()), 2)
         row, = world.until(lambda: [row for row in self.report(some[2]) if row["approvers"]], 10, "the report has the approver")
         self.assertEqual([one["signature"] for one in row["approvers"]], ["ok"])
 

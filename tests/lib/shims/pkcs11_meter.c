@@ -7,7 +7,8 @@
  *   delays    lines "NAME MS". "Sign" covers "Sign.cosignature", "*" covers every call, and the last match counts.
  *   serial    if it exists, delays do not overlap, as in a device that does one thing at a time
  *   gate      if it exists, a call waits while another process has locked it
- *   room      if it exists, its length is the number of objects that a process can have made and not destroyed
+ *   room      if it exists, its length is the number of further objects that all processes together can make
+ *   sessions  the same for sessions
  *   renamed   if it exists, the token reports another manufacturer, so that tokend treats SoftHSM like a real HSM
  */
 #include <dlfcn.h>
@@ -97,25 +98,23 @@ static void meter(const char *name)
     close_if_open(device);
 }
 
-static long object_count;
-
-static bool makes_object(const char *name)
+/* Returns false if the file would get a negative length. */
+static bool resize(const char *name, int change)
 {
-    return covers("DeriveKey", name) || covers("UnwrapKey", name) || covers("CreateObject", name);
+    struct stat file;
+    int fd = change != 0 ? open_beside(name, O_WRONLY) : -1;
+    bool fits =
+        fd < 0 || (flock(fd, LOCK_EX) == 0 && fstat(fd, &file) == 0 && ftruncate(fd, file.st_size + change) == 0);
+    close_if_open(fd);
+    return fits;
 }
 
-static bool lacks_room(const char *name)
+/* `sign` is 1 before a call, and -1 after one that has failed. */
+static bool take_places(const char *name, int sign)
 {
-    char path[PATH_MAX];
-    struct stat room;
-    return makes_object(name) && stat(beside("room", path), &room) == 0 && object_count >= room.st_size;
-}
-
-static CK_RV count_objects(const char *name, CK_RV rv)
-{
-    if (rv == CKR_OK)
-        object_count += makes_object(name) - covers("DestroyObject", name);
-    return rv;
+    int objects = covers("DeriveKey", name) + covers("UnwrapKey", name) + covers("CreateObject", name);
+    return resize("room", sign * (covers("DestroyObject", name) - objects)) &&
+           resize("sessions", sign * (covers("CloseSession", name) - covers("OpenSession", name)));
 }
 
 static const char *signature_name(const CK_BYTE *data, CK_ULONG len, const CK_BYTE *signature)
@@ -183,10 +182,13 @@ static const char *derivation_name(const CK_MECHANISM *m)
 #define DEFINE(function, name, parameters, arguments)                                                                  \
     static CK_RV metered_##function parameters                                                                         \
     {                                                                                                                  \
-        if (lacks_room(name))                                                                                          \
+        if (!take_places(name, 1))                                                                                     \
             return CKR_DEVICE_MEMORY;                                                                                  \
         meter(name);                                                                                                   \
-        return count_objects(name, inner->C_##function arguments);                                                     \
+        CK_RV rv = inner->C_##function arguments;                                                                      \
+        if (rv != CKR_OK)                                                                                              \
+            (void)take_places(name, -1);                                                                               \
+        return rv;                                                                                                     \
     }
 FUNCTIONS(DEFINE)
 
