@@ -15,7 +15,7 @@ enf_test(bench.day COMMAND day_bench ARGS 1 LABELS bench ENV TMPDIR=/dev/shm)
 enf_test(bench.table PYTHON table_test.py LABELS bench quick)
 enf_test(bench.counts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only counts --check LABELS bench TIMEOUT 600 ENV TMPDIR=/dev/shm
          PROPERTIES SKIP_RETURN_CODE 77)
-enf_test(bench.many COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only many --check LABELS bench TIMEOUT 600 ENV TMPDIR=/dev/shm
+enf_test(bench.many COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only many --small --check LABELS bench TIMEOUT 600 ENV TMPDIR=/dev/shm
          PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(bench.links PYTHON lab/links_test.py LABELS bench PROPERTIES SKIP_RETURN_CODE 77)
 enf_test(bench.pods PYTHON pods_bench.py ARGS --old none --pods 4 --restarting 2 --secrets 2 --rounds 1 --guests 4 --addresses 1 LABELS bench

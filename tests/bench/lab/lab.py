@@ -72,6 +72,8 @@ class Lab:
                 self.w.init()
             except AssertionError as error:
                 raise Failed("the network cannot be created", str(error)) from None
+            for config in self.w.net.glob("nodes/*/tokend.yaml"):  # `node join` leaves the number to tokend
+                config.write_text(re.sub(r"(?m)^workers:.*\n", "", config.read_text()))
             self.clock = self.w.dir / "stop-clock"
             self.clock.write_bytes(struct.pack("q", CLOCKS_RUN))
             self.env = self.w.env | {"LD_PRELOAD": str(world.SHIMS / "libstop_clock.so"), "ENFILADE_STOP_CLOCK": str(self.clock)}

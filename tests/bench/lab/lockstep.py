@@ -14,7 +14,7 @@ import lab as labs
 import links
 import world
 
-STEPS_MAX = 1000
+STEPS_MAX = 5000
 PAUSE_S = 0.002
 
 

@@ -9,7 +9,7 @@ The network has seven nodes in three stages, and each host is a network namespac
   hsms       the time of a walk when each PKCS#11 call is slow
   quotes     the time of a walk when each quote is slow
   crowd      many workloads at once, with all keys in models of a YubiHSM 2
-  many       the counts of `enfilade run` with 30 secrets, in a network of three nodes and two stages
+  many       the counts of `enfilade run` with many secrets, in a network of three nodes and two stages
   many-times its time with slow quotes and slow HSMs, and its memory
 
 The times of HSMs and quotes are models. Take times on an idle machine. ENFILADE_BIN names the programs (default: build/gcc/bin), which
@@ -43,7 +43,7 @@ def parse_options():
     parser = argparse.ArgumentParser("tests/bench/lab/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=[*GROUPS, "clevis"], default=[*GROUPS, "clevis"], metavar="GROUP", help="measure these alone")
     parser.add_argument("--earlier", metavar="BIN", help="also measure another release: the directory of its programs, or its number or commit")
-    parser.add_argument("--small", action="store_true", help="leave out the 300 secrets of many-times")
+    parser.add_argument("--small", action="store_true", help="leave out the 300 secrets of many and many-times")
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="a time is the median of so many walks (default: 3)")
     parser.add_argument("--workloads", type=int, default=30, metavar="N", help="the size of the crowd (default: 30)")
     parser.add_argument("--profile", type=int, choices=(1, 2, 3, 4), help="the tokens' profile (default: 2, and 4 for the crowd)")

@@ -23,7 +23,7 @@ class Run:
     """`enfilade run` with the first `count` secrets. Its walks have ended when its command prints their values."""
 
     def __init__(self, workload, count):
-        self.workload, self.process, self.peak_kib = workload, None, None
+        self.workload, self.count, self.process, self.peak_kib = workload, count, None, None
         self.expected = "".join(f"value-{i} " for i in range(count))
         self.command = [world.BIN / "enfilade", "run", "--config", workload.config, *(f"--env=V{i}=app/{i}" for i in range(count)), "--",
                         "sh", "-c", f"echo \"{''.join(f'$V{i} ' for i in range(count))}\"; cat"]
@@ -77,8 +77,20 @@ def visits(lab):
     return sum(row["counters"]["releases"] for node, row in lab.w.status().items() if node in lab.w.nodes)
 
 
+def sizes_of(options):
+    return (1, USUAL) if options.small else (1, USUAL, MOST)
+
+
+def calls_in_sequence(lab, out, run):
+    with lockstep.Lockstep(lab) as steps:
+        calls = steps.calls(run)
+        steps.settle()
+    out.trace(f"many.sequence.{run.count}", map(counts.describe_calls, calls))
+    return len(calls)
+
+
 def measure_counts(out, options):
-    with stocked_lab(options, USUAL) as (lab, workload):
+    with stocked_lab(options, sizes_of(options)[-1]) as (lab, workload):
         with lockstep.Lockstep(lab) as steps:
             steps.one_way_trips(Run(workload, 1))  # the workload stores its documents
             alone = counts.round_trips(steps, Run(workload, 1), out, "many.trips.one")
@@ -96,20 +108,20 @@ def measure_counts(out, options):
             out.figure("many.calls", len(busiest))
         out.figure("many.visits", visits(lab) - visits_before)
 
-
-def with_slow_quotes(out, options, workload):
-    seconds = {count: times.median(options, Run(workload, count).seconds) for count in (1, USUAL)}
-    for count, value in seconds.items():
-        out.figure(f"many.quote.{count}", value)
-    return seconds[USUAL] / seconds[1]
+        for count in sizes_of(options):
+            out.attempt(f"many.sequence.{count}", lambda: calls_in_sequence(lab, out, Run(workload, count)))
+        out.ratio("many.sequence.ratio", f"many.sequence.{USUAL}", "many.sequence.1")
 
 
 def measure_times(out, options):
     """With a slow HSM the delays decide the time, so each size runs once."""
-    sizes = (1, USUAL) if options.small else (1, USUAL, MOST)
+    sizes = sizes_of(options)
     with stocked_lab(options, sizes[-1]) as (lab, workload):
         lab.tpm.slow_down(QUOTE_MS)
-        out.attempt("many.quote.ratio", lambda: with_slow_quotes(out, options, workload))
+        for count in (1, USUAL):
+            out.attempt(f"many.quote.{count}", lambda: times.median(options, Run(workload, count).seconds))
+        out.ratio("many.quote.ratio", f"many.quote.{USUAL}", "many.quote.1")
+
         lab.tpm.slow_down(0)
         lab.slow_down(metered_token.networked(CALL_MS))
         for count in sizes:
@@ -117,3 +129,4 @@ def measure_times(out, options):
             out.attempt(f"many.hsm.{count}", run.seconds)
             if run.peak_kib:
                 out.figure(f"many.memory.{count}", run.peak_kib / 1024)
+        out.ratio("many.hsm.ratio", f"many.hsm.{USUAL}", "many.hsm.1")

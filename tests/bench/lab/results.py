@@ -47,12 +47,17 @@ ROWS = {
     "many.trips": Row("run with 30 secrets: round trips in sequence"),
     "many.trips.more": Row("run with 30 secrets: round trips beyond those for 1 (the target is 1)", limit=1, group="many"),
     "many.calls": Row("run with 30 secrets: PKCS#11 calls at the busiest member", limit=250, group="many"),
+    "many.sequence.1": Row("run with 1 secret: PKCS#11 calls in sequence"),
+    "many.sequence.30": Row("run with 30 secrets: PKCS#11 calls in sequence"),
+    "many.sequence.300": Row("run with 300 secrets: PKCS#11 calls in sequence"),
+    "many.sequence.ratio": Row("those calls for 30 secrets over those for 1", limit=4, group="many"),
     "many.quote.1": Row("run with 1 secret at 1 s a quote", "s"),
     "many.quote.30": Row("run with 30 secrets at 1 s a quote", "s"),
     "many.quote.ratio": Row("the second time over the first (the target is 1.5)"),
     "many.hsm.1": Row("run with 1 secret at 35 ms a PKCS#11 call", "s"),
     "many.hsm.30": Row("run with 30 secrets at 35 ms a PKCS#11 call", "s"),
     "many.hsm.300": Row("run with 300 secrets at 35 ms a PKCS#11 call", "s"),
+    "many.hsm.ratio": Row("that time for 30 secrets over that for 1 (the target is 4)"),
     "many.memory.1": Row("run with 1 secret: peak resident memory", "MiB"),
     "many.memory.30": Row("run with 30 secrets: peak resident memory", "MiB"),
     "many.memory.300": Row("run with 300 secrets: peak resident memory", "MiB"),
@@ -92,6 +97,10 @@ class Column:
         except labs.Failed as error:
             self.fail(error)
             self.figures[name] = error.args[0]
+
+    def ratio(self, name, dividend, divisor):
+        if not any(isinstance(self.figures[part], str) for part in (dividend, divisor)):
+            self.figure(name, self.figures[dividend] / self.figures[divisor])
 
     def over_limit(self, groups):
         """A count that could not be measured is among them."""
