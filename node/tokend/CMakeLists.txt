@@ -1,5 +1,5 @@
 # enf_tokend: everything of enfilade-tokend except its main. tests/check_program lists what the program may link.
-add_library(enf_tokend STATIC canary.c config.c door.c init.c keys.c leaf.c master.c mlkem_command.c mlkem_key.c objects.c owner_key.c peer_cache.c pin.c
+add_library(enf_tokend STATIC canary.c config.c door.c handlers.c init.c keys.c leaf.c master.c mlkem_command.c mlkem_key.c objects.c owner_key.c peer_cache.c pin.c
                               key_import.c key_pair.c keys_owner.c owner_sign.c pkcs11.c pkcs11_codes.c pkcs11_slots.c probe.c probe_report.c probe_trace.c provision.c release.c
                               release_ops_host.c release_ops_token.c request.c rotation.c serve.c sessions.c softhsm.c token_pkey.c token_query.c
                               vault.c waiver.c watchdog.c

@@ -46,7 +46,7 @@ struct parts parts_offer(struct parts_queue queue, struct bytes record, size_t s
     struct parts p = {.queue = queue, .share_count = (share_count + part_count - 1) / part_count};
 
     for (size_t first = p.share_count; first < share_count; first += p.share_count) {
-        struct part part = {.first = first, .share_count = min_u64(p.share_count, share_count - first)};
+        struct part part = {.first = first, .share_count = min_u64(p.share_count, share_count - first), .fd = -1};
         p.fd[p.count++] = send_offer(queue, &part, record);
     }
     return p;
