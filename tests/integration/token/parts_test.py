@@ -78,10 +78,11 @@ class Parts(unittest.TestCase):
 
     def test_the_workers_share_little_room(self):
         self.start()
-        workers, room = world.children(self.node.process.pid), self.limit("room", 12)
+        workers, room = world.children(self.node.process.pid), self.limit("room", 3)  # for one share at a time
+        self.meter.slow_down(metered_token.networked(5))
         for _ in range(4):
             self.release()
-            world.until(lambda: room.stat().st_size == 12, 20, "all objects are destroyed")
+            world.until(lambda: room.stat().st_size == 3, 20, "all objects are destroyed")
         self.assertEqual(world.children(self.node.process.pid), workers)
 
     def test_the_first_worker_makes_the_part_of_one_that_has_died(self):
