@@ -1,26 +1,22 @@
 """The clients, which wrap a struct enf: one for blocking code and one for asyncio."""
-from __future__ import annotations
-
 import ctypes
 import os
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Mapping
+from typing import Protocol
 
 from . import _c
 from ._c import lib, string, text
 from ._errors import check, error_of
-from ._record import TYPE_CHECKING
 from ._references import name_of, take, take_all
 from ._request import Options, Request
 from ._secret import Secret, Secrets
 from ._values import Changed, Key, Result
 
-if TYPE_CHECKING:
-    from typing import Protocol
 
-    class File(Protocol):
-        def fileno(self) -> int: ...
+class File(Protocol):
+    def fileno(self) -> int: ...
 
 
 def library_version() -> tuple[int, int, int]:

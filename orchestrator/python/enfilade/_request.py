@@ -1,6 +1,7 @@
 """Runs one request. Python waits on its descriptor and then fetches its events, so C never calls Python code.
 Signals are therefore handled normally, and exceptions from callbacks propagate like any others."""
 import ctypes
+import dataclasses
 import itertools
 import math
 import os
@@ -11,7 +12,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from . import _c
 from ._c import lib, string, text
 from ._errors import NotFound, error_from
-from ._record import dataclass
 from ._secret import Secret
 from ._values import Notice, Result, Visit, notice_from, result_from, visit_from
 
@@ -41,10 +41,10 @@ class Cancel:
             self._requests.discard(request)
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclasses.dataclass(frozen=True, kw_only=True)
 class Options:
     """Times are in seconds, and math.inf means forever. Callbacks run in the caller's thread or task. If one raises, the request ends."""
-    needs: Mapping[str, str | int | Sequence[str]] = {}
+    needs: Mapping[str, str | int | Sequence[str]] = dataclasses.field(default_factory=dict)
     version: int | None = None  # of one secret or key, in place of the current one
     chain: str | os.PathLike[str] | None = None  # the path of a chain file
     deadline: float | None = None  # for one attempt; replaces deadline_s in client.yaml

@@ -1,14 +1,13 @@
 """A secret that stays in the library's locked memory."""
+import contextlib
 import ctypes
+import dataclasses
 import weakref
+from typing import NoReturn
 
 from ._c import lib, string
 from ._errors import check
-from ._record import TYPE_CHECKING
 from ._values import Result
-
-if TYPE_CHECKING:
-    from typing import NoReturn
 
 
 class Secret:
@@ -32,11 +31,8 @@ class Secret:
 
     def text(self) -> str:
         """Decodes the value as UTF-8, or raises ValueError. The str is a copy, which is not locked and is never wiped."""
-        try:
-            with self.data as data:
-                return str(data, "utf-8")
-        except UnicodeDecodeError:
-            pass  # that exception holds the value, and could be logged
+        with self.data as data, contextlib.suppress(UnicodeDecodeError):  # that exception holds the value, and could be logged
+            return str(data, "utf-8")
         raise ValueError("this secret is not text in UTF-8: use its `data`")
 
     @property
@@ -49,7 +45,7 @@ class Secret:
         with self.data:  # the view keeps the memory even if another thread closes this secret
             check(lib.enf_secret_field(self._pointer, string(field), ctypes.byref(pointer)))
         assert pointer.value
-        return Secret(pointer.value, Result(**vars(self.result) | {"length": lib.enf_secret_len(pointer)}))
+        return Secret(pointer.value, dataclasses.replace(self.result, length=lib.enf_secret_len(pointer)))
 
     def close(self) -> None:
         """Wipes the secret, unless views of it remain. These keep the true value, which is wiped when the last of them is gone."""
@@ -64,7 +60,7 @@ class Secret:
     def __repr__(self) -> str:
         return "<enfilade.Secret, closed>" if self._memory is None else f"<enfilade.Secret of {self.result.length} bytes>"
 
-    def __reduce__(self) -> "NoReturn":
+    def __reduce__(self) -> NoReturn:
         raise TypeError("a Secret cannot be copied or pickled")
 
 

@@ -1,15 +1,11 @@
 """The values that the library reports, copied out of its memory."""
-from __future__ import annotations
-
 import ctypes
+import dataclasses
+import datetime
 import enum
 
 from . import _c
 from ._c import lib, text
-from ._record import TYPE_CHECKING, dataclass
-
-if TYPE_CHECKING:
-    import datetime
 
 
 class Severity(enum.IntEnum):
@@ -30,7 +26,7 @@ class Key(enum.IntEnum):
     DECRYPT = 2
 
 
-@dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True)
 class Visit:
     """What happened at one member of one stage."""
     stage: str
@@ -43,13 +39,12 @@ class Visit:
     retry_after: float
     seconds: float
     entry_index: int
-    link_body: bytes
-    entry: bytes
-    receipt: str
-    _omitted_from_repr = ("link_body", "entry", "receipt")
+    link_body: bytes = dataclasses.field(repr=False)
+    entry: bytes = dataclasses.field(repr=False)
+    receipt: str = dataclasses.field(repr=False)
 
 
-@dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True)
 class Notice:
     """A warning about something that expires soon or does not work as it should."""
     severity: Severity
@@ -59,7 +54,7 @@ class Notice:
     text: str
 
 
-@dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True)
 class Result:
     """Information about a secret that was opened."""
     length: int
@@ -75,7 +70,6 @@ class Result:
 
 
 def moment(seconds: int) -> datetime.datetime | None:
-    import datetime
     return datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc) if seconds else None
 
 

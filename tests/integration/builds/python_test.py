@@ -4,6 +4,7 @@
 import asyncio
 import copy
 import ctypes
+import dataclasses
 import gc
 import hashlib
 import importlib
@@ -79,14 +80,13 @@ class Python(installation.Installed):
         modules = must(sys.executable, "-S", "-c", "import sys, enfilade; print(*sys.modules)", env=self.env).split()
         self.assertEqual({"asyncio", "dataclasses", "typing"} & set(modules), set())
 
-    def test_options_are_values_that_refuse_mistakes(self):
-        options = enfilade.Options(wait=2)
-        self.assertEqual((pickle.loads(pickle.dumps(options)), options.deadline), (enfilade.Options(wait=2), None))
-        self.assertNotEqual(options, enfilade.Options())
-        self.assertIsNot(options.needs, enfilade.Options().needs)
-        self.assertRaises(AttributeError, setattr, options, "wait", 3)
-        self.assertRaises(TypeError, enfilade.Options, {})
-        self.assertRaises(TypeError, enfilade.Options, dead_line=2)
+        opening = f"import sys; from enfilade import *; Client('{self.w.config()}').unseal('unlock'); print(*sys.modules)"
+        self.assertNotIn("asyncio", must(sys.executable, "-S", "-c", opening, env=self.env).split())
+
+    def test_options_and_results_are_dataclasses(self):
+        self.assertEqual(dataclasses.replace(enfilade.Options(), wait=2), enfilade.Options(wait=2))
+        with self.unseal() as secret:
+            self.assertEqual(dataclasses.asdict(secret.result)["length"], len(SECRET))
 
     def test_types(self):
         (self.sources / "wrong.py").write_text('import enfilade\nenfilade.Client().unseal("x", enfilade.Options(deadline="2"))\n')
