@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define DIGITS "0123456789"
+#define EACH_BYTE UINT64_C(0x0101010101010101)
 #define HIGH_SURROGATES 0xd800u
 #define LOW_SURROGATES 0xdc00u
 #define SURROGATE_COUNT 0x400u /* of each kind */
@@ -59,10 +60,24 @@ static bool take_character(struct bytes *text, uint32_t *ret)
     return true;
 }
 
+/* Tests eight characters at once. If all are ASCII, a subtraction sets a high bit only if one of them is too low. */
+static bool are_eight_plain(const uint8_t *p)
+{
+    uint64_t word;
+    memcpy(&word, p, sizeof(word));
+
+    const uint64_t controls = word - ' ' * EACH_BYTE;
+    const uint64_t quotes = (word ^ '"' * EACH_BYTE) - EACH_BYTE;
+    const uint64_t backslashes = (word ^ '\\' * EACH_BYTE) - EACH_BYTE;
+    return ((word | controls | quotes | backslashes) & 0x80 * EACH_BYTE) == 0;
+}
+
 /* Takes the characters that stand for themselves. Long strings are base64, and consist of nothing else. */
 static struct bytes take_plain(struct bytes *text)
 {
     size_t len = 0;
+    while (len + 8 <= text->len && are_eight_plain(text->p + len))
+        len += 8;
     while (len < text->len && text->p[len] >= ' ' && text->p[len] < 0x80 && text->p[len] != '"' && text->p[len] != '\\')
         len++;
     return scan_take(text, len);

@@ -51,12 +51,16 @@ struct bytes scan_before(struct bytes text, struct bytes rest)
     return BYTES(text.p, text.len - rest.len);
 }
 
+/* Every value passes through here, and long ones are usually base64 on one line. So memchr looks first. */
 size_t scan_line_ends(struct bytes text)
 {
+    if (text.len == 0 || (memchr(text.p, '\n', text.len) == NULL && memchr(text.p, '\r', text.len) == NULL))
+        return 0;
+
     size_t count = 0;
     for (size_t i = 0; i < text.len; i++) {
-        bool ends_pair = text.p[i] == '\n' && i > 0 && text.p[i - 1] == '\r';
-        count += scan_is_one_of(text.p[i], "\r\n") && !ends_pair;
+        const bool ends_pair = i > 0 && text.p[i - 1] == '\r';
+        count += text.p[i] == '\r' || (text.p[i] == '\n' && !ends_pair);
     }
     return count;
 }
