@@ -46,6 +46,7 @@ static size_t rounded_to_pages(size_t size)
     return (size + page - 1) / page * page;
 }
 
+/* Locking maps all pages at once, which is cheaper than a fault for each. Wiping would touch them anyway. */
 static struct block *in_own_pages(size_t size)
 {
     if (page_bytes + rounded_to_pages(size) > WIPED_HEAP_PAGES_MAX)
@@ -54,7 +55,7 @@ static struct block *in_own_pages(size_t size)
     void *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED)
         return NULL;
-    if (madvise(p, size, MADV_DONTDUMP) != 0 || mlock2(p, size, MLOCK_ONFAULT) != 0) {
+    if (madvise(p, size, MADV_DONTDUMP) != 0 || mlock2(p, size, 0) != 0) {
         (void)munmap(p, size);
         return NULL;
     }

@@ -202,9 +202,7 @@ int serve_options_read(int argc, char **argv, struct serve_options *o, struct er
     else
         TRY(read_listen(&raw, o, err));
 
-    if (o->config == NULL)
-        o->config = getenv("ENFILADE_CONFIG");
-    if (o->config == NULL || o->config[0] == '\0')
-        o->config = "/etc/enfilade/client.yaml";
+    if (o->config != NULL && o->config[0] == '\0') /* the library then takes its default */
+        o->config = NULL;
     return raw.token_file != NULL ? callers_set_token(&o->callers, raw.token_file, err) : 0;
 }

@@ -105,13 +105,30 @@ static int read_parameters(const struct transit *t, struct fields members, bool 
     return rc;
 }
 
-/* The program `base64` writes line ends, and Vault ignores them. */
+/* The program `base64` writes line ends, and Vault ignores them. JSON escapes them, so each is a piece of its own. */
 static void on_text(void *arg, struct bytes piece)
 {
     struct transit *t = arg;
-    for (size_t i = 0; i < piece.len && t->text_len <= TEXT_MAX; i++)
-        if (piece.p[i] != '\r' && piece.p[i] != '\n')
-            t->text[t->text_len++] = piece.p[i];
+    if (piece.p[0] == '\r' || piece.p[0] == '\n')
+        return;
+
+    const size_t len = min_size(piece.len, TEXT_MAX + 1 - t->text_len);
+    memcpy(t->text + t->text_len, piece.p, len);
+    t->text_len += len;
+}
+
+/* The room is locked and wiped page by page, so a batch gets only what its longest item needs. */
+static int make_room(struct transit *t, size_t longest_len)
+{
+    const size_t room = min_size(longest_len, TEXT_MAX) + WRAPPING_KEY_OVERHEAD;
+    t->text = wiped_heap_alloc(3 * room);
+    t->call->is_out_of_memory = t->text == NULL;
+    if (t->text == NULL)
+        return ERR_NOMEM;
+
+    t->plain = t->text + room;
+    t->cipher = t->plain + room;
+    return 0;
 }
 
 static int convert(struct transit *t, const struct field *input, struct err *err)
@@ -243,7 +260,7 @@ static int answer_item(struct transit *t, const struct field *item)
     const size_t len_before = c->out.len;
     struct parameters p = {0};
     struct err err = {0};
-    vault_call_printf(c, "%s{", progress->done_count > 0 ? "," : "");
+    vault_call_put(c, bytes_str(progress->done_count > 0 ? ",{" : "{"));
 
     int rc = read_parameters(t, item->kind == FIELD_OBJECT ? fields_inside(item) : (struct fields){0}, true, &p, &err);
     if (rc == 0)
@@ -261,19 +278,19 @@ static int answer_item(struct transit *t, const struct field *item)
             progress->failure = vault_call_status_of(rc);
     }
 
-    vault_call_printf(c, ",\"reference\":");
+    vault_call_put(c, bytes_str(",\"reference\":"));
     vault_call_put(c, p.reference.raw.len > 0 ? p.reference.raw : bytes_str("\"\""));
-    vault_call_printf(c, "}");
+    vault_call_put(c, bytes_str("}"));
     progress->done_count++;
     return 0;
 }
 
-static int check_batch(const struct parameters *p, uint64_t *ret_partial_code, struct err *err)
+static int check_batch(const struct parameters *p, uint64_t *ret_partial_code, size_t *ret_longest_len, struct err *err)
 {
     struct field item;
     size_t count = 0;
-    for (struct fields items = fields_inside(&p->batch); fields_next(&items, &item);)
-        count++;
+    for (struct fields items = fields_inside(&p->batch); fields_next(&items, &item); count++)
+        *ret_longest_len = (size_t)max_u64(*ret_longest_len, item.raw.len);
     if (count == 0 || count > VAULT_BATCH_MAX)
         return err_set(err, ERR_USAGE, "batch_input must have 1 to %u items", VAULT_BATCH_MAX);
 
@@ -288,7 +305,9 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
     const struct progress *progress = &t->progress;
     struct field item;
     uint64_t partial_code = 0;
-    TRY(check_batch(p, &partial_code, err));
+    size_t longest_len = 0;
+    TRY(check_batch(p, &partial_code, &longest_len, err));
+    TRY(make_room(t, longest_len));
 
     begin_or_resume(t, "{" VAULT_BEFORE_DATA "{\"batch_results\":[");
     for (size_t i = 0; !c->is_out_of_memory && fields_next(&items, &item); i++) {
@@ -311,7 +330,6 @@ static int answer_batch(struct transit *t, const struct parameters *p, struct er
 static int answer(struct transit *t, struct err *err)
 {
     struct vault_call *c = t->call;
-    const size_t room = min_size(c->request->body.len, TEXT_MAX) + WRAPPING_KEY_OVERHEAD;
     struct fields members;
     struct parameters p = {0};
 
@@ -322,17 +340,10 @@ static int answer(struct transit *t, struct err *err)
     if (fields_init(&members, c->request->body, NULL) != 0)
         members = (struct fields){0};
     TRY(read_parameters(t, members, false, &p, err));
-
-    t->text = wiped_heap_alloc(3 * room);
-    c->is_out_of_memory = t->text == NULL;
-    if (t->text == NULL)
-        return ERR_NOMEM;
-    t->plain = t->text + room;
-    t->cipher = t->plain + room;
-
     if (p.batch.raw.len > 0)
         return answer_batch(t, &p, err);
 
+    TRY(make_room(t, p.input.raw.len));
     begin_or_resume(t, "{" VAULT_BEFORE_DATA "{");
     TRY(convert(t, &p.input, err));
     vault_call_printf(c, "}}");

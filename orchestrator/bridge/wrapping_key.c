@@ -154,6 +154,15 @@ int wrapping_key_current(const struct secret_source *source, const char *name, s
 
 /* ---- AES-256-GCM */
 
+/* Fetching it for each item of a batch would take longer than the encryption. Only the loop's thread comes here. */
+static const EVP_CIPHER *aes_gcm(void)
+{
+    static EVP_CIPHER *cipher;
+    if (cipher == NULL)
+        cipher = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
+    return cipher;
+}
+
 /* Encryption writes the tag, and decryption checks it. */
 static bool gcm(const struct key *key, const char *name, bool is_encrypting, const uint8_t *nonce, struct bytes in,
                 uint8_t tag[GCM_TAG_LEN], uint8_t *ret_out)
@@ -162,7 +171,7 @@ static bool gcm(const struct key *key, const char *name, bool is_encrypting, con
     uint8_t nothing[GCM_TAG_LEN];
     int len = 0;
     bool ok = c != NULL && in.len <= INT_MAX &&
-              EVP_CipherInit_ex(c, EVP_aes_256_gcm(), NULL, key->bytes, nonce, is_encrypting) == 1 &&
+              EVP_CipherInit_ex(c, aes_gcm(), NULL, key->bytes, nonce, is_encrypting) == 1 &&
               EVP_CipherUpdate(c, NULL, &len, (const uint8_t *)name, (int)strlen(name)) == 1 &&
               (in.len == 0 || EVP_CipherUpdate(c, ret_out, &len, in.p, (int)in.len) == 1) &&
               (is_encrypting || EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_TAG, GCM_TAG_LEN, tag) == 1) &&

@@ -61,6 +61,19 @@ class Api(unittest.TestCase):
             self.assertEqual(bridge.decrypt(KEY, f"vault:{version}:{text}"), plain)
         self.assertNotEqual(bridge.encrypt(KEY, b"x"), bridge.encrypt(KEY, b"x"))
 
+    def test_a_batch_with_items_of_several_lengths_and_line_ends(self):
+        bridge, plains = self.start(), [b"x", os.urandom(20000), b"", os.urandom(100)]
+        items = [{"plaintext": base64.encodebytes(plain).decode().replace("\n", "\r\n")} for plain in plains]
+        results = bridge.ask("PUT", ENCRYPT, {"batch_input": items})[1]["data"]["batch_results"]
+        self.assertTrue([bridge.decrypt(KEY, result["ciphertext"]) for result in results] == plains)
+
+    def test_a_string_is_checked_at_every_position(self):
+        bridge = self.start()
+        for at in range(17):
+            for special, status in ((b"\x1f", 400), (b"\x80", 400), (b"\\x", 400), (b'"', 400), (b'\\"', 200), ("é".encode(), 200)):
+                body = b'{"plaintext": "", "name": "' + b"a" * at + special + b"a" * 17 + b'"}'
+                self.assertEqual(bridge.ask("PUT", ENCRYPT, body)[0], status, body)
+
     def test_an_earlier_ciphertext_is_decrypted_and_rewrapped(self):
         for name in (EARLIER_COPY, EARLIER):
             self.site.put(name, EARLIER_KEY)
