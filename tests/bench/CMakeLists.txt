@@ -31,7 +31,7 @@ if(LONG)
            LABELS bench integration TIMEOUT 900)
   enf_test(bench.lab COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lab/run ARGS --only distances hsms quotes crowd many-times --small --rounds 1
            --workloads 5 LABELS bench TIMEOUT 1200 PROPERTIES SKIP_RETURN_CODE 77)
-  foreach(subject opens interfaces visits replication devices envelopes publishing ledgers reports proofs concurrency)
+  foreach(subject opens interfaces features visits replication devices envelopes publishing ledgers reports proofs concurrency)
     enf_test(bench.small.${subject} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run LABELS bench PROPERTIES RESOURCE_LOCK packages
              ARGS --only ${subject} --form small --rounds 1 --bin ${CMAKE_BINARY_DIR}/bin --results ${CMAKE_CURRENT_BINARY_DIR}/small)
   endforeach()

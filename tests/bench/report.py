@@ -31,7 +31,8 @@ def cells(row: table.Row) -> list[str]:
 
 def grid(results: table.Table) -> list[list[str]]:
     failed = dict.fromkeys(one["subject"] for one in results.failures)
-    return [HEAD, *map(cells, results.rows), *([f"subject {subject}", "", "", "", "", "FAILED"] for subject in failed)]
+    absent = [[what, "", "", "", "", "these programs cannot do it"] for what in results.absent]
+    return [HEAD, *map(cells, results.rows), *absent, *([f"subject {subject}", "", "", "", "", "FAILED"] for subject in failed)]
 
 
 def notes(results: table.Table) -> list[str]:

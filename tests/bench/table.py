@@ -35,6 +35,7 @@ class Row:
 class Table:
     rows: list[Row] = dataclasses.field(default_factory=list)
     curves: list[dict[str, Any]] = dataclasses.field(default_factory=list)
+    absent: list[str] = dataclasses.field(default_factory=list)  # what the programs cannot do
     subjects: list[dict[str, Any]] = dataclasses.field(default_factory=list)  # how, where and when each was measured
     failures: list[dict[str, str]] = dataclasses.field(default_factory=list)
     noise: list[str] = dataclasses.field(default_factory=list)
@@ -91,6 +92,8 @@ def add(table: Table, result: dict[str, Any]) -> None:
             line = json.loads(text)
             if "curve" in line:
                 table.curves.append(curve_of(line))
+            elif "absent" in line:
+                table.absent.append(str(line["what"]))
             else:
                 table.rows.append(row_of(line, subject, bool(noise)))
         except (ValueError, KeyError, TypeError) as error:

@@ -203,7 +203,7 @@ class Bridge:
     def send(self, method, path, body=None, headers=None):
         """Returns a function that waits for the status and the JSON of the answer."""
         connection = http.client.HTTPConnection("localhost")
-        connection.sock = self.connect()
+        connection.sock, connection.auto_open = self.connect(), False  # "localhost" is only for the header, and must never be dialled
         connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body).encode(), headers or {})
 
         def answer():

@@ -75,6 +75,11 @@ def figure(name: str, what: str, rounds: Sequence[Mapping[str, float]], unit: st
     print(json.dumps(line | ({"peer": peer} if peer else {}), allow_nan=False), flush=True)
 
 
+def absent(name: str, what: str) -> None:
+    """In place of a figure whose feature the programs lack, because they are those of an earlier release."""
+    print(json.dumps({"absent": name, "what": what}), flush=True)
+
+
 def curve(name: str, series: str, x: str, y: str, points: Iterable[Sequence[float]]) -> None:
     """One line of the picture `name`. x, y: what the axes count; series with the same y share a panel."""
     line = {"curve": name, "series": series, "x": x, "y": y, "points": [list(point) for point in points]}

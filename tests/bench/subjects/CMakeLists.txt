@@ -1,9 +1,6 @@
 # The C programs that the subjects of tests/bench/run use.
 add_executable(tls_connect tls_connect.c)
 target_link_libraries(tls_connect PRIVATE enf_base)
-add_executable(open_baseline open_baseline.c)
-target_link_libraries(open_baseline PRIVATE enf_attest enf_crypto PkgConfig::OPENSSL PkgConfig::SODIUM)
-target_link_options(open_baseline PRIVATE LINKER:--gc-sections)
 add_executable(visit_baseline visit_baseline.c)
 target_link_libraries(visit_baseline PRIVATE enf_tokend)
 add_executable(disk_bench disk_bench.c)

@@ -5,7 +5,7 @@ import re
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 import testnet
@@ -22,19 +22,9 @@ def start_without_rates(w):
     w.localnet("start")
 
 
-def signed_text():
-    """-> an Ed25519 key, its signature, and the text"""
-    key, text = ed25519.Ed25519PrivateKey.generate(), bytes(128)
-    return key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw) + key.sign(text) + text
-
-
 def issue_device(w, name):
     ca = w.net / DEVICE_CA
     return Issuer(ca, ca.with_suffix(".key")).issue(w.dir / f"{name}.pem", False)
-
-
-def tcti(w):
-    return re.search(r'device: "(swtpm:.*)"', w.config().read_text())[1]
 
 
 def one_node():
