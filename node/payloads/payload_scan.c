@@ -153,11 +153,6 @@ static struct payload_reference *find_kept(const struct payload_scan *s, const s
     return r != NULL ? r : find(s, id, PAYLOAD_USE_REMOVED);
 }
 
-static bool is_listed(const struct payload_scan *s, const struct payload_id *id, enum payload_use use)
-{
-    return find(s, id, use) != NULL;
-}
-
 /* ---- verifying */
 
 /* A file that has changed is verified before all others, and a new one takes its turn. */
@@ -255,7 +250,7 @@ int payload_scan_write(struct payload_scan *s, const struct payload_id *id, uint
 
 bool payload_scan_is_removed(const void *scan, const struct payload_id *id)
 {
-    return is_listed(scan, id, PAYLOAD_USE_REMOVED) && !is_listed(scan, id, PAYLOAD_USE_OPEN);
+    return find(scan, id, PAYLOAD_USE_REMOVED) != NULL && find(scan, id, PAYLOAD_USE_OPEN) == NULL;
 }
 
 /* Several envelopes may name one payload, and after an overflow one of them may be missing from the list. */
@@ -264,7 +259,7 @@ static bool keeps(void *arg, const struct payload_id *id, uint64_t written_ms)
     const struct payload_scan *s = arg;
     if (s->has_cut[id->owner[0]] || find_kept(s, id) != NULL)
         return true;
-    return !is_listed(s, id, PAYLOAD_USE_DELETED) && written_ms >= s->abandoned_ms;
+    return find(s, id, PAYLOAD_USE_DELETED) == NULL && written_ms >= s->abandoned_ms;
 }
 
 static bool is_holder(const struct payload_scan *s, const struct payload_id *id)

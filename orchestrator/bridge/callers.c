@@ -4,8 +4,8 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
-#include "common/base/prefix.h"
 #include "common/base/yaml.h"
+#include "orchestrator/fields/scan.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
@@ -34,19 +34,12 @@ int callers_set_users(struct callers *c, const struct cli_list *users, struct er
     return 0;
 }
 
-static bool is_blank(uint8_t c)
-{
-    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
 /* Removes what editors add: a byte order mark, blanks and line ends. */
 static struct bytes trimmed(struct bytes text)
 {
-    if (bytes_start_with(text, "\xef\xbb\xbf"))
-        text = BYTES(text.p + 3, text.len - 3);
-    while (text.len > 0 && is_blank(text.p[0]))
-        text = BYTES(text.p + 1, text.len - 1);
-    while (text.len > 0 && is_blank(text.p[text.len - 1]))
+    scan_word(&text, SCAN_BYTE_ORDER_MARK);
+    scan_while(&text, SCAN_SPACES);
+    while (text.len > 0 && scan_is_one_of(text.p[text.len - 1], SCAN_SPACES))
         text.len--;
     return text;
 }

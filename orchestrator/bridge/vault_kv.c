@@ -2,6 +2,7 @@
 #include "orchestrator/bridge/vault_kv.h"
 #include "common/base/clock.h"
 #include "orchestrator/fields/fields.h"
+#include "orchestrator/fields/scan.h"
 #include <inttypes.h>
 
 /* The secrets that were given for a path, in their order. */
@@ -13,14 +14,6 @@ struct path_secrets {
 
 /* ---- versions */
 
-static bool is_number(struct bytes text)
-{
-    for (size_t i = 0; i < text.len; i++)
-        if (text.p[i] < '0' || text.p[i] > '9')
-            return false;
-    return true;
-}
-
 static int find_secrets(const struct vault_call *c, struct path_secrets *ret, struct err *err)
 {
     const struct vault_paths *all = &c->api->secrets;
@@ -28,7 +21,7 @@ static int find_secrets(const struct vault_call *c, struct path_secrets *ret, st
     for (size_t i = 0; i < all->count; i++)
         if (bytes_equal(all->at[i].path, c->path))
             ret->names[ret->count++] = all->at[i].name;
-    ret->counts_positions = ret->count > 1 || is_number(c->path);
+    ret->counts_positions = ret->count > 1 || scan_has_only(c->path, SCAN_DIGITS);
 
     if (ret->count == 0)
         return err_set(err, ERR_NOT_FOUND, "enfilade-bridge was not started with --secret %.*s", VAULT_SHOWN(c->path));

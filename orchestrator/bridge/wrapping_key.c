@@ -2,6 +2,7 @@
 #include "orchestrator/bridge/wrapping_key.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "orchestrator/fields/scan.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <openssl/evp.h>
@@ -34,11 +35,8 @@ int wrapping_key_check_name(const char *name, struct err *err)
 
 int wrapping_key_parse_id(struct bytes text, struct wrapping_key_id *ret_id)
 {
-    if (text.len != WRAPPING_KEY_ID_LEN)
+    if (text.len != WRAPPING_KEY_ID_LEN || !scan_has_only(text, SCAN_DIGITS))
         return ERR_FORMAT;
-    for (size_t i = 0; i < text.len; i++)
-        if (text.p[i] < '0' || text.p[i] > '9')
-            return ERR_FORMAT;
 
     memcpy(ret_id->text, text.p, text.len);
     ret_id->text[text.len] = '\0';
@@ -47,12 +45,9 @@ int wrapping_key_parse_id(struct bytes text, struct wrapping_key_id *ret_id)
 
 int wrapping_key_parse_full_name(struct bytes text, const char *name, struct wrapping_key_id *ret_id)
 {
-    struct cursor c = {text};
-    struct bytes start;
-    uint8_t slash = 0;
-    TRY(cursor_take(&c, strlen(name), &start));
-    TRY(cursor_u8(&c, &slash));
-    return bytes_is(start, name) && slash == '/' ? wrapping_key_parse_id(c.left, ret_id) : ERR_FORMAT;
+    if (!bytes_take_prefix(&text, name) || !bytes_take_prefix(&text, "/"))
+        return ERR_FORMAT;
+    return wrapping_key_parse_id(text, ret_id);
 }
 
 void wrapping_key_full_name(const char *name, const struct wrapping_key_id *id, char ret_text[SECRET_NAME_MAX + 1])

@@ -7,8 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
 struct output {
     uint8_t *p;
     size_t len, max; /* `len` also counts what does not fit */
@@ -92,7 +90,7 @@ bool fields_is_utf8(struct bytes text)
 
 bool fields_is_json(struct bytes text)
 {
-    scan_word(&text, BYTE_ORDER_MARK);
+    scan_word(&text, SCAN_BYTE_ORDER_MARK);
     scan_while(&text, SCAN_SPACES);
     return scan_begins_with_one_of(text, "{[");
 }
@@ -103,7 +101,7 @@ int fields_init(struct fields *all, struct bytes text, struct err *err)
         return err_set(err, ERR_CONFIG, "it is binary or UTF-16, not a text with fields: save it as UTF-8");
 
     bool is_json = fields_is_json(text);
-    scan_word(&text, BYTE_ORDER_MARK);
+    scan_word(&text, SCAN_BYTE_ORDER_MARK);
     if (is_json)
         TRY(check_json(text, err));
     else

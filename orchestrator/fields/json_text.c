@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#define DIGITS "0123456789"
 #define EACH_BYTE UINT64_C(0x0101010101010101)
 #define HIGH_SURROGATES 0xd800u
 #define LOW_SURROGATES 0xdc00u
@@ -15,13 +14,13 @@
 
 static bool take_code_unit(struct bytes *text, uint32_t *ret)
 {
-    static const char digits[] = DIGITS "abcdef";
+    static const char digits[] = SCAN_DIGITS "abcdef";
     *ret = 0;
     if (!scan_word(text, "\\u"))
         return false;
 
     for (int i = 0; i < 4; i++) {
-        if (!scan_begins_with_one_of(*text, DIGITS "abcdefABCDEF"))
+        if (!scan_begins_with_one_of(*text, SCAN_DIGITS "abcdefABCDEF"))
             return false;
         *ret = *ret * 16 + (uint32_t)(strchr(digits, tolower(scan_take(text, 1).p[0])) - digits);
     }
@@ -105,16 +104,16 @@ static bool take_mark(struct bytes *text, const char *mark)
 static bool take_number(struct bytes *text)
 {
     scan_word(text, "-");
-    if (!scan_word(text, "0") && scan_while(text, DIGITS).len == 0)
+    if (!scan_word(text, "0") && scan_while(text, SCAN_DIGITS).len == 0)
         return false;
-    if (scan_word(text, ".") && scan_while(text, DIGITS).len == 0)
+    if (scan_word(text, ".") && scan_while(text, SCAN_DIGITS).len == 0)
         return false;
     if (!scan_word(text, "e") && !scan_word(text, "E"))
         return true;
 
     if (scan_begins_with_one_of(*text, "+-"))
         scan_take(text, 1);
-    return scan_while(text, DIGITS).len > 0;
+    return scan_while(text, SCAN_DIGITS).len > 0;
 }
 
 static bool take_scalar(struct bytes *text)

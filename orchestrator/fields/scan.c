@@ -29,6 +29,12 @@ struct bytes scan_while(struct bytes *text, const char *set)
     return scan_take(text, len);
 }
 
+bool scan_has_only(struct bytes text, const char *set)
+{
+    scan_while(&text, set);
+    return text.len == 0;
+}
+
 struct bytes scan_until(struct bytes *text, const char *set)
 {
     size_t len = 0;

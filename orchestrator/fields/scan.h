@@ -5,10 +5,13 @@
 #include "common/base/bytes.h"
 
 #define SCAN_BLANKS " \t"
+#define SCAN_BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define SCAN_DIGITS "0123456789"
 #define SCAN_SPACES " \t\r\n"
 
 bool scan_is_one_of(uint8_t c, const char *set);
 bool scan_begins_with_one_of(struct bytes text, const char *set);
+bool scan_has_only(struct bytes text, const char *set); /* true for an empty text */
 /* These remove a prefix from *text, and return it. */
 struct bytes scan_take(struct bytes *text, size_t len);
 struct bytes scan_while(struct bytes *text, const char *set);
