@@ -2,6 +2,7 @@
 #include "orchestrator/bridge/wrapping_key.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "orchestrator/fields/scan.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <openssl/evp.h>
@@ -34,11 +35,8 @@ int wrapping_key_check_name(const char *name, struct err *err)
 
 int wrapping_key_parse_id(struct bytes text, struct wrapping_key_id *ret_id)
 {
-    if (text.len != WRAPPING_KEY_ID_LEN)
+    if (text.len != WRAPPING_KEY_ID_LEN || !scan_has_only(text, SCAN_DIGITS))
         return ERR_FORMAT;
-    for (size_t i = 0; i < text.len; i++)
-        if (text.p[i] < '0' || text.p[i] > '9')
-            return ERR_FORMAT;
 
     memcpy(ret_id->text, text.p, text.len);
     ret_id->text[text.len] = '\0';
@@ -47,12 +45,9 @@ int wrapping_key_parse_id(struct bytes text, struct wrapping_key_id *ret_id)
 
 int wrapping_key_parse_full_name(struct bytes text, const char *name, struct wrapping_key_id *ret_id)
 {
-    struct cursor c = {text};
-    struct bytes start;
-    uint8_t slash = 0;
-    TRY(cursor_take(&c, strlen(name), &start));
-    TRY(cursor_u8(&c, &slash));
-    return bytes_is(start, name) && slash == '/' ? wrapping_key_parse_id(c.left, ret_id) : ERR_FORMAT;
+    if (!bytes_take_prefix(&text, name) || !bytes_take_prefix(&text, "/"))
+        return ERR_FORMAT;
+    return wrapping_key_parse_id(text, ret_id);
 }
 
 void wrapping_key_full_name(const char *name, const struct wrapping_key_id *id, char ret_text[SECRET_NAME_MAX + 1])
@@ -154,6 +149,15 @@ int wrapping_key_current(const struct secret_source *source, const char *name, s
 
 /* ---- AES-256-GCM */
 
+/* Fetching it for each item of a batch would take longer than the encryption. Only the loop's thread comes here. */
+static const EVP_CIPHER *aes_gcm(void)
+{
+    static EVP_CIPHER *cipher;
+    if (cipher == NULL)
+        cipher = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
+    return cipher;
+}
+
 /* Encryption writes the tag, and decryption checks it. */
 static bool gcm(const struct key *key, const char *name, bool is_encrypting, const uint8_t *nonce, struct bytes in,
                 uint8_t tag[GCM_TAG_LEN], uint8_t *ret_out)
@@ -162,7 +166,7 @@ static bool gcm(const struct key *key, const char *name, bool is_encrypting, con
     uint8_t nothing[GCM_TAG_LEN];
     int len = 0;
     bool ok = c != NULL && in.len <= INT_MAX &&
-              EVP_CipherInit_ex(c, EVP_aes_256_gcm(), NULL, key->bytes, nonce, is_encrypting) == 1 &&
+              EVP_CipherInit_ex(c, aes_gcm(), NULL, key->bytes, nonce, is_encrypting) == 1 &&
               EVP_CipherUpdate(c, NULL, &len, (const uint8_t *)name, (int)strlen(name)) == 1 &&
               (in.len == 0 || EVP_CipherUpdate(c, ret_out, &len, in.p, (int)in.len) == 1) &&
               (is_encrypting || EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_TAG, GCM_TAG_LEN, tag) == 1) &&
