@@ -34,11 +34,12 @@ install_from() { # DIRECTORY HEADING HOST
 }
 
 waiting_request() {
-    run alice 'enfilade approve --json' | grep -oP '"id":"\K[^"]+'
+    grep -m 1 -oP 'request \K[0-9a-f]+(?= waits)' "$work/asked"
 }
 
 ask_for_approval() {
-    on web-1 <<<'enfilade secret get glass/root >approved' &
+    : >"$work/asked"
+    on web-1 <<<'enfilade secret get glass/root >approved' 2>"$work/asked" &
     asking=$!
     eventually waiting_request
     request=$(waiting_request)
@@ -58,7 +59,7 @@ run web-1 "ENFILADE_TCTI=$tcti enfilade enroll"
 run carol 'enfilade secret put glass/root' 'break glass'
 ask_for_approval
 run bob 'enfilade add --team mail/=bob --workloads web-1 --for mail/' "$(line_of web-1 fingerprint)"
-change=$(last_said 'enfilade change sign \K[0-9a-f]{8,}')
+change=$(run bob 'enfilade change list --json' | grep -oP '"id":"\K[^"]+')
 
 on web-1 <<'S' >/dev/null &
 set +x
