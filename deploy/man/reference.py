@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # reference: rewrites those parts of deploy/manual/reference that the sources determine.
-"""Run it after you have changed an error, a limit, a metric, a finding or an alert. The test `commands.manual` fails until you have.
+"""Run it after you have changed an error, a limit, a metric or a finding. The test `commands.manual` fails until you have.
 
 Cells that the sources do not determine, such as the remedy for an error, are kept. Write them in the page."""
 import pathlib
@@ -8,11 +8,16 @@ import re
 from collections.abc import Callable
 
 import limits
-import yaml  # type: ignore
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 REFERENCE = TOP / "deploy/manual/reference"
 Rows = list[list[str]]
+# The text of most findings says what to do. The table has the cure of only these, whose text may lack it or needs a page of the manual.
+FINDINGS_WITH_CURE = set("""
+    NODE_UNREACHABLE NODE_UNCONFIRMED NODE_UNKNOWN NODE_DOCUMENTS_BEHIND NODE_DOCUMENTS_DIFFERENT NODE_DOCUMENTS_SKIPPED NODE_RELEASE_OLD
+    CLOCK_DIFFERENT LOG_COPY_FROZEN LOG_COPY_DAMAGED NETWORK_NO_MAJORITY NETWORK_DOCUMENTS_INVALID DEVICE_CA_EXPIRY SECRET_NO_SPARE
+    SECRET_MEMBER_LOST SECRET_SHARE_UNVERIFIED TOKEN_KEY_UNKNOWN TOKEN_KEY_SINGLE_NODE MEMBER_REVOKED WORKLOAD_REFUSED_EVERYWHERE
+    WORKLOAD_EVIDENCE_UNVERIFIED WORKLOAD_CERTIFICATE_REFUSED WORKLOAD_CERTIFICATE_MISSING KEY_BACKUP_WITHOUT_HSM""".split())
 
 
 def find_table(text: str, heading: str) -> re.Match[str]:
@@ -55,39 +60,28 @@ def limits_page(text: str) -> str:
     return with_table(text, "All limits", limits.with_current_numbers(read_table(text, "All limits")))
 
 
-def alert_section(rule: dict[str, object]) -> str:
-    """The annotations name a page by its file, relative to the manual. That becomes a link."""
-    annotations, labels = rule["annotations"], rule["labels"]
-    assert isinstance(annotations, dict) and isinstance(labels, dict)
-    delay = f"after {rule['for']}" if "for" in rule else "at once"
-    advice = re.sub(r"(?:reference/|guides/)?([\w-]+)\.md(?:#[\w-]+)?", r"[\1](../\g<0>)", f"{annotations['description']} {annotations['action']}")
-    return f"\n### {rule['alert']}\n\n*{labels['severity'].capitalize()}, {delay}.* {advice.replace('../reference/', '')}\n"
-
-
 def finding_rows() -> Rows:
-    """Returns the name, states, meaning and cure of each row of FINDING_TABLE."""
+    """Returns the name, states and meaning of each row of FINDING_TABLE."""
     header = (TOP / "orchestrator/admin/commands/status/finding_names.h").read_text()
     joined = re.sub(r'"\s*"', "", header.replace("\\\n", ""))
     rows = []
     for name, mildest, worst, meaning, cure in re.findall(r'X\((\w+),\s+(\w+),\s+(\w+),\s+"([^"]*)",\s+"([^"]*)"\)', joined):
         states = ["note" if state == "OK" else state.lower() for state in dict.fromkeys((mildest, worst))]
-        rows.append([f"`{name.lower().replace('_', '-')}`", " to ".join(states), meaning, cure])
+        explanation = f"{meaning} {cure}" if name in FINDINGS_WITH_CURE else meaning
+        rows.append([f"`{name.lower().replace('_', '-')}`", " to ".join(states), explanation])
     if len(rows) != len(re.findall(r"\bX\([A-Z]", header)):
         raise ValueError("a row of FINDING_TABLE has another form than X(NAME, STATE, STATE, text, text)")
     return rows
 
 
 def metrics_page(text: str) -> str:
-    """The series come from their HELP lines, the findings from FINDING_TABLE, and the alerts, which end the page, from alerts.yml."""
+    """The series come from their HELP lines, and the findings from FINDING_TABLE."""
     source = (TOP / "node/metrics/prometheus.c").read_text()
     labels = {row[0]: row[1] for row in read_table(text, "Series")}
     rows = []
     for name, literals in re.findall(r'(?:gauge|counter|family)\(\s*out,(?: "histogram",)? "(\w+)",((?:\s*"[^"]*")+)\)', source):
         rows.append([f"`{name}`", labels.get(f"`{name}`", ""), "".join(re.findall(r'"([^"]*)"', literals))])
-    rules = yaml.safe_load((TOP / "deploy/monitoring/alerts.yml").read_text())["groups"][0]["rules"]
-    text = with_table(text, "Findings", finding_rows())
-    before_alerts = with_table(text, "Series", rows).partition("\n### Enfilade")[0]
-    return before_alerts + "".join(alert_section(rule) for rule in rules)
+    return with_table(with_table(text, "Findings", finding_rows()), "Series", rows)
 
 
 PAGES: dict[str, Callable[[str], str]] = {"errors.md": errors_page, "limits.md": limits_page, "metrics.md": metrics_page}

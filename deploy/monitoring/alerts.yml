@@ -14,7 +14,7 @@ groups:
           action: >-
             Run `systemctl status enfilade-node` and `journalctl -u enfilade-node -p warning`, and see
             reference/metrics.md#when-a-node-waits-or-exits. If `/livez` answers on the host, the scrape is at fault.
-          runbook: reference/metrics.md#enfiladenodedown
+          runbook: reference/metrics.md#when-a-node-waits-or-exits
 
       - alert: EnfiladeNodeRestarting
         expr: resets(enfilade_uptime_seconds[30m]) > 3
@@ -27,7 +27,7 @@ groups:
           action: >-
             Fix the cause that its `stopping:` message names. If `journalctl -k` shows the OOM killer, add memory or lower
             `limits.connections`.
-          runbook: reference/metrics.md#enfiladenoderestarting
+          runbook: reference/metrics.md#when-a-node-waits-or-exits
 
       - alert: EnfiladeRefusing
         expr: |
@@ -42,7 +42,7 @@ groups:
           action: >-
             `curl 127.0.0.1:7800/readyz` prints an error and the reason. Look it up in reference/errors.md. Restarting the node does not
             help.
-          runbook: reference/metrics.md#enfiladerefusing
+          runbook: reference/errors.md
 
       - alert: EnfiladeHalted
         expr: enfilade_refusing{code=~"halted|revoked"}
@@ -55,7 +55,7 @@ groups:
           action: >-
             Ask the holder of the status key. Lift the halt once its cause is resolved, or stop a revoked node. If nobody intended this,
             treat the status key as stolen. See emergencies.md#revoke-and-halt.
-          runbook: reference/metrics.md#enfiladehalted
+          runbook: emergencies.md#revoke-and-halt
 
       - alert: EnfiladeTokenDown
         expr: enfilade_token_up == 0
@@ -68,7 +68,7 @@ groups:
           action: >-
             Read `journalctl -u enfilade-tokend`, and start tokend or reconnect the HSM. After a `CKR_PIN_` error, correct the PIN before
             you restart anything, because failed logins lock the token. See guides/hsms.md#the-pin.
-          runbook: reference/metrics.md#enfiladetokendown
+          runbook: guides/hsms.md#the-pin
 
       - alert: EnfiladeTokenRestarting
         expr: increase(enfilade_token_restarts_total[15m]) > 5
@@ -80,7 +80,7 @@ groups:
             tokend or its workers have restarted more than five times in 15 minutes. Requests are retried.
           action: >-
             Read `journalctl -u enfilade-tokend`. Check the cable or firewall in front of the HSM, and the module's version.
-          runbook: reference/metrics.md#enfiladetokenrestarting
+          runbook: guides/hsms.md#the-pin
 
       - alert: EnfiladeTokenQueue
         expr: enfilade_token_queue > 32
@@ -92,7 +92,7 @@ groups:
             More than 32 requests are waiting for the token.
           action: >-
             If the HSM has spare capacity, raise `workers` in `tokend.yaml`. Otherwise add members to the stage.
-          runbook: reference/metrics.md#enfiladetokenqueue
+          runbook: guides/maintenance.md#sizing
 
       - alert: EnfiladeTpmCheckOff
         expr: enfilade_tpm_check_off == 1
@@ -104,7 +104,7 @@ groups:
             Root has switched them off, so whoever takes over this node's process can use its shares and keys.
           action: >-
             Run `enfilade node tpm-check on` there as root. See guides/maintenance.md#the-tpm-check.
-          runbook: reference/metrics.md#enfiladetpmcheckoff
+          runbook: guides/maintenance.md#the-tpm-check
 
       - alert: EnfiladeTpmListStale
         expr: enfilade_tpm_check_list_stale == 1
@@ -117,7 +117,7 @@ groups:
             removed ones.
           action: >-
             Make room on the disk, or do what `enfilade network status` says. See guides/maintenance.md#the-tpm-check.
-          runbook: reference/metrics.md#enfiladetpmliststale
+          runbook: guides/maintenance.md#the-tpm-check
 
       - alert: EnfiladeSlow
         expr: |
@@ -131,7 +131,7 @@ groups:
           action: >-
             Look up what the label `phase` waits for in reference/metrics.md#series. For the CPU, raise `limits.workers`. For the disk, move
             `state` to a faster one.
-          runbook: reference/metrics.md#enfiladeslow
+          runbook: reference/metrics.md#series
 
       - alert: EnfiladeTurningAway
         expr: |
@@ -145,7 +145,7 @@ groups:
           action: >-
             `ss -tn sport = :7600` shows who connects. Block unknown clients. If many workloads share one address, raise `limits` in
             `node.yaml`.
-          runbook: reference/metrics.md#enfiladeturningaway
+          runbook: reference/configuration.md#nodeyaml
 
       - alert: EnfiladeDenials
         expr: |
@@ -160,7 +160,7 @@ groups:
           action: >-
             Run `journalctl -u enfilade-node -g decision=deny`, and then `enfilade audit explain` with a denial's id. See
             reference/errors.md for the remedy. If a workload should not be asking, run `enfilade revoke NAME`.
-          runbook: reference/metrics.md#enfiladedenials
+          runbook: reference/errors.md
 
       - alert: EnfiladeWorkloadRefused
         expr: enfilade_workloads_refused > 0
@@ -174,7 +174,7 @@ groups:
           action: >-
             `enfilade network status` names the policy and the cause, and shows auditors and owners the workload. See
             monitoring.md#why-was-it-refused.
-          runbook: reference/metrics.md#enfiladeworkloadrefused
+          runbook: monitoring.md#why-was-it-refused
 
       - alert: EnfiladeNotCosigning
         expr: enfilade_cosigning == 0 and enfilade_token_up == 1
@@ -187,7 +187,7 @@ groups:
           action: >-
             `enfilade network status` gives the reason. Check the other nodes too, because equal disks fill at the same time. See
             guides/maintenance.md#disk-space.
-          runbook: reference/metrics.md#enfiladenotcosigning
+          runbook: guides/maintenance.md#disk-space
 
       - alert: EnfiladeNotConfirmed
         expr: enfilade_log_unconfirmed_entries > 0 and enfilade_confirmation_age_seconds > 60
@@ -200,7 +200,7 @@ groups:
           action: >-
             `enfilade audit status` shows which mirrors are lost. Start them, open the gossip port, and check their tokens, disks and
             clocks. Preserve this node's disk, which may hold the only copy of these entries.
-          runbook: reference/metrics.md#enfiladenotconfirmed
+          runbook: reference/logs.md#mirrors
 
       - alert: EnfiladeMirrorBehind
         expr: |
@@ -214,7 +214,7 @@ groups:
             A mirror lacks entries that are more than five minutes old.
           action: >-
             Start the node in the label `mirror`, or raise its `limits.store_gib` if its store is full. It catches up by itself.
-          runbook: reference/metrics.md#enfilademirrorbehind
+          runbook: reference/logs.md#mirrors
 
       - alert: EnfiladeNoSpareNode
         expr: |
@@ -229,7 +229,7 @@ groups:
             A node is down or does not cosign, and one more failure could make a secret unavailable.
           action: >-
             Postpone all maintenance and bring the node back. If it is lost for good, replace it while the secrets still open. See nodes.md#replace-a-node.
-          runbook: reference/metrics.md#enfiladenosparenode
+          runbook: nodes.md#replace-a-node
 
       - alert: EnfiladeTooFewNodes
         expr: enfilade_spare_nodes < 0
@@ -242,7 +242,7 @@ groups:
           action: >-
             Run `enfilade network status` to see whether only this node is isolated. Bring back any missing node, and preserve their tokens,
             because a new node cannot decrypt their shares.
-          runbook: reference/metrics.md#enfiladetoofewnodes
+          runbook: emergencies.md#lost-nodes-or-data
 
       - alert: EnfiladeSecretClosed
         expr: enfilade_secrets_closed > 0
@@ -256,7 +256,7 @@ groups:
           action: >-
             The node logs the secret and the reason with the words "cannot be opened". Do what it says, have the owner sign the policy, put
             the secret again, or withdraw the version if it is outdated.
-          runbook: reference/metrics.md#enfiladesecretclosed
+          runbook: reference/metrics.md#network-status
 
       - alert: EnfiladeFork
         expr: enfilade_peers{state="frozen"} > 0 or enfilade_refusing{code="equivocation"}
@@ -268,7 +268,7 @@ groups:
           action: >-
             `enfilade audit evidence --out DIR` names it and saves the proof. Run `enfilade revoke NODE` at once, and see guides/audit.md#forks.
             The alert fires while the forked log is stored, so raise the rule's threshold instead of silencing it.
-          runbook: reference/metrics.md#enfiladefork
+          runbook: guides/audit.md#forks
 
       - alert: EnfiladeCopyDamaged
         expr: enfilade_peers{state="damaged"} > 0
@@ -294,7 +294,7 @@ groups:
             At the last day's rate, the store will be three quarters full within 30 days. Old entries may then be pruned.
           action: >-
             If you need them, raise `limits.store_gib` or export the logs. See guides/maintenance.md#disk-space.
-          runbook: reference/metrics.md#enfiladestorefilling
+          runbook: guides/maintenance.md#disk-space
 
       - alert: EnfiladeStoreCannotPrune
         expr: enfilade_store_cannot_prune == 1
@@ -306,7 +306,7 @@ groups:
             The store is half full, and next to none of its entries are old enough to prune. It may fill before they are.
           action: >-
             Look for a workload that opens secrets too often, or give the store more space. See guides/maintenance.md#disk-space.
-          runbook: reference/metrics.md#enfiladestorecannotprune
+          runbook: guides/maintenance.md#disk-space
 
       - alert: EnfiladeStoreNearlyFull
         expr: enfilade_store_used_bytes / enfilade_store_limit_bytes > 0.83
@@ -319,7 +319,7 @@ groups:
           action: >-
             `enfilade network status` says whether the limit is `limits.store_gib` or the disk. Raise it, or shorten `retention_days`. See
             guides/maintenance.md#disk-space.
-          runbook: reference/metrics.md#enfiladestorenearlyfull
+          runbook: guides/maintenance.md#disk-space
 
       - alert: EnfiladeNoSigner
         expr: enfilade_signer_active == 0 and max_over_time(enfilade_signer_active[7d]) == 1
@@ -335,7 +335,7 @@ groups:
           action: >-
             Run `systemctl status enfilade-signer` on its host. Start it there or on another host. Until then, the holder of a status key
             can renew the status with `enfilade document status`.
-          runbook: reference/metrics.md#enfiladenosigner
+          runbook: guides/planning.md#the-signer
 
       - alert: EnfiladeStandbyAbsent
         expr: enfilade_signers_absent > 0 and enfilade_signer_active == 1
@@ -349,7 +349,7 @@ groups:
           action: >-
             `enfilade network status` names the host. Run `systemctl status enfilade-signer` there, and start the service. If only some
             nodes report this, check the firewalls between them and that host.
-          runbook: reference/metrics.md#enfiladestandbyabsent
+          runbook: guides/planning.md#the-signer
 
       - alert: EnfiladeChangeWaiting
         expr: enfilade_change_waiting_seconds > 86400
@@ -363,7 +363,7 @@ groups:
           action: >-
             `enfilade change list` says what it waits for. Its signers need the command and the lines from their senders. If nobody wants
             it, and it has not begun, run `enfilade change cancel ID`. For a replacement, see nodes.md#repair-the-shares.
-          runbook: reference/metrics.md#enfiladechangewaiting
+          runbook: changes.md#how-a-change-is-signed
 
       - alert: EnfiladeRenewSoon
         expr: enfilade_endings{within=~"14d|3d"} > 0 or enfilade_secret_endings > 0
@@ -377,7 +377,7 @@ groups:
             `enfilade network status` names it. For the status, start the signer. For another document, have the holders sign the proposed
             renewal (guides/planning.md#renew-the-documents). Owners renew or remove their own secrets. For collateral, read `journalctl -u enfilade-collateral`. For
             issuer keys (`jwt-`), have their signers run `enfilade issuer publish`.
-          runbook: reference/metrics.md#enfiladerenewsoon
+          runbook: guides/planning.md#renew-the-documents
 
       - alert: EnfiladeRenewNow
         expr: enfilade_endings{within=~"1d|over"} > 0 unless enfilade_endings == enfilade_secret_endings
@@ -389,8 +389,8 @@ groups:
             Something other than a secret expires within a day or has expired, or collateral or issuer keys are missing. Nothing is released
             without a valid status, root, roster and inventory.
           action: >-
-            `enfilade network status` names it. Renew it as reference/metrics.md#enfiladerenewsoon says.
-          runbook: reference/metrics.md#enfiladerenewnow
+            `enfilade network status` names it, and says how to renew it.
+          runbook: guides/planning.md#renew-the-documents
 
       - alert: EnfiladeNoRecentBackup
         expr: >-
@@ -405,7 +405,7 @@ groups:
           action: >-
             Run `systemctl status enfilade-backup.timer` and `journalctl -u enfilade-backup` on the hosts that make it, or enable that timer
             (setup.md#7-schedule-the-backups).
-          runbook: reference/metrics.md#enfiladenorecentbackup
+          runbook: setup.md#7-schedule-the-backups
 
       - alert: EnfiladeBackupDamaged
         expr: enfilade_backup_fault_age_seconds < 86400
@@ -418,7 +418,7 @@ groups:
           action: >-
             `journalctl -u enfilade-backup` names the cause, such as a full disk. Fix it, and run `systemctl start enfilade-backup`.
             `enfilade node backup --check` names the secrets concerned.
-          runbook: reference/metrics.md#enfiladebackupdamaged
+          runbook: guides/maintenance.md#what-the-backups-check
 
       - alert: EnfiladeKeysNotBackedUp
         expr: enfilade_keys_backed_up == 0
@@ -430,7 +430,7 @@ groups:
             The node has no backup of its keys, or its keys or its PIN have changed since the last one.
           action: >-
             Back up the keys on that host (nodes.md#back-up).
-          runbook: reference/metrics.md#enfiladekeysnotbackedup
+          runbook: nodes.md#back-up
 
       - alert: EnfiladeDocumentsLeftOut
         expr: enfilade_documents_left_out > 0
@@ -442,4 +442,4 @@ groups:
             The node could not load a document, which may contain a revocation, and serves without it.
           action: >-
             `enfilade network status` names the file and the reason. Replace or remove it, and run `systemctl reload enfilade-node`.
-          runbook: reference/metrics.md#enfiladedocumentsleftout
+          runbook: reference/documents.md#the-documents-directory

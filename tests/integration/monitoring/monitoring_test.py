@@ -328,14 +328,13 @@ class Monitoring(unittest.TestCase):
         self.w.jump(15 * DAY)
         self.replays.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
 
-    def step_20_every_alert_fires_and_stands_in_the_reference(self):
+    def step_20_every_alert_fires_and_says_what_to_do(self):
         alert_rules.promtool("check", "config", alert_rules.FOLDER / "prometheus.yml")
         self.replays.check(self.w.tmp / "replays.yml")
         names = [rule["alert"] for rule in alert_rules.RULES]
         self.assertEqual(self.replays.fired, set(names))
-        self.assertEqual(re.findall(r"(?m)^### (\w+)", REFERENCE), names)
         for rule in alert_rules.RULES:
-            self.assertEqual(rule["annotations"]["runbook"], f"reference/metrics.md#{rule['alert'].lower()}")
+            self.assertLessEqual({"description", "action", "runbook"}, set(rule["annotations"]), rule["alert"])
 
 
 if __name__ == "__main__":
