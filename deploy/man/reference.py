@@ -12,12 +12,6 @@ import limits
 TOP = pathlib.Path(__file__).resolve().parents[2]
 REFERENCE = TOP / "deploy/manual/reference"
 Rows = list[list[str]]
-# The text of most findings says what to do. The table has the cure of only these, whose text may lack it or needs a page of the manual.
-FINDINGS_WITH_CURE = set("""
-    NODE_UNREACHABLE NODE_UNCONFIRMED NODE_UNKNOWN NODE_DOCUMENTS_BEHIND NODE_DOCUMENTS_DIFFERENT NODE_DOCUMENTS_SKIPPED NODE_RELEASE_OLD
-    CLOCK_DIFFERENT LOG_COPY_FROZEN LOG_COPY_DAMAGED NETWORK_NO_MAJORITY NETWORK_DOCUMENTS_INVALID DEVICE_CA_EXPIRY SECRET_NO_SPARE
-    SECRET_MEMBER_LOST SECRET_SHARE_UNVERIFIED TOKEN_KEY_UNKNOWN TOKEN_KEY_SINGLE_NODE MEMBER_REVOKED WORKLOAD_REFUSED_EVERYWHERE
-    WORKLOAD_EVIDENCE_UNVERIFIED WORKLOAD_CERTIFICATE_REFUSED WORKLOAD_CERTIFICATE_MISSING KEY_BACKUP_WITHOUT_HSM""".split())
 
 
 def find_table(text: str, heading: str) -> re.Match[str]:
@@ -65,12 +59,11 @@ def finding_rows() -> Rows:
     header = (TOP / "orchestrator/admin/commands/status/finding_names.h").read_text()
     joined = re.sub(r'"\s*"', "", header.replace("\\\n", ""))
     rows = []
-    for name, mildest, worst, meaning, cure in re.findall(r'X\((\w+),\s+(\w+),\s+(\w+),\s+"([^"]*)",\s+"([^"]*)"\)', joined):
+    for name, mildest, worst, meaning in re.findall(r'X\((\w+),\s+(\w+),\s+(\w+),\s+"([^"]*)"\)', joined):
         states = ["note" if state == "OK" else state.lower() for state in dict.fromkeys((mildest, worst))]
-        explanation = f"{meaning} {cure}" if name in FINDINGS_WITH_CURE else meaning
-        rows.append([f"`{name.lower().replace('_', '-')}`", " to ".join(states), explanation])
+        rows.append([f"`{name.lower().replace('_', '-')}`", " to ".join(states), meaning])
     if len(rows) != len(re.findall(r"\bX\([A-Z]", header)):
-        raise ValueError("a row of FINDING_TABLE has another form than X(NAME, STATE, STATE, text, text)")
+        raise ValueError("a row of FINDING_TABLE has another form than X(NAME, STATE, STATE, text)")
     return rows
 
 

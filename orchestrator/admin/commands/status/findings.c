@@ -11,7 +11,7 @@ static const struct {
     const char *identifier;
     enum survey_state mildest;
 } rows[] = {
-#define X(name, mildest, worst, meaning, cure) {#name, SURVEY_##mildest},
+#define X(name, mildest, worst, meaning) {#name, SURVEY_##mildest},
     FINDING_TABLE(X)
 #undef X
 };
