@@ -2,6 +2,7 @@
 #include "orchestrator/admin/ledger/candidates.h"
 #include "common/base/arena.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/entry_row.h"
 #include "common/documents/secret_name.h"
@@ -231,17 +232,18 @@ static struct message *ask_for_documents(const struct client_config *c, const ch
 /* Only envelopes with a new id are taken, so that none is replaced to which a walk points. */
 static void fetch_envelopes(struct candidates *c, const char *node, const uint8_t id[ENVELOPE_ID_LEN])
 {
-    char name[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), name);
-    if (shelf_find(c->shelf->shelf, DOCUMENT_ENVELOPE, bytes_str(name)) != NULL)
+    const struct value_text name = hex_text(BYTES(id, ENVELOPE_ID_LEN));
+    if (shelf_find(c->shelf->shelf, DOCUMENT_ENVELOPE, bytes_str(name.text)) != NULL)
         return;
 
-    struct msg_document_want want = {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name)};
+    struct msg_document_want want = {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)),
+                                     .name = bytes_str(name.text)};
     CLEANUP_POINTER(message_free) struct message *m = ask_for_documents(c->shelf->config, node, &want);
     for (size_t i = 0; m != NULL && i < m->documents.notes.count; i++) {
         const struct bytes note = m->documents.notes.at[i].text;
         struct document_claim claim;
-        if (document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE && str_equal(claim.name, name))
+        if (document_peek(note, &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE &&
+            str_equal(claim.name, name.text))
             keep_envelope(c, note, claim.policy);
     }
 }

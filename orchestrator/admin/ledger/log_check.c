@@ -2,6 +2,7 @@
 #include "orchestrator/admin/ledger/log_check.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include <inttypes.h>
 
 int log_check_open(struct bytes note, const struct note_key *key, struct checkpoint *ret, struct err *err)
@@ -23,12 +24,9 @@ int log_check_range(const struct merkle_range *range, const struct checkpoint *c
     if (hash_equal(root, c->root) || mutant("FOLLOW_POSITION") || mutant("PROOF_TREE"))
         return 0;
 
-    char signed_root[2 * HASH_LEN + 1], found[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(c->root), signed_root);
-    hex_encode(BYTES_OF(root), found);
     return err_set(err, ERR_INTEGRITY,
                    "its entries do not match the root at size %" PRIu64 ": signed %s, recomputed %s", c->size,
-                   signed_root, found);
+                   hex_text(BYTES_OF(c->root)).text, hex_text(BYTES_OF(root)).text);
 }
 
 bool log_check_is_altered(int code)

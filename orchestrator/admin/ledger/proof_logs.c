@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/ledger/proof.h"
 #include <stdarg.h>
 #include <stdlib.h>
@@ -245,7 +246,6 @@ static void compare_item(const struct proof *p, const struct proof_item *item)
 static void judge_log(struct proof *p, const struct proof_log *log, uint64_t named_until_ms)
 {
     const char *name = log->name;
-    char time[CLOCK_TEXT_LEN + 1];
     if (log->exceeded_ms <= named_until_ms && !mutant("PROOF_NAMED"))
         add_gap(p, "log", name, "other logs show entries of %s that the proof lacks", name);
     if (log->head.size == 0)
@@ -261,17 +261,15 @@ static void judge_log(struct proof *p, const struct proof_log *log, uint64_t nam
         p->whole_since_ms = max_u64(p->whole_since_ms, log->first_ms + 1);
     if (log->begin_ms > p->since_ms && !mutant("PROOF_START")) {
         p->covered_since_ms = max_u64(p->covered_since_ms, log->begin_ms);
-        clock_text(log->begin_ms, time);
         add_gap(p, "start", name, "the log of %s covers no walk before %s, because it was pruned, restored or cut",
-                name, time);
+                name, time_text(log->begin_ms).text);
     }
     if (log->is_disputed && !mutant("PROOF_DISPUTED"))
         p->covered_until_ms = min_u64(p->covered_until_ms, log->confirmed_ms);
 
-    clock_text(log->reset_ms, time);
     if (log->reset_ms > 0 && !mutant("PROOF_CLOCK"))
         add_gap(p, "clock", name, "the clock of %s was reset at %s, so earlier grants may have wrong dates", name,
-                time);
+                time_text(log->reset_ms).text);
     if (log->is_backdated && !mutant("PROOF_CLOCK"))
         add_gap(p, "clock", name,
                 "the dates in the log of %s contradict those of its mirrors. If a mirror has just returned, make the "

@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/ledger/cosign.h"
 #include "common/ledger/subtrees.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -64,12 +65,10 @@ static int check_question(const struct proof *p, const struct proof_question *q,
     if ((has_policy && has_since && has_until) || mutant("PROOF_QUESTION"))
         return 0;
 
-    char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(p->since_ms, since);
-    clock_text(p->until_ms, until);
     return err_set(err, ERR_UNAVAILABLE,
                    "it is about the policy %s from %s until %s. Ask its maker for a proof of %s that you mean",
-                   p->policy, since, is_open ? "it was made" : until, has_policy ? "the period" : "the policy");
+                   p->policy, time_text(p->since_ms).text, is_open ? "it was made" : time_text(p->until_ms).text,
+                   has_policy ? "the period" : "the policy");
 }
 
 static bool is_allowed(void *arg, enum message_type type)

@@ -1,6 +1,7 @@
 /* document_files: chooses file names, and writes parts and baselines before the document that needs them. */
 #include "orchestrator/admin/publish/document_files.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/client/path.h"
@@ -67,15 +68,15 @@ int document_files_keep_baseline(const struct shelf *s, enum document_type type,
 /* Older roots, policies and envelopes may still be needed, so they are never overwritten. */
 static struct path choose_path(const struct loader *l, const struct document *d, const char *directory)
 {
-    char name[3 * NAME_MAX_LEN], mark[9];
+    char name[3 * NAME_MAX_LEN];
     const char *type = document_type_name(d->type), *dash = d->name[0] != '\0' ? "-" : "";
     bool is_single = d->type != DOCUMENT_ROOT && d->name[0] == '\0';
     (void)snprintf(name, sizeof(name), "%s%s%s.note", type, dash, d->name);
 
-    hex_encode(BYTES(d->hash, 4), mark);
     bool is_later_root = d->type == DOCUMENT_ROOT && d != l->pinned_root;
     if (!is_single && (path_exists(directory, name) || is_later_root))
-        (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%s.note", type, dash, d->name, d->version, mark);
+        (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%s.note", type, dash, d->name, d->version,
+                       hex_text(BYTES(d->hash, 4)).text);
     return path_in(directory, name);
 }
 

@@ -1,5 +1,6 @@
 /* lift_report: looks up each entry of the last status, in its text and its parts, in the next one. */
 #include "orchestrator/admin/publish/lift_report.h"
+#include "common/base/value_text.h"
 #include "common/documents/approval_check.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/publish/members.h"
@@ -38,10 +39,8 @@ static int report_withdrawal(void *arg, const struct withdrawal *w)
     uint64_t least = 0;
     TRY(revoked_least_generation(r->next, w->owner, w->envelope, &least, &r->err));
 
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(w->envelope), id);
     if (least < w->least_generation)
-        print("withdrawal", "envelope", id);
+        print("withdrawal", "envelope", hex_text(BYTES_OF(w->envelope)).text);
     return 0;
 }
 
@@ -60,10 +59,9 @@ static void find_approver(void *arg, struct document *d)
 
 static void report_hash(const struct report *r, const struct revocation *v)
 {
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(v->hash), hex);
+    const struct value_text hex = hex_text(BYTES_OF(v->hash));
 
-    struct approver_search search = {v->hash, hex};
+    struct approver_search search = {v->hash, hex.text};
     if (v->kind == REVOKED_APPROVER && r->shelf != NULL)
         shelf_each(r->shelf, find_approver, &search);
     print("revocation", v->kind == REVOKED_APPROVER ? "approver or signer" : revoked_kind_name(v->kind), search.name);

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/policy_owners.h"
@@ -75,12 +76,11 @@ static int check_newest(const struct shelf *s, const struct document *d, struct 
 
     bool is_other_text = e != NULL && e->version == d->version && !hash_equal(e->hash, d->hash);
     if (is_other_text || (e != NULL && e->version > d->version)) {
-        char hash[2 * HASH_LEN + 1];
-        hex_encode(BYTES_OF(e->hash), hash);
         return err_set(err, ERR_STALE,
                        "this %s is version %" PRIu64 ", and status %" PRIu64 " names %sversion %" PRIu64
                        " (hash %s): renew that one",
-                       type, d->version, status->version, e->version == d->version ? "another " : "", e->version, hash);
+                       type, d->version, status->version, e->version == d->version ? "another " : "", e->version,
+                       hex_text(BYTES_OF(e->hash)).text);
     }
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_parts.h"
@@ -106,15 +107,13 @@ static struct status_entry *find_entry(const struct status *s, const struct stat
 static int named_otherwise(const struct document *last, const struct status_entry *was, const struct status_entry *is,
                            struct err *err)
 {
-    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(is->hash), a);
-    hex_encode(BYTES_OF(was->hash), b);
     return err_set(err, ERR_USAGE,
                    "the %s%s%s here has version %llu (hash %s), but status %llu named a different text with that "
                    "version (hash %s), so it would stop every node. Base version %llu on the named one, which nodes "
                    "and configuration servers have",
                    document_type_name(is->type), is->name[0] != '\0' ? " " : "", is->name,
-                   (unsigned long long)is->version, a, (unsigned long long)last->version, b,
+                   (unsigned long long)is->version, hex_text(BYTES_OF(is->hash)).text,
+                   (unsigned long long)last->version, hex_text(BYTES_OF(was->hash)).text,
                    (unsigned long long)is->version + 1);
 }
 

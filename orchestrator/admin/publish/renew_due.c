@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/documents/expiry.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/network_precheck.h"
@@ -16,20 +17,16 @@
 
 void renew_due_print(const char *what, const struct document *d)
 {
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(d->expires_ms, until);
     fprintf(stderr, "enfilade: %s %s%s%s, version %" PRIu64 ", until %s\n", what, document_type_name(d->type),
-            d->name[0] != '\0' ? " " : "", d->name, d->version, until);
+            d->name[0] != '\0' ? " " : "", d->name, d->version, time_text(d->expires_ms).text);
 }
 
 /* ---- one document */
 
 static void report_failure(struct renewal *r, const struct document *d, int code, const char *why)
 {
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(d->expires_ms, until);
     fprintf(stderr, "enfilade: %s%s%s, version %" PRIu64 ", expires at %s, and %s\n", document_type_name(d->type),
-            d->name[0] != '\0' ? " " : "", d->name, d->version, until, why);
+            d->name[0] != '\0' ? " " : "", d->name, d->version, time_text(d->expires_ms).text, why);
 
     if (expiry_step(d->issued_ms, d->expires_ms, now_ms()) == EXPIRY_FAR)
         return;

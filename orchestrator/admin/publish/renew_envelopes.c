@@ -1,8 +1,8 @@
 /* renew_envelopes: processes one envelope at a time, without putting it on the shelf. */
 #include "orchestrator/admin/publish/renew_envelopes.h"
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/expiry.h"
 #include "common/documents/lifetime.h"
@@ -49,10 +49,8 @@ bool renew_envelopes_skip_expired(const struct document *d, uint64_t now_ms)
 
 void renew_envelopes_print(const struct document *d)
 {
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(d->expires_ms, until);
     (void)fprintf(stderr, "enfilade: renewed envelope %s, version %" PRIu64 ", until %s\n", name_of(d), d->version,
-                  until);
+                  time_text(d->expires_ms).text);
 }
 
 static void print_note(struct bytes note)
@@ -150,7 +148,6 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
 {
     struct renewing *r = arg;
     struct err why = {.code = 0};
-    char until[CLOCK_TEXT_LEN + 1];
     if (e->path == NULL) /* the caller renews those on the shelf */
         return 0;
     if (!r->keeps_dates && renew_envelopes_skip_expired(e->document, r->now_ms))
@@ -162,10 +159,10 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
         return r->batch_count == BATCH_MAX ? publish_batch(r, err) : 0;
     }
 
-    clock_text(e->document->expires_ms, until);
     r->failed_count++;
     if (r->failed_count <= NAMED_MAX)
-        (void)fprintf(stderr, "enfilade: %s expires at %s and cannot be renewed: %s\n", e->path, until, why.text);
+        (void)fprintf(stderr, "enfilade: %s expires at %s and cannot be renewed: %s\n", e->path,
+                      time_text(e->document->expires_ms).text, why.text);
     if (expiry_step(e->document->issued_ms, e->document->expires_ms, r->now_ms) != EXPIRY_FAR) {
         r->counts.urgent++;
         r->counts.urgent_code = rc;

@@ -1,5 +1,6 @@
 /* remote_batches: spreads the fetching of envelopes over the nodes that hold them. */
 #include "orchestrator/admin/remote/remote_batches.h"
+#include "common/base/value_text.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
@@ -47,12 +48,10 @@ static struct document *verify_record(const struct remote *r, struct bytes note,
     const struct document_trust trust = {.root = shelf_root(r->shelf)};
     struct document_claim claim;
     struct document *d = NULL;
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(wanted->id), id);
 
     if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_RECORD)
         return NULL;
-    if (!str_equal(claim.name, id) || claim.version < wanted->generation)
+    if (!str_equal(claim.name, hex_text(BYTES_OF(wanted->id)).text) || claim.version < wanted->generation)
         return NULL;
 
     if (document_open(note, trust, "the network", &d, NULL) != 0)

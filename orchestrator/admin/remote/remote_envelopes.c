@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/repair.h"
 #include "common/documents/revoked.h"
@@ -443,9 +444,8 @@ static void name_of(const uint8_t hash[HASH_LEN], const uint8_t repairs[HASH_LEN
 
 static struct path path_of(const char *directory, const uint8_t hash[HASH_LEN], const char *prefix)
 {
-    char hex[2 * HASH_LEN + 1], name[2 * HASH_LEN + 32];
-    hex_encode(BYTES(hash, HASH_LEN), hex);
-    (void)snprintf(name, sizeof(name), "%s%s" FILE_SUFFIX, prefix, hex);
+    char name[2 * HASH_LEN + 32];
+    (void)snprintf(name, sizeof(name), "%s%s" FILE_SUFFIX, prefix, hex_text(BYTES(hash, HASH_LEN)).text);
     return path_in(directory, name);
 }
 

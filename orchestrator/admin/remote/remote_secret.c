@@ -1,5 +1,6 @@
 /* remote_secret: lists one secret, and fetches either all its versions or only the wanted one. */
 #include "orchestrator/admin/remote/remote_secret.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -176,11 +177,10 @@ int remote_secret_get_latest(struct remote *r, const uint8_t owner[ED25519_PUBLI
 void remote_secret_ask_early(struct remote *r, const uint8_t owner[ED25519_PUBLIC_LEN],
                              const uint8_t id[ENVELOPE_ID_LEN])
 {
-    char name[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), name);
+    const struct value_text name = hex_text(BYTES(id, ENVELOPE_ID_LEN));
     struct msg_document_want wants[] = {
-        {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name)},
-        {.type = bytes_str(document_type_name(DOCUMENT_RECORD)), .name = bytes_str(name)}};
+        {.type = bytes_str(document_type_name(DOCUMENT_ENVELOPE)), .name = bytes_str(name.text)},
+        {.type = bytes_str(document_type_name(DOCUMENT_RECORD)), .name = bytes_str(name.text)}};
     const struct message documents = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {wants, 2}};
     const struct message list = {.type = MESSAGE_SECRETS_GET,
                                  .secrets_get = {.owner = BYTES(owner, ED25519_PUBLIC_LEN),

@@ -4,6 +4,7 @@
 #include "common/admission/key_ids.h"
 #include "common/admission/rules.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
@@ -371,12 +372,11 @@ static int by_id(const void *a, const void *b)
 /* The nodes do not rank expired secrets, but name a few of them. */
 static bool is_named_as_expired(const struct survey *s, const struct remote_envelope *listed)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(listed->id), id);
+    const struct value_text id = hex_text(BYTES_OF(listed->id));
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++) {
             const struct msg_ending *e = &n->endings->endings.endings.at[i];
-            if (e->expires_ms <= s->now_ms && bytes_is(e->name, id))
+            if (e->expires_ms <= s->now_ms && bytes_is(e->name, id.text))
                 return true;
         }
     return false;

@@ -1,6 +1,7 @@
 /* answer: signs an approver's answer and sends it to the members of the stage. */
 #include "orchestrator/admin/commands/approve/answer.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/approve/display.h"
 #include "orchestrator/admin/commands/approve/ending.h"
 #include "orchestrator/cli/cli.h"
@@ -177,7 +178,6 @@ int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_it
     struct board_node *to[SLOT_MAX];
     size_t count = 0;
     int code = ERR_UNAVAILABLE;
-    char hash[2 * HASH_LEN + 1];
 
     answer_draft(m, is_yes, comment, &a);
     TRY(sign(r->user_key, m->me, &a, err));
@@ -209,12 +209,11 @@ int answer_submit(struct board_client *r, struct inbox *d, const struct inbox_it
     if (taken >= members_needed(m, a.kind))
         return 0;
 
-    hex_encode(BYTES_OF(a.subject), hash);
     if (a.kind == APPROVAL_WITHDRAWAL)
         return err_set(err, code,
                        "the other members may still accept this standing approval: try again, or have it revoked with "
                        "`enfilade revoke --standing %s`",
-                       hash);
+                       hex_text(BYTES_OF(a.subject)).text);
     return err_set(err, code, "only %zu of %zu members stored the answer, which is too few: try again", taken,
                    m->member_count);
 }

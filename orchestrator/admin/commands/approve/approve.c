@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/approve/answer.h"
 #include "orchestrator/admin/commands/approve/display.h"
@@ -77,7 +78,6 @@ static int do_show(struct approve_run *d, struct err *err)
     struct inbox_item *m = NULL;
     struct approval a;
     struct buf text;
-    char hash[2 * HASH_LEN + 1];
     TRY(inbox_find(&d->inbox, d->id, &m, err));
     if (d->as_json) {
         display_print_json(&m, 1, false);
@@ -87,10 +87,9 @@ static int do_show(struct approve_run *d, struct err *err)
     answer_draft(m, true, d->options.comment, &a);
     buf_init(&text, (size_t)2 * APPROVAL_MAX + DISPLAY_NAMES_MAX);
     approval_text(&a, &text);
-    hex_encode(BYTES_OF(a.subject), hash);
 
     if (inbox_item_is_standing(m))
-        buf_printf(&text, "\n# hash %s\n", hash);
+        buf_printf(&text, "\n# hash %s\n", hex_text(BYTES_OF(a.subject)).text);
     if (m->other_count > 0) {
         char names[DISPLAY_NAMES_MAX];
         display_secret_names(m, names);

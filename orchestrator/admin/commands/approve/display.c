@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <locale.h>
@@ -127,10 +128,9 @@ static void print_until(uint64_t until_ms)
     while (s >= units[i].below_s)
         i++;
 
-    char text[CLOCK_TEXT_LEN + 1];
-    clock_text(until_ms, text);
     label("until");
-    (void)printf("%s, in %" PRIu64 " %s\n", text, (s + units[i].length_s / 2) / units[i].length_s, units[i].name);
+    (void)printf("%s, in %" PRIu64 " %s\n", time_text(until_ms).text, (s + units[i].length_s / 2) / units[i].length_s,
+                 units[i].name);
 }
 
 /* Fewer nodes can invent a request more easily, so they are named unless all members show it. */
@@ -206,14 +206,12 @@ static void print_purpose(const struct inbox_item *m)
 static void print_secrets(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(a->secret), id);
 
     if (inbox_item_is_standing(m) || m->secret_name[0] == '\0') {
         label("");
         (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
         label("");
-        (void)printf("secret %s in %s\n", id, a->network);
+        (void)printf("secret %s in %s\n", hex_text(BYTES_OF(a->secret)).text, a->network);
     }
     if (m->secret_name[0] != '\0') {
         label("name");
@@ -221,9 +219,8 @@ static void print_secrets(const struct inbox_item *m)
     }
 
     for (size_t i = 0; i < m->other_count; i++) {
-        hex_encode(BYTES_OF(m->others[i].id), id);
         label(i == 0 ? "and" : "");
-        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : id);
+        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : hex_text(BYTES_OF(m->others[i].id)).text);
     }
 }
 
@@ -239,10 +236,9 @@ static const char *what_was_refused(const struct inbox_item *m, const struct inb
 static void print_refusals(const struct inbox_item *m)
 {
     for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(r->note->issued_ms, time);
         label("WARNING");
-        (void)printf("%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r), time);
+        (void)printf("%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r),
+                     time_text(r->note->issued_ms).text);
         display_quote("", r->note->comment);
     }
     if (m->omitted_refusal_count > 0) {
@@ -291,11 +287,9 @@ void display_print(const struct inbox_item *m)
 
 static void append_name(const char *name, const uint8_t id[ENVELOPE_ID_LEN], char names[DISPLAY_NAMES_MAX])
 {
-    char hex[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
-
     const size_t len = strlen(names);
-    (void)snprintf(names + len, DISPLAY_NAMES_MAX - len, "%s%s", len > 0 ? ", " : "", name[0] != '\0' ? name : hex);
+    (void)snprintf(names + len, DISPLAY_NAMES_MAX - len, "%s%s", len > 0 ? ", " : "",
+                   name[0] != '\0' ? name : hex_text(BYTES(id, ENVELOPE_ID_LEN)).text);
 }
 
 void display_secret_names(const struct inbox_item *m, char ret[DISPLAY_NAMES_MAX])
@@ -404,12 +398,9 @@ static void json_refusals(const struct inbox_item *m, struct json *j)
 {
     json_open(j, "earlier_refusals", '[');
     for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(r->note->issued_ms, time);
-
         json_open(j, NULL, '{');
         json_text(j, "by", r->note->signer.name);
-        json_text(j, "time", time);
+        json_text(j, "time", time_text(r->note->issued_ms).text);
         display_json_words(j, "comment", r->note->comment);
         json_flag(j, "same_device", r->is_same_workload);
         json_flag(j, "same_secret", r->is_same_secret);
@@ -422,8 +413,6 @@ static void json_refusals(const struct inbox_item *m, struct json *j)
 static void json_item(const struct inbox_item *m, struct json *j)
 {
     const struct approval *a = &m->c.asked;
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(m->until_ms, until);
 
     json_open(j, NULL, '{');
     json_text(j, "id", m->id);
@@ -441,7 +430,7 @@ static void json_item(const struct inbox_item *m, struct json *j)
 
     json_text(j, "policy", a->policy);
     json_text(j, "stage", a->stage);
-    json_text(j, "until", until);
+    json_text(j, "until", time_text(m->until_ms).text);
     json_number(j, "need", m->c.terms->count);
 
     display_json_tally(&m->tally, j);

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
@@ -102,9 +103,7 @@ static int list_secrets(const struct shelf *shelf, const struct chain *chain,
 /* Returns NULL if it has not been fetched. */
 static const struct document *envelope_of(const struct shelf *shelf, const struct approval *standing)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(standing->secret), id);
-    return shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(id));
+    return shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(hex_text(BYTES_OF(standing->secret)).text));
 }
 
 /* A standing approval has only the id of its secret. */

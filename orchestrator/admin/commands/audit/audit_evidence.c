@@ -1,6 +1,7 @@
 /* audit_evidence: enfilade audit evidence: proofs that a node showed two logs, verified and said in words. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/ledger/fork.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
@@ -35,22 +36,16 @@ static bool is_new(struct known *k, const uint8_t hash[HASH_LEN])
 
 static void print_fork(const struct fork_seen *f, const char *id)
 {
-    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(f->a.root), a);
-    hex_encode(BYTES_OF(f->b.root), b);
     printf("evidence %s: %.*s showed two logs\n", id, PRINTF_BYTES(f->author));
-    printf("  it signed %" PRIu64 " entries with root %s\n  and       %" PRIu64 " entries with root %s\n", f->a.size, a,
-           f->b.size, b);
-    if (f->same_size) {
+    printf("  it signed %" PRIu64 " entries with root %s\n  and       %" PRIu64 " entries with root %s\n", f->a.size,
+           hex_text(BYTES_OF(f->a.root)).text, f->b.size, hex_text(BYTES_OF(f->b.root)).text);
+    if (f->same_size)
         printf("  The sizes are equal but the roots are not, so the logs differ. Both checkpoints are signed by %s.\n",
                f->a.origin);
-    } else {
-        hex_encode(f->owner->fork.leaf_a, a);
-        hex_encode(f->owner->fork.leaf_b, b);
+    else
         printf("  Entry %" PRIu64 " differs between them. Its leaf hash is proven to be %s in the first\n"
                "  and %s in the second. Both checkpoints are signed by %s.\n",
-               f->index, a, b, f->a.origin);
-    }
+               f->index, hex_text(f->owner->fork.leaf_a).text, hex_text(f->owner->fork.leaf_b).text, f->a.origin);
     printf("  Anyone with the log's public key can verify this proof. The node can rejoin only under a new name.\n");
 }
 
@@ -103,12 +98,11 @@ static void tell_nothing(struct telling *t, const char *source, const struct err
 /* A proof that does not hold is a verdict; one that cannot be kept is an error of this command. */
 static int tell(struct telling *t, struct bytes fork, const char *source, struct err *err)
 {
-    char id[2 * HASH_LEN + 1];
     uint8_t hash[HASH_LEN];
     struct fork_seen f;
     struct err why = {0};
     sha256(fork, hash);
-    hex_encode(BYTES_OF(hash), id);
+    const struct value_text id = hex_text(BYTES_OF(hash));
     if (!is_new(&t->known, hash))
         return 0;
     if (audit_trust_fork(t->trust, fork, &f, &why) != 0) {
@@ -117,11 +111,11 @@ static int tell(struct telling *t, struct bytes fork, const char *source, struct
     }
     t->told++;
     if (t->json != NULL)
-        put_fork(t->json, &f, id);
+        put_fork(t->json, &f, id.text);
     else
-        print_fork(&f, id);
+        print_fork(&f, id.text);
     message_free(f.owner);
-    return keep(t, fork, id, err);
+    return keep(t, fork, id.text, err);
 }
 
 static int tell_files(struct telling *t, struct err *err)

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
@@ -84,9 +85,7 @@ static bool has_new_pcrs(const struct msg_explain *x)
 
 static int print_explain(const struct audit_given *g, const char *node, const struct msg_explain *x, struct err *err)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(x->time_ms, time);
-    printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time, x->entry_index,
+    printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time_text(x->time_ms).text, x->entry_index,
            err_name(err_from_wire((unsigned)x->code)));
     print_message(x->text);
     printf("\n  workload %s%.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n",

@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/alloc_exit.h"
@@ -374,10 +375,9 @@ static int run(struct feed *d, uint64_t until_ms, struct err *err)
     f->begins_earlier = f->count > 0 || g->since != NULL;
     f->is_beginning = !f->begins_earlier;
 
-    char since[CLOCK_TEXT_LEN + 1];
-    clock_text(d->since_ms, since);
     if (f->count == 0)
-        (void)fprintf(stderr, "enfilade: there is no saved position, so the events begin at %s\n", since);
+        (void)fprintf(stderr, "enfilade: there is no saved position, so the events begin at %s\n",
+                      time_text(d->since_ms).text);
 
     for (;;) {
         const bool is_last = clock_system_now_ms() - SIGNED_MS >= until_ms;

@@ -1,7 +1,7 @@
 /* audit_lookup: `enfilade audit lookup`, which finds the walks that asked a token key to sign or decrypt a given
  * input. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
@@ -88,15 +88,11 @@ static bool matches_input(void *arg, const struct walk_record *p)
 
 static void print_walk(const struct walk_history *c, const struct walk_record *p)
 {
-    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
-    clock_text(p->events[0]->time_ms, time);
-
-    hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
     const char *caller = walk_history_caller(p);
 
-    printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
-           walk_end_outcome_name(p->outcome), caller != NULL ? caller : "not known",
-           p->operation != NULL ? p->operation : "not known", walk);
+    printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time_text(p->events[0]->time_ms).text,
+           walk_history_use_name(p), walk_end_outcome_name(p->outcome), caller != NULL ? caller : "not known",
+           p->operation != NULL ? p->operation : "not known", hex_text(BYTES_OF(p->events[0]->walk_id)).text);
     for (size_t i = 0; i < p->event_count; i++)
         printf(" %s:%" PRIu64, walk_history_node(c, p->events[i]), p->events[i]->index);
     printf("\n");

@@ -2,6 +2,7 @@
  * it. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
 #include "orchestrator/documents/rosters.h"
@@ -59,10 +60,10 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, enu
                         struct err *err)
 {
     const struct document *roster = r->at[i];
-    char path[PATH_MAX], hex[2 * HASH_LEN + 1], suffix[16] = "";
-    hex_encode(BYTES_OF(roster->hash), hex);
+    char path[PATH_MAX], suffix[16] = "";
+    const struct value_text hex = hex_text(BYTES_OF(roster->hash));
     if (shares_version(r, i))
-        (void)snprintf(suffix, sizeof(suffix), "-%.8s", hex);
+        (void)snprintf(suffix, sizeof(suffix), "-%.8s", hex.text);
 
     int n =
         snprintf(path, sizeof(path), "%s/%s-%llu%s.policy", folder, node, (unsigned long long)roster->version, suffix);
@@ -71,7 +72,7 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, enu
 
     CLEANUP(buf_done) struct buf text;
     buf_init(&text, POLICY_FILE_MAX);
-    buf_printf(&text, "# %s by roster version %llu, SHA-256 %s\n", node, (unsigned long long)roster->version, hex);
+    buf_printf(&text, "# %s by roster version %llu, SHA-256 %s\n", node, (unsigned long long)roster->version, hex.text);
     TRY(audit_trust_write_policy(roster, node, level, &text, err));
 
     TRY(file_write(path, buf_view(&text), 0644, err));

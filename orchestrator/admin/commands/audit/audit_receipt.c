@@ -1,6 +1,6 @@
 /* audit_receipt: enfilade audit receipt: receipts checked by whoever holds them, offline. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/chain_parse.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
@@ -83,15 +83,13 @@ static void put_facts(struct json *j, const struct seen *s)
 
 static void print_facts(const struct seen *s)
 {
-    char time[CLOCK_TEXT_LEN + 1], envelope[2 * HASH_LEN + 1];
     if (s->type == NULL)
         return;
 
-    clock_text(s->time_ms, time);
-    hex_encode(BYTES_OF(s->envelope_hash), envelope);
-    printf("  %s at %s", s->type, time);
+    printf("  %s at %s", s->type, time_text(s->time_ms).text);
     if (s->stage > 0)
-        printf(", stage %" PRIu64 ", version %" PRIu64 ", envelope %s", s->stage, s->version, envelope);
+        printf(", stage %" PRIu64 ", version %" PRIu64 ", envelope %s", s->stage, s->version,
+               hex_text(BYTES_OF(s->envelope_hash)).text);
     if (s->operation[0] != '\0')
         printf(", operation %s", s->operation);
     printf("\n");
@@ -182,16 +180,14 @@ static int read_operation(const struct json_value *text, struct bytes chain_hash
 static int read_link_facts(const struct json_value *report, struct bytes body, struct seen *ret, struct err *err)
 {
     CLEANUP_POINTER(message_free) struct message *m = NULL;
-    char sid[2 * HASH_LEN + 1];
     TRY(message_unpack(MESSAGE_LINK_BODY, body, &m, err));
     const struct msg_link_body *link = &m->link_body;
     if (link->sid.len != HASH_LEN || link->envelope_hash.len != HASH_LEN || link->stage > STAGE_MAX ||
         link->generation > INT64_MAX)
         return err_set(err, ERR_LINK, "the link is malformed");
 
-    hex_encode(link->sid, sid);
     TRY(check_field(report, "network", link->network, err));
-    TRY(check_field(json_get(report, "walk"), "sid", bytes_str(sid), err));
+    TRY(check_field(json_get(report, "walk"), "sid", bytes_str(hex_text(link->sid).text), err));
 
     ret->stage = link->stage;
     ret->version = link->generation;

@@ -1,7 +1,7 @@
 /* audit_report_notes: says what a report's answer does not cover. */
-#include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/team.h"
@@ -26,14 +26,13 @@ struct report_period report_period(const struct walk_history *c)
 {
     const uint64_t until_ms = c->filter.until_ms, since_ms = min_u64(covered_since_ms(c), until_ms);
     const bool has_first_entry = c->span.from_ms <= c->span.to_ms, is_open = until_ms == UINT64_MAX;
-    char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(since_ms > 0 ? since_ms : c->span.from_ms, since);
-    clock_text(is_open ? c->read_ms : until_ms, until);
 
     struct report_period period;
     (void)snprintf(period.text, sizeof(period.text), "from %s%s to %s%s",
-                   since_ms > 0 || has_first_entry ? since : "the start of the logs",
-                   since_ms == 0 && has_first_entry ? " (the start of the logs)" : "", until, is_open ? " (now)" : "");
+                   since_ms > 0 || has_first_entry ? time_text(since_ms > 0 ? since_ms : c->span.from_ms).text
+                                                   : "the start of the logs",
+                   since_ms == 0 && has_first_entry ? " (the start of the logs)" : "",
+                   time_text(is_open ? c->read_ms : until_ms).text, is_open ? " (now)" : "");
     return period;
 }
 
@@ -110,20 +109,17 @@ __attribute__((format(printf, 3, 4))) static void add_gap(struct report_gaps *g,
 
 static void note_period(const struct walk_history *c, struct report_gaps *g)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(covered_since_ms(c), time);
     if (report_begins_late(c))
         add_gap(g, false,
                 "Walks, puts and removals before %s may be missing, because earlier entries were pruned or lost in a "
                 "restore.",
-                time);
+                time_text(covered_since_ms(c)).text);
 
-    clock_text(c->reset_ms, time);
     if (c->reset_ms > c->filter.since_ms && c->filter.until_ms != UINT64_MAX)
         add_gap(
             g, false,
             "The clock was reset at %s, so earlier entries may be dated after the period. To see them, omit --until.",
-            time);
+            time_text(c->reset_ms).text);
 }
 
 static void note_cuts(const struct walk_history *c, struct report_gaps *g)

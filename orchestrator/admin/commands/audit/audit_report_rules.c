@@ -1,7 +1,7 @@
 /* audit_report_rules: prints the changes of the rules as text, as JSON and on the page. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include <ctype.h>
@@ -49,12 +49,11 @@ static void write_doubts(const struct rule_change *row, struct buf *out)
         buf_printf(out, "No node has supplied the signed document, so this is only the statement of %s.\n",
                    row->statements != NULL && !row->is_disputed ? row->statements->holders : "a node");
 
-    char logged[CLOCK_TEXT_LEN + 1];
-    clock_text(row->logged_ms, logged);
     if (row->entry_count == 0)
         buf_str(out, "This is the document's own date.\n");
     else if (row->logged_ms != row->time_ms)
-        buf_printf(out, "This is the document's own date. It was logged again at %s.\n", logged);
+        buf_printf(out, "This is the document's own date. It was logged again at %s.\n",
+                   time_text(row->logged_ms).text);
 }
 
 /* The first line is the title. Call buf_done afterwards. */
@@ -88,9 +87,7 @@ void report_rules_print(const struct walk_history *c)
 {
     printf("\nChanges of the rules. %s\n", report_rules_extent(c).text);
     for (size_t i = 0; i < c->rules.listed_count; i++) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(c->rules.at[i].time_ms, time);
-        printf("%s  ", time);
+        printf("%s  ", time_text(c->rules.at[i].time_ms).text);
 
         CLEANUP(buf_done) struct buf lines;
         struct cursor rest = write_lines(&c->rules.at[i], &lines);

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,9 +13,8 @@
 
 static void print_start(uint64_t time_ms, const char *what, const char *version)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(time_ms, time);
-    printf("%-*s  %-10s  %-7s", (int)CLOCK_TEXT_LEN, time_ms != 0 ? time : "not known", what, version);
+    printf("%-*s  %-10s  %-7s", (int)CLOCK_TEXT_LEN, time_ms != 0 ? time_text(time_ms).text : "not known", what,
+           version);
 }
 
 /* A report about one secret does not repeat its name. */
@@ -26,20 +26,16 @@ static void print_secret(const struct walk_history *c, const char *secret)
 
 static void print_change(const struct walk_history *c, const struct secret_change *change)
 {
-    char version[24] = "-";
-    if (row_parts_has_version(bytes_str(change->action)))
-        (void)snprintf(version, sizeof(version), "%" PRIu64, change->version);
-    print_start(change->time_ms, change->action, version);
+    const bool has_version = row_parts_has_version(bytes_str(change->action));
+    print_start(change->time_ms, change->action, has_version ? number_text(change->version).text : "-");
     printf("  signed by %s", change->signer);
     print_secret(c, change->secret);
     printf("\n");
     if (change->held_by != NULL)
         printf(DETAIL "%s: %s\n", change->is_disputed ? WALK_DISPUTED : WALK_ONLY_HOLDER, change->held_by);
 
-    char logged[CLOCK_TEXT_LEN + 1];
-    clock_text(change->logged_ms, logged);
     if (change->logged_ms != change->time_ms)
-        printf(DETAIL "logged again at %s\n", logged);
+        printf(DETAIL "logged again at %s\n", time_text(change->logged_ms).text);
 }
 
 /* People write these texts in any language. */
@@ -59,9 +55,8 @@ static void print_digest(const struct walk_record *p)
     if (p->input.use != KEY_USE_SIGN)
         return;
 
-    char hex[2 * SIGN_DIGEST_MAX + 1];
-    hex_encode(BYTES(p->input.digest, p->input.digest_len), hex);
-    printf(DETAIL "%s: %s\n", p->input.scheme == SIGN_SCHEME_EDDSA ? "SHA-256 of the message" : "digest", hex);
+    printf(DETAIL "%s: %s\n", p->input.scheme == SIGN_SCHEME_EDDSA ? "SHA-256 of the message" : "digest",
+           hex_text(BYTES(p->input.digest, p->input.digest_len)).text);
 }
 
 /* A guest is known only by its evidence. The TPM of an enrolled workload adds nothing but hashes. */
@@ -74,9 +69,7 @@ static bool is_printed(const struct walk_record *p, const struct walk_statement 
 
 void report_print_details(const struct walk_record *p)
 {
-    char ended[CLOCK_TEXT_LEN + 1];
-    clock_text(p->ended_ms, ended);
-    printf(DETAIL "%s %s", p->outcome == OUTCOME_UNFINISHED ? "last entry" : "ended", ended);
+    printf(DETAIL "%s %s", p->outcome == OUTCOME_UNFINISHED ? "last entry" : "ended", time_text(p->ended_ms).text);
     if (p->address != NULL)
         printf(", requested from %s", p->address);
     printf("\n");
@@ -105,19 +98,15 @@ void report_print_details(const struct walk_record *p)
         printf("\n");
         print_quote(DETAIL "comment", a->comment);
 
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(a->signed_ms, time);
         if (a->signed_ms != 0)
-            printf(DETAIL DETAIL "signed at %s for the id %s\n", time, a->id);
+            printf(DETAIL DETAIL "signed at %s for the id %s\n", time_text(a->signed_ms).text, a->id);
     }
 }
 
 static void print_walk(const struct walk_history *c, const struct walk_record *p)
 {
-    char version[24] = "?";
-    if (p->version != 0)
-        (void)snprintf(version, sizeof(version), "%" PRIu64, p->version);
-    print_start(p->events[0]->time_ms, walk_end_outcome_name(p->outcome), version);
+    print_start(p->events[0]->time_ms, walk_end_outcome_name(p->outcome),
+                p->version != 0 ? number_text(p->version).text : "?");
 
     if (p->device != NULL)
         printf("  workload %s", p->device);

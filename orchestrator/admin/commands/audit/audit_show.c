@@ -1,6 +1,6 @@
 /* audit_show: `enfilade audit show` and `tail`, which print the entries of one log as a node sends them. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/log_reader.h"
 #include <inttypes.h>
@@ -24,12 +24,11 @@ static void put_builds(struct json *j, const struct msg_entry *e)
 
 static void print_build(const struct msg_document_version *b)
 {
-    char hash[17];
-    hex_encode(BYTES(b->hash.p, 8), hash);
+    const struct value_text hash = hex_text(BYTES(b->hash.p, 8));
     if (b->version > 0)
-        printf("  %.*s@%" PRIu64 " (%s)", PRINTF_BYTES(b->name), b->version, hash);
+        printf("  %.*s@%" PRIu64 " (%s)", PRINTF_BYTES(b->name), b->version, hash.text);
     else
-        printf("  pcr11 (%s)", hash);
+        printf("  pcr11 (%s)", hash.text);
 }
 
 static void put_entry(struct json *j, const struct msg_entry *e)
@@ -52,14 +51,13 @@ static void put_entry(struct json *j, const struct msg_entry *e)
 
 static void print_entry(const struct msg_entry *e)
 {
-    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1] = "-";
-    clock_text(e->time_ms, time);
+    char walk[2 * WALK_ID_LEN + 1] = "-";
     if (e->walk_id.len == WALK_ID_LEN)
         hex_encode(e->walk_id, walk);
     else if (e->type == ENTRY_REPAIR)
         (void)snprintf(walk, sizeof(walk), "batch of %" PRIu64, e->count);
 
-    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s", e->index, time, entry_type_name(e->type),
+    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s", e->index, time_text(e->time_ms).text, entry_type_name(e->type),
            e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "-", walk);
     for (size_t i = 0; i < e->builds.count; i++)
         print_build(&e->builds.at[i]);

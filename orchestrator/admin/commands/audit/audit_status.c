@@ -1,6 +1,6 @@
 /* audit_status: enfilade audit status: who holds how much of whose log. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/node_access.h"
@@ -18,15 +18,12 @@ static bool is_wrong(const struct msg_audit_peer *p)
 
 static void print_peer(const struct msg_audit_peer *p, uint64_t signed_size)
 {
-    char seen[CLOCK_TEXT_LEN + 1] = "never";
-    if (p->seen_ms != 0)
-        clock_text(p->seen_ms, seen);
     uint64_t lag = p->size > p->held ? p->size - p->held : 0;
     uint64_t behind = signed_size > p->acked ? signed_size - p->acked : 0;
     printf("  %-14.*s %-10.*s held %8" PRIu64 "  lag %5" PRIu64 "  cosigned %8" PRIu64 "  has of ours %8" PRIu64
            "  behind %5" PRIu64 "  seen %s%s%.*s\n",
-           PRINTF_BYTES(p->node), PRINTF_BYTES(p->state), p->held, lag, p->cosigned, p->acked, behind, seen,
-           p->text.len > 0 ? "  " : "", PRINTF_BYTES(p->text));
+           PRINTF_BYTES(p->node), PRINTF_BYTES(p->state), p->held, lag, p->cosigned, p->acked, behind,
+           p->seen_ms != 0 ? time_text(p->seen_ms).text : "never", p->text.len > 0 ? "  " : "", PRINTF_BYTES(p->text));
 }
 
 static uint64_t count_times(const struct msg_audit_time *at, size_t count)

@@ -1,8 +1,8 @@
 /* audit_verify: `enfilade audit verify`, which recomputes exported logs, or the nodes' own logs and then their copies.
  */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -87,14 +87,12 @@ static void put_verdict(struct json *j, const char *node, const struct tiles_rep
 
 static void print_difference(FILE *out, const char *node, const struct tiles_report *r)
 {
-    char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1];
     const struct tiles_difference *d = &r->difference;
-    hex_encode(BYTES_OF(d->stored), stored);
-    hex_encode(BYTES_OF(d->recomputed), recomputed);
 
     const char *part = d->level == 0 ? "entry" : "tree node";
     (void)fprintf(out, "%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
-                  d->is_root ? "root at size" : part, d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
+                  d->is_root ? "root at size" : part, d->is_root ? r->checkpoint.size : d->index,
+                  hex_text(BYTES_OF(d->stored)).text, hex_text(BYTES_OF(d->recomputed)).text);
 }
 
 static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
@@ -310,14 +308,12 @@ static int verify_nodes(struct verifying *v, struct history *h, const struct cli
 
 static void tell_skipped(const struct verify_state *v)
 {
-    char since[CLOCK_TEXT_LEN + 1];
     if (v->skipped == 0)
         return;
-    clock_text(v->oldest_ms, since);
     printf("resumed: %" PRIu64 " entries were skipped because earlier runs have verified them, the first at %s.\n"
            "  The checkpoints are consistent with them, but later changes to their stored copies are not detected. Use "
            "--all to read everything.\n",
-           v->skipped, since);
+           v->skipped, time_text(v->oldest_ms).text);
 }
 
 /* `connect` writes no key `state`, and policy files need no client.yaml at all. */

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "common/evidence/machine_name.h"
 #include "common/ledger/entry.h"
 #include "common/walk/context.h"
@@ -195,13 +196,12 @@ static void put_change(const struct follow *f, struct json *j, const struct foll
 void follow_print_change(struct follow *f, const struct follow_change *c, struct bytes sentences)
 {
     const struct follow_id hash = follow_id(c->next->note, sentences);
-    char hex[2 * FOLLOW_ID_LEN + 1], id[ID_MAX_LEN];
-    hex_encode(BYTES_OF(hash.hash), hex);
+    char id[ID_MAX_LEN];
 
     struct cursor rest = {sentences};
     for (unsigned part = 1; part == 1 || (rest.left.len > 0 && !f->has_output_failed); part++) {
         struct line l;
-        (void)snprintf(id, sizeof(id), "change/%s/%u", hex, part);
+        (void)snprintf(id, sizeof(id), "change/%s/%u", hex_text(BYTES_OF(hash.hash)).text, part);
         struct json *j = line_begin(&l, id, "change", cli_now_s_ms(), NULL, 0);
         put_change(f, j, c);
         json_flag(j, "routine", sentences.len == 0 && c->lift == NULL);
@@ -238,9 +238,9 @@ void follow_print_issuer_key(struct follow *f, const struct follow_log *holder, 
 {
     const struct follow_id of_list = follow_id(bytes_str(list->name), BYTES_OF(list->signer.public));
     const struct follow_id hash = follow_id(BYTES_OF(of_list.hash), key->base64);
-    char hex[2 * FOLLOW_ID_LEN + 1], id[ID_MAX_LEN];
-    hex_encode(BYTES_OF(hash.hash), hex);
-    (void)snprintf(id, sizeof(id), "issuer/%s/%" PRIu64 "/%s", hex, list->issued_ms, change);
+    char id[ID_MAX_LEN];
+    (void)snprintf(id, sizeof(id), "issuer/%s/%" PRIu64 "/%s", hex_text(BYTES_OF(hash.hash)).text, list->issued_ms,
+                   change);
 
     struct line l;
     struct json *j = line_begin(&l, id, "issuer", cli_now_s_ms(), holder, 0);
@@ -401,12 +401,11 @@ static bool make_document_id(struct follow *f, struct bytes hash, struct bytes d
 static void make_entry_id(const struct follow_log *log, const struct follow_entry *e, size_t version,
                           bool is_provisional, char ret[ID_MAX_LEN])
 {
-    char hash[2 * ID_HASH_LEN + 1], number[24] = "";
-    hex_encode(BYTES(e->leaf, ID_HASH_LEN), hash);
+    char number[24] = "";
     if (version > 0)
         (void)snprintf(number, sizeof(number), "/%zu", version + 1);
-    (void)snprintf(ret, ID_MAX_LEN, "%s/%" PRIu64 "/%s%s%s", log->covered->name, e->index, hash, number,
-                   is_provisional ? "/provisional" : "");
+    (void)snprintf(ret, ID_MAX_LEN, "%s/%" PRIu64 "/%s%s%s", log->covered->name, e->index,
+                   hex_text(BYTES(e->leaf, ID_HASH_LEN)).text, number, is_provisional ? "/provisional" : "");
 }
 
 static void print_version(struct follow *f, const struct follow_log *log, const struct follow_entry *e,

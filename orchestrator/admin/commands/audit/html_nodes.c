@@ -1,5 +1,6 @@
 /* html_nodes: renders the state of the ledger: each log on a timeline, the mirrors' copies, and forks. */
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/ledger/fork.h"
 #include "orchestrator/admin/commands/audit/html.h"
 #include "orchestrator/admin/ledger/node_access.h"
@@ -121,7 +122,6 @@ static void put_mirrors(const struct client_config *config, struct buf *o)
 
 static void fork_row(struct buf *o, const struct audit_trust *trust, struct bytes fork, const char *holder)
 {
-    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
     struct fork_seen f;
     struct err err = {0};
     const int rc = audit_trust_fork(trust, fork, &f, &err);
@@ -130,13 +130,11 @@ static void fork_row(struct buf *o, const struct audit_trust *trust, struct byte
     if (rc != 0) {
         html_text(o, err.text);
     } else {
-        hex_encode(BYTES_OF(f.a.root), a);
-        hex_encode(BYTES_OF(f.b.root), b);
         html_bytes(o, f.author);
         buf_printf(o,
                    "</td><td>signed %" PRIu64 " entries with root <code>%s</code> and %" PRIu64 " entries with root "
                    "<code>%s</code>",
-                   f.a.size, a, f.b.size, b);
+                   f.a.size, hex_text(BYTES_OF(f.a.root)).text, f.b.size, hex_text(BYTES_OF(f.b.root)).text);
         message_free(f.owner);
     }
     buf_str(o, "</td></tr>\n");

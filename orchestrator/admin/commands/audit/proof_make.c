@@ -1,8 +1,8 @@
 /* proof_make: collects a proof from the nodes, and verifies it before it saves it. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/proof_commands.h"
@@ -418,17 +418,13 @@ DEFINE_CLEANUP_POINTER(struct making, making_free)
 
 static void print_command(const struct proof *p, const char *path)
 {
-    char root[2 * HASH_LEN + 1], roster[2 * HASH_LEN + 1], since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    hex_encode(BYTES_OF(p->roots[p->root_count - 1]->hash), root);
-    hex_encode(BYTES_OF(p->roster->hash), roster);
-    clock_text(p->since_ms, since);
-    clock_text(p->until_ms != PROOF_NO_END ? p->until_ms : max_u64(p->covered_until_ms, p->since_ms + 1000), until);
-
     printf("\nSaved. The outsider should now have the nodes' operators confirm both hashes with `enfilade network "
            "status --local`,\n"
            "and keep them with the proof. This command verifies it and lists the walks:\n"
            "  enfilade audit verify %s --policy %s --since %s --until %s --root %s --roster %s\n",
-           path, p->policy, since, until, root, roster);
+           path, p->policy, time_text(p->since_ms).text,
+           time_text(p->until_ms != PROOF_NO_END ? p->until_ms : max_u64(p->covered_until_ms, p->since_ms + 1000)).text,
+           hex_text(BYTES_OF(p->roots[p->root_count - 1]->hash)).text, hex_text(BYTES_OF(p->roster->hash)).text);
 }
 
 static int work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)

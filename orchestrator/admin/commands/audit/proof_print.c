@@ -1,7 +1,7 @@
 /* proof_print: prints the summary, the gaps and the walks of a verified proof. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/proof_commands.h"
 #include "orchestrator/admin/ledger/row_parts.h"
 #include <stdlib.h>
@@ -114,10 +114,7 @@ static void put_walk(const struct proof_walk *w, const struct msg_entry_details 
 
 static void write_walk(const struct proof_walk *w, const struct msg_entry_details *d, struct buf *out)
 {
-    char first[CLOCK_TEXT_LEN + 1], last[CLOCK_TEXT_LEN + 1];
-    clock_text(w->first_ms, first);
-    clock_text(w->time_ms, last);
-    buf_printf(out, "%s to %s  %-12s  ", first, last, outcome_name(w));
+    buf_printf(out, "%s to %s  %-12s  ", time_text(w->first_ms).text, time_text(w->time_ms).text, outcome_name(w));
     if (d->id.len == 0) {
         buf_str(out, "its secret and workload are not known");
     } else {

@@ -1,7 +1,7 @@
 /* proof_summary: tells an outsider what a verified proof shows, before its list of walks. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/proof_commands.h"
 #include <stdlib.h>
 
@@ -127,13 +127,10 @@ static void write_verdict(const struct proof *p, struct buf *out)
     for (const struct proof_walk *w = p->walks; w < p->walks + p->walk_count; w++)
         count += is_counted(p, w);
 
-    char since[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(p->covered_since_ms, since);
-    clock_text(p->covered_until_ms, until);
     buf_printf(out, "%s: %zu %s under the policy %s of %s", p->gaps.len == 0 ? "Complete" : "INCOMPLETE", count,
                count == 1 ? "walk" : "walks", p->policy, p->roster->network);
     if (covers_some)
-        buf_printf(out, " from %s to %s\n", since, until);
+        buf_printf(out, " from %s to %s\n", time_text(p->covered_since_ms).text, time_text(p->covered_until_ms).text);
     else
         buf_str(out, "\nThe logs cover no part of the period.\n");
 
@@ -228,10 +225,8 @@ static void write_trust(const struct proof *p, struct buf *out)
         buf_str(out, "WARNING: Without --roster, you trust not only the nodes, but also the administrators and all "
                      "former nodes.\n");
 
-    char issued[CLOCK_TEXT_LEN + 1];
-    clock_text(p->roots[p->trusted_root]->issued_ms, issued);
     buf_printf(out, "This trusts root version %" PRIu64 " of %s, which should have been in force after the period.\n",
-               p->roots[p->trusted_root]->version, issued);
+               p->roots[p->trusted_root]->version, time_text(p->roots[p->trusted_root]->issued_ms).text);
 }
 
 static void put_summary(const struct proof *p, struct json *j)

@@ -2,9 +2,9 @@
  *
  * A log may only grow. The one exception is a restore from backups, after which all logs begin again. It is accepted
  * only if the chain of signed roots leads to it from the root that the earlier run saw. */
-#include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
@@ -47,7 +47,7 @@ static void accept_restore(struct verifying *v)
     struct verify_continuity *c = &v->continuity;
     const struct document *root = current_root(v);
     const uint64_t floor = restore_floor_of(root->version);
-    char text[ERR_TEXT_MAX + PATH_MAX], since[CLOCK_TEXT_LEN + 1] = "the last run";
+    char text[ERR_TEXT_MAX + PATH_MAX];
     uint64_t lost = 0;
 
     for (size_t i = 0; i < v->coverage.keyed_count; i++) {
@@ -60,13 +60,11 @@ static void accept_restore(struct verifying *v)
     if (lost == 0 && (!c->last.is_known || restore_floor_of(c->last.root_version) >= floor))
         return;
 
-    if (c->last.is_known)
-        clock_text(c->last.time_ms, since);
     (void)snprintf(text, sizeof(text),
                    "The root role has restored the network from backups, with root version %" PRIu64
                    ". The nodes no longer have the entries before that, so those from %s until the restore were "
                    "never verified here. The earlier checkpoints stay in %s. This is reported only once.",
-                   floor, since, v->verified.directory);
+                   floor, c->last.is_known ? time_text(c->last.time_ms).text : "the last run", v->verified.directory);
     verifying_tell(v, "", EXIT_UNAVAILABLE, text);
 }
 

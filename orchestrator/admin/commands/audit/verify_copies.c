@@ -4,6 +4,7 @@
  * mirror's checkpoint can be ahead of its entries for a moment, so a copy whose end is missing is read again before
  * it is reported. An incomplete copy proves no misbehaviour and is not compared. If no copy is complete, the exit
  * code is 4. */
+#include "common/base/value_text.h"
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/commands/audit/leaves.h"
 #include "orchestrator/admin/commands/audit/verifying.h"
@@ -115,11 +116,8 @@ static int check_copy(struct reading *r, struct err *err)
     const int rc = log_reader_finish(&r->copy, &why);
 
     if (r->differs) {
-        char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
-        hex_encode(BYTES_OF(r->there), a);
-        hex_encode(BYTES_OF(r->here), b);
         return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " differs from the copy at %s: leaf hash %s here, %s there",
-                       r->index, o->first, b, a);
+                       r->index, o->first, hex_text(BYTES_OF(r->here)).text, hex_text(BYTES_OF(r->there)).text);
     }
 
     const bool is_signed = r->copy.head.size != LOG_UNSIGNED;

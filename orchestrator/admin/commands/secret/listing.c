@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
 #include "common/documents/secret_name.h"
@@ -270,11 +271,6 @@ static const char *state_of(const struct row *row)
 
 static void write_row(const struct row *row, struct json *j)
 {
-    char issued[CLOCK_TEXT_LEN + 1], expires[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    clock_text(row->issued_ms, issued);
-    clock_text(row->expires_ms, expires);
-    clock_text(row->delete_ms, until);
-
     json_open(j, NULL, '{');
     json_text(j, "name", row->name);
     json_number(j, "version", row->version);
@@ -286,8 +282,8 @@ static void write_row(const struct row *row, struct json *j)
     json_text(j, "weakest", row->weakest);
     json_text(j, "sealing", row->sealing);
     json_text(j, "recovery", recovery_state_name(row->recovery));
-    json_text(j, "issued", issued);
-    json_text(j, "expires", expires);
+    json_text(j, "issued", time_text(row->issued_ms).text);
+    json_text(j, "expires", time_text(row->expires_ms).text);
     json_text(j, "signer", row->signer);
     json_text(j, "first_signer", row->first_signer);
     json_flag(j, "unverified", row->is_unverified);
@@ -297,7 +293,7 @@ static void write_row(const struct row *row, struct json *j)
     if (row->bridge_key[0] != '\0')
         json_text(j, "bridge_key", row->bridge_key);
     if (row->delete_ms != 0)
-        json_text(j, "restorable_until", until);
+        json_text(j, "restorable_until", time_text(row->delete_ms).text);
     json_close(j, '}');
 }
 
@@ -313,8 +309,6 @@ static void write_set_aside_json(const struct listing *l, struct json *j)
     json_open(j, "set_aside", '[');
     for (size_t i = 0; i < l->set_aside_count; i++) {
         const struct document *d = l->set_aside[i];
-        char issued[CLOCK_TEXT_LEN + 1];
-        clock_text(d->issued_ms, issued);
 
         json_open(j, NULL, '{');
         json_text(j, "name", team_signature_of(d).name);
@@ -325,7 +319,7 @@ static void write_set_aside_json(const struct listing *l, struct json *j)
             json_text(j, "policy", d->envelope.policy_name);
             json_flag(j, "lost", versions_incomplete_is_lost(l->remote->shelf, d));
         }
-        json_text(j, "issued", issued);
+        json_text(j, "issued", time_text(d->issued_ms).text);
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -334,27 +328,26 @@ static void write_set_aside_json(const struct listing *l, struct json *j)
 static void write_set_aside(const struct listing *l, const struct document *d, struct buf *out)
 {
     const char *name = d->type == DOCUMENT_RECORD ? l->name : d->envelope.secret_name;
-    char issued[CLOCK_TEXT_LEN + 1];
-    clock_text(d->issued_ms, issued);
+    const struct value_text issued = time_text(d->issued_ms);
     buf_printf(out, "%s has left the team, so ", signer_of(l, d));
 
     if (d->type == DOCUMENT_RECORD)
         buf_printf(out,
                    "their removal, restore or rollback of %s is set aside. If the secret does not open, a holder runs "
                    "`enfilade secret rollback %s VERSION`.\n",
-                   issued, name);
+                   issued.text, name);
     else if (versions_incomplete_is_lost(l->remote->shelf, d))
         buf_printf(out,
                    "their version %" PRIu64
                    " of %s, dated %s, is set aside. It cannot be opened, because " VERSIONS_LOST
                    ". A holder can put a new value.\n",
-                   d->version, name, issued);
+                   d->version, name, issued.text);
     else
         buf_printf(out,
                    "their version %" PRIu64
                    " of %s, dated %s, is set aside. It has policy %s. A holder can put a new value, or run "
                    "`enfilade secret restore %s --adopt %" PRIu64 "`.\n",
-                   d->version, name, issued, d->envelope.policy_name, name, d->version);
+                   d->version, name, issued.text, d->envelope.policy_name, name, d->version);
 }
 
 static int write_access(const struct listing *l, struct json *j, struct buf *out, struct err *err)
@@ -445,10 +438,8 @@ static void write_readable(const struct listing *l, struct buf *out)
         buf_str(out, "POLICY\n");
 
     for (const struct row *row = l->rows; row < l->rows + l->count; row++) {
-        char issued[CLOCK_TEXT_LEN + 1];
-        clock_text(row->issued_ms, issued);
         buf_printf(out, "%-*s  %*" PRIu64 "  %-7s  %9" PRIu64 "  %-20s  %-14s  ", w.name, row->name, w.version,
-                   row->version, state_of(row), row->size, issued, row->sealing);
+                   row->version, state_of(row), row->size, time_text(row->issued_ms).text, row->sealing);
         if (l->name != NULL)
             write_policy_and_signer(row, w.policy, out);
         else
@@ -477,12 +468,8 @@ static void write_closed_table(const struct listing *l, struct buf *out)
     buf_printf(out, "%*s  %-9s  %-20s  %-20s  %-*s  SIGNER\n", w.version, "VERSION", "STATE", "ISSUED", "KEPT UNTIL",
                w.policy, "POLICY");
     for (const struct row *row = closed; row < closed + l->closed_count; row++) {
-        char issued[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1] = "-";
-        clock_text(row->issued_ms, issued);
-        if (row->delete_ms != 0)
-            clock_text(row->delete_ms, until);
-
-        buf_printf(out, "%*" PRIu64 "  %-9s  %-20s  %-20s  ", w.version, row->version, state_of(row), issued, until);
+        buf_printf(out, "%*" PRIu64 "  %-9s  %-20s  %-20s  ", w.version, row->version, state_of(row),
+                   time_text(row->issued_ms).text, row->delete_ms != 0 ? time_text(row->delete_ms).text : "-");
         write_policy_and_signer(row, w.policy, out);
     }
 }
@@ -490,10 +477,8 @@ static void write_closed_table(const struct listing *l, struct buf *out)
 /* For `list --removed`, whose rows are these lines. */
 static void write_closed_lines(const struct listing *l, struct buf *out)
 {
-    char until[CLOCK_TEXT_LEN + 1];
     for (size_t i = l->count; i < l->count + l->closed_count; i++) {
         const struct row *row = &l->rows[i];
-        clock_text(row->delete_ms, until);
         buf_printf(out, "Version %" PRIu64 " of %s is %s", row->version, row->name, state_of(row));
         if (row->access == SECRET_BLOCKED)
             buf_str(out, " by a withdrawal in the status, which only the administrators can lift.\n");
@@ -505,7 +490,8 @@ static void write_closed_lines(const struct listing *l, struct buf *out)
             buf_printf(out, ". Its policy %s is halted or removed, so it would not open after a restore.\n",
                        row->policy);
         else
-            buf_printf(out, ". It can be restored until %s.\n", row->delete_ms != 0 ? until : "it is destroyed");
+            buf_printf(out, ". It can be restored until %s.\n",
+                       row->delete_ms != 0 ? time_text(row->delete_ms).text : "it is destroyed");
     }
 }
 

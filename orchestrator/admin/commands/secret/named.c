@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/named.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
@@ -121,10 +122,9 @@ int named_absent(const char *name, const struct remote_secret *s, struct err *er
 struct description named_expiry(uint64_t expires_ms)
 {
     struct description words = {""};
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(expires_ms, time);
     if (expires_ms < LIFETIME_ENDLESS)
-        description_add(&words, "", "%s at %s", expires_ms > now_ms() ? "expires" : "expired", time);
+        description_add(&words, "", "%s at %s", expires_ms > now_ms() ? "expires" : "expired",
+                        time_text(expires_ms).text);
     return words;
 }
 

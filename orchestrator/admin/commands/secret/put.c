@@ -1,5 +1,6 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "orchestrator/admin/commands/secret/sole_readers.h"
 #include "orchestrator/admin/key/user_key.h"
@@ -99,9 +100,6 @@ static int store(struct put_command *c, struct err *err)
 
 static void write_json(const struct put *p, struct buf *out)
 {
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(p->envelope->expires_ms, expires);
-
     struct json j;
     json_start(&j, out);
     json_open(&j, NULL, '{');
@@ -110,7 +108,7 @@ static void write_json(const struct put *p, struct buf *out)
     json_flag(&j, "changed", true);
     json_hex(&j, "envelope", BYTES_OF(p->plan.secret.id));
     json_text(&j, "policy", p->plan.policy->name);
-    json_text(&j, "expires", expires);
+    json_text(&j, "expires", time_text(p->envelope->expires_ms).text);
     secret_tolerance_write_json(&p->tolerance, &j);
 
     json_open(&j, "stages", '[');

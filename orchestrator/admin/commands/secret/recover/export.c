@@ -1,6 +1,7 @@
 /* export: `enfilade recover export` copies the current envelopes and their large values from the nodes. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
 #include "orchestrator/admin/commands/secret/named.h"
@@ -91,10 +92,9 @@ static int save_payload(const struct exporting *x, const struct document *d, str
 
 static int save_note(const struct exporting *x, const struct document *d, struct err *err)
 {
-    char name[PAYLOAD_NAME_MAX + 32], hash[2 * HASH_PREFIX_LEN + 1];
-    hex_encode(BYTES(d->hash, HASH_PREFIX_LEN), hash);
+    char name[PAYLOAD_NAME_MAX + 32];
     (void)snprintf(name, sizeof(name), "%.32s-%" PRIu64 "-%s.note", d->name[0] != '\0' ? d->name : "root", d->version,
-                   hash);
+                   hex_text(BYTES(d->hash, HASH_PREFIX_LEN)).text);
     const struct path path = path_in(x->directory, name);
 
     struct buf old = {0};

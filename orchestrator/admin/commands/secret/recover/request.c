@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/recover/request.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
+#include "common/base/value_text.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include <stdio.h>
@@ -38,9 +39,7 @@ void recovery_request_add_envelope(struct bytes note, struct buf *blocks)
 
 void recovery_request_write(const struct recovery_request *r, struct buf *out)
 {
-    char created[CLOCK_TEXT_LEN + 1];
-    clock_text(r->created_ms, created);
-    buf_printf(out, "enfilade: " TYPE "/v1\ncreated: %s\nreason: %s\n", created, r->reason);
+    buf_printf(out, "enfilade: " TYPE "/v1\ncreated: %s\nreason: %s\n", time_text(r->created_ms).text, r->reason);
     recovery_request_put_base64(out, "key", BYTES_OF(r->key));
     if (r->mlkem_len > 0)
         recovery_request_put_base64(out, "mlkem", BYTES_OF(r->mlkem));

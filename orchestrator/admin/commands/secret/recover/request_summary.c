@@ -1,7 +1,7 @@
 /* request_summary: lists the secrets by name, under a heading for each owner and policy. */
 #include "orchestrator/admin/commands/secret/recover/request_summary.h"
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/shell_word.h"
@@ -130,14 +130,13 @@ static int print(const struct recovery_request *r, struct summary *s, enum reque
     if (to == NULL)
         return 0;
 
-    char created[CLOCK_TEXT_LEN + 1];
-    clock_text(r->created_ms, created);
+    const struct value_text created = time_text(r->created_ms);
     CLEANUP(buf_done) struct buf out;
     buf_init(&out, RECOVERY_REQUEST_MAX);
     if (form == SUMMARY_JSON)
-        write_json(r, s, created, &out);
+        write_json(r, s, created.text, &out);
     else
-        write_text(r, s, created, &out);
+        write_text(r, s, created.text, &out);
 
     if (!buf_ok(&out) || fwrite(out.p, 1, out.len, to) != out.len || fflush(to) != 0)
         return err_set(err, ERR_IO, "the description could not be written");

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/repair/repair_routing.h"
 #include "common/admission/holders.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -326,12 +327,11 @@ static bool find_consent(struct repair_routing *r, const struct repair_task *t, 
             roster_find(t->world.roster, bytes_str(c->pair.successor)) != NULL)
             continue;
 
-        char earliest[CLOCK_TEXT_LEN + 1];
-        clock_text(c->given_ms + t->world.policy->policy.repair.wait_ms, earliest);
         (void)err_set(ret, ERR_TIME,
                       "the operator of %s has consented to give it to %s from %s on. If that is not intended, an owner "
                       "of the secret runs `enfilade policy object %s`, which stops it",
-                      c->node, c->pair.successor, earliest, t->world.policy->name);
+                      c->node, c->pair.successor, time_text(c->given_ms + t->world.policy->policy.repair.wait_ms).text,
+                      t->world.policy->name);
         return true;
     }
     return false;

@@ -3,6 +3,7 @@
 #include "orchestrator/admin/commands/secret/seal/seal_target.h"
 #include "common/base/cleanup.h"
 #include "common/base/rng.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include <inttypes.h>
@@ -31,13 +32,12 @@ static const char *name_of(const struct client_config *c, const uint8_t id[ENVEL
 
 static void add_candidate(struct search *s, const uint8_t id[ENVELOPE_ID_LEN], const char *name)
 {
-    char hex[2 * ENVELOPE_ID_LEN + 1];
     size_t used = strlen(s->candidates);
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
     if (s->count++ < CANDIDATES_SHOWN_MAX)
-        (void)snprintf(s->candidates + used, sizeof(s->candidates) - used, "%s%s%s%s%s",
-                       used > 0 ? ", " : ". Secrets of this operation here: ", hex, name != NULL ? " (" : "",
-                       name != NULL ? name : "", name != NULL ? ")" : "");
+        (void)snprintf(
+            s->candidates + used, sizeof(s->candidates) - used, "%s%s%s%s%s",
+            used > 0 ? ", " : ". Secrets of this operation here: ", hex_text(BYTES(id, ENVELOPE_ID_LEN)).text,
+            name != NULL ? " (" : "", name != NULL ? name : "", name != NULL ? ")" : "");
 }
 
 static bool is_wanted(void *arg, const struct envelope_header *c)
@@ -147,13 +147,11 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
     if (r->out == NULL || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
         return 0;
 
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(t->id), id);
     struct buf file = {.p = NULL};
     struct document_claim claim;
     bool is_another = file_read(r->out, NOTE_MAX, &file, NULL) == 0 &&
                       document_peek(buf_view(&file), &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE &&
-                      !str_equal(claim.name, id);
+                      !str_equal(claim.name, hex_text(BYTES_OF(t->id)).text);
     buf_done(&file);
 
     if (is_another)
