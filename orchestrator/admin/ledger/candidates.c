@@ -187,11 +187,10 @@ static void keep_envelope(struct candidates *c, struct bytes note, const char *p
     c->envelope_count += shelf_restore(c->shelf->shelf, note, "", &outcome, &held, NULL) == 0;
 }
 
-static int add_found(void *arg, const struct indexed_envelope *e, struct err *err)
+static int add_found(void *arg, const struct indexed_envelope *e, struct err *)
 {
     struct candidates *c = ((const struct trial *)arg)->candidates;
     const struct envelope *found = &e->document->envelope;
-    (void)err;
 
     if (c->secrets.count == CANDIDATES_MAX)
         c->secrets.count--; /* drops the least recently used one */

@@ -114,10 +114,9 @@ static bool is_earlier(const struct document *a, const struct document *b)
 }
 
 /* The status is kept off the shelf, which would refuse it if an earlier one had been missed. */
-static void take_status(struct history *h, struct bytes note, const char *source)
+static void take_status(struct history *h, struct bytes note, [[maybe_unused]] const char *source)
 {
     struct document *d = open_any(h, note, DOCUMENT_STATUS);
-    (void)source;
     if (d == NULL || (h->status != NULL && is_earlier(d, h->status))) {
         document_unref(d);
         return;
@@ -127,7 +126,7 @@ static void take_status(struct history *h, struct bytes note, const char *source
     h->status = d;
 }
 
-static void take_inventory(struct history *h, struct bytes note, const char *source)
+static void take_inventory(struct history *h, struct bytes note, [[maybe_unused]] const char *source)
 {
     if (h->inventory_count == HISTORY_INVENTORIES_MAX || has_note(h->inventories, h->inventory_count, note))
         return;
@@ -139,7 +138,6 @@ static void take_inventory(struct history *h, struct bytes note, const char *sou
     if (d->parts != NULL && h->shelf->config->documents != NULL)
         parts_dirs_add(&d->parts->folders, bytes_str(h->shelf->config->documents));
     h->inventories[h->inventory_count++] = d;
-    (void)source;
 }
 
 /* The part belongs to the inventory that was added last. */

@@ -71,9 +71,8 @@ static int check_question(const struct proof *p, const struct proof_question *q,
                    has_policy ? "the period" : "the policy");
 }
 
-static bool is_allowed(void *arg, enum message_type type)
+static bool is_allowed(void *, enum message_type type)
 {
-    (void)arg;
     return type == MESSAGE_DOCUMENTS || type == MESSAGE_ENTRIES || type == MESSAGE_SUBTREES || type == MESSAGE_SALTS;
 }
 

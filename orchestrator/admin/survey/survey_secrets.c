@@ -447,11 +447,10 @@ static void keep_worst(void *survey, struct remote_envelopes *list)
     free(is_kept);
 }
 
-static int add_secret(void *survey, const struct stored_version *v, struct err *err)
+static int add_secret(void *survey, const struct stored_version *v, struct err *)
 {
     struct survey *s = survey;
     const struct document *last = s->secret_count > 0 ? s->secrets[s->secret_count - 1].envelope : NULL;
-    (void)err;
     if (last != NULL && str_equal(last->name, v->envelope->name) &&
         memcmp(last->envelope.owner, v->envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
         s->secrets[s->secret_count - 1].has_two_values = true;

@@ -121,10 +121,9 @@ static int examine(struct reading *k, struct document *d, size_t number, struct 
 
 /* ---- a list */
 
-static int keep(void *reading, struct document *d, struct err *err)
+static int keep(void *reading, struct document *d, struct err *)
 {
     struct reading *k = reading;
-    (void)err;
     if (d->type == DOCUMENT_ENVELOPE)
         k->portion[k->portion_count++] = document_ref(d);
     return 0;

@@ -34,10 +34,9 @@ struct search {
     bool has_found;
 };
 
-static int visit_if_incomplete(void *search, struct document *sample, struct err *err)
+static int visit_if_incomplete(void *search, struct document *sample, struct err *)
 {
     struct search *s = search;
-    (void)err;
     if (versions_incomplete_find(sample, shelf_roster(s->shelf), shelf_last_status(s->shelf)) == NULL)
         return 0;
 

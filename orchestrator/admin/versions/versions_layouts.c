@@ -54,10 +54,9 @@ static struct place *place_for(struct narrowing *k, const struct envelope *e)
 }
 
 /* A layout includes a name up to its last slash. */
-static int add_if_wanted(void *narrowing, struct document *sample, struct err *err)
+static int add_if_wanted(void *narrowing, struct document *sample, struct err *)
 {
     struct narrowing *k = narrowing;
-    (void)err;
     k->layout_count++;
     if (!k->query->wants_layout(k->query->arg, sample))
         return 0;

@@ -191,13 +191,12 @@ static int list_nodes(struct listing *l, const struct loader *loaded, struct err
     return 0;
 }
 
-static int run_list(void *arguments, struct operands operands, struct err *err)
+static int run_list(void *arguments, struct operands, struct err *err)
 {
     struct listing *l = arguments;
     const struct loader_source source = {
         .config = cli_config(l->config), .is_offline = l->is_offline, .accepts_minority = true};
     struct loader loaded;
-    (void)operands;
     TRY(loader_open(&source, &loaded, err));
 
     diagnostics_output_begin(&l->o, l->json);

@@ -225,13 +225,11 @@ static int choose_denial(const struct audit_given *g, const struct client_config
     return l->node != NULL ? 0 : explain_none("a denial of that workload", has_answer, err);
 }
 
-static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
-                        struct err *err)
+static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *, struct err *err)
 {
     const struct client_config *c = shelf->config;
     struct latest l = {.workload = g->device};
     bool found = false, asked = false;
-    (void)ret_exit;
     TRY(choose_denial(g, c, &l, err));
 
     for (size_t i = 0; i < c->node_count; i++) {

@@ -124,12 +124,11 @@ static int find_node(const struct loader *shelf, const char *name, const struct 
                    name, name);
 }
 
-static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *, struct err *err)
 {
     const struct client_node *n = NULL;
     struct showing s = {.json = j, .left = 20, .needs_heads = j == NULL};
     size_t count = 1;
-    (void)ret_exit;
 
     TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->from != NULL)
@@ -174,15 +173,13 @@ static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err
     return 0;
 }
 
-static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *, int *, struct err *err)
 {
     const struct client_node *n = NULL;
     const struct timespec pause = {.tv_nsec = FOLLOW_NS};
     struct showing s = {.left = UINT64_MAX};
     uint64_t size = 0, last = 10;
     size_t count = 0;
-    (void)ret_exit;
-    (void)j;
 
     TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->count != NULL)

@@ -427,7 +427,7 @@ static void print_command(const struct proof *p, const char *path)
            hex_text(BYTES_OF(p->roots[p->root_count - 1]->hash)).text, hex_text(BYTES_OF(p->roster->hash)).text);
 }
 
-static int work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+static int work(const struct audit_given *g, struct loader *shelf, struct json *, int *ret_exit, struct err *err)
 {
     CLEANUP_POINTER(making_free) struct making *m = alloc_zeroed(1, sizeof(*m));
     m->request = (const struct request *)g;
@@ -441,7 +441,6 @@ static int work(const struct audit_given *g, struct loader *shelf, struct json *
 
     if (!m->request->json)
         print_command(m->proof, g->proof);
-    (void)j;
     return 0;
 }
 

@@ -15,10 +15,9 @@
 #include "orchestrator/documents/depot.h"
 #include <inttypes.h>
 
-static int keep_highest(void *highest, struct document *d, struct err *err)
+static int keep_highest(void *highest, struct document *d, struct err *)
 {
     struct secret_version *v = highest;
-    (void)err;
     if (d->type == DOCUMENT_ENVELOPE && d->version > v->generation)
         *v = secret_version_of(d);
     return 0;

@@ -42,13 +42,12 @@ static bool is_listed(const struct listing *l, const struct envelope *e, const c
     return memcmp(e->owner, key, sizeof(e->owner)) == 0 || memcmp(e->owner, team, sizeof(e->owner)) == 0;
 }
 
-static int add_row(void *arg, const struct stored_version *v, struct err *err)
+static int add_row(void *arg, const struct stored_version *v, struct err *)
 {
     struct listing *l = arg;
     const struct document *d = v->envelope;
     const struct envelope *e = &d->envelope;
     const char *name = l->name != NULL ? l->name : e->secret_name;
-    (void)err;
     if (l->rows == NULL)
         l->rows = alloc_zeroed(v->total_count, sizeof(*l->rows));
     if (!is_listed(l, e, name) || l->count == v->total_count)
@@ -123,10 +122,9 @@ static void sort_and_drop_repeats(struct listing *l)
     l->count = kept - l->closed_count;
 }
 
-static void keep_closed(void *listing, struct remote_envelopes *held)
+static void keep_closed(void *, struct remote_envelopes *held)
 {
     size_t kept = 0;
-    (void)listing;
     for (size_t i = 0; i < held->count; i++)
         if (held->at[i].access != SECRET_READABLE)
             held->at[kept++] = held->at[i];
@@ -150,10 +148,9 @@ static bool is_shown(const struct listing *l, const struct document *d)
     return l->name != NULL || (l->set_aside_count < SET_ASIDE_LISTED && is_listed(l, e, e->secret_name));
 }
 
-static int add_set_aside(void *arg, struct document *d, struct err *err)
+static int add_set_aside(void *arg, struct document *d, struct err *)
 {
     struct listing *l = arg;
-    (void)err;
     if (!is_shown(l, d))
         return 0;
 
@@ -162,10 +159,9 @@ static int add_set_aside(void *arg, struct document *d, struct err *err)
     return 0;
 }
 
-static int count_if_listed(void *arg, struct document *d, struct err *err)
+static int count_if_listed(void *arg, struct document *d, struct err *)
 {
     struct listing *l = arg;
-    (void)err;
     l->blocked_count += is_listed(l, &d->envelope, d->envelope.secret_name);
     return 0;
 }

@@ -103,11 +103,8 @@ static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
     return write_result(j, &closed, out, err);
 }
 
-static void ignore_difference(void *arg, bool is_weaker, struct bytes sentence)
+static void ignore_difference(void *, [[maybe_unused]] bool is_weaker, [[maybe_unused]] struct bytes sentence)
 {
-    (void)arg;
-    (void)is_weaker;
-    (void)sentence;
 }
 
 /* It is true unless the comparison proves that `policy` admits nothing more than `other`. */

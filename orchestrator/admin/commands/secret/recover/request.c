@@ -101,11 +101,11 @@ int recovery_request_read(const char *path, struct buf *ret_text, struct recover
 
 /* ---- the envelopes */
 
-static int match_key_id(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
+static int match_key_id(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob,
+                        struct err *)
 {
     struct note_key *owner = arg, named;
     char label[NOTE_NAME_MAX + 1] = "";
-    (void)text;
 
     if (name.len < sizeof(label))
         memcpy(label, name.p, name.len);

@@ -142,9 +142,8 @@ static void note_refusal(struct progress *p, const struct repair_task *t, const 
     note_outcome(p, REPAIR_IMPOSSIBLE, t);
 }
 
-static int refuse_holder(void *name, size_t stage, const struct envelope_member *m)
+static int refuse_holder(void *name, [[maybe_unused]] size_t stage, const struct envelope_member *m)
 {
-    (void)stage;
     return str_equal(m->node, *(const char **)name) ? ERR_CHAIN : 0;
 }
 

@@ -391,10 +391,9 @@ static int make(struct making *m, struct bytes note, struct err *err)
 }
 
 /* Takes the name of the owner's key from the signature, because the policy may not be available yet. */
-static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *)
+static int take_name(void *arg, [[maybe_unused]] struct bytes text, struct bytes name, struct bytes blob, struct err *)
 {
     struct note_key *owner = arg, named = *owner;
-    (void)text;
     WORDS_COPY_BYTES(named.name, name);
     if (note_line_signature(&named, name, blob).len > 0)
         *owner = named;
