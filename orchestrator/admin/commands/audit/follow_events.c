@@ -52,8 +52,7 @@ static struct json *line_begin(struct line *l, const char *id, const char *event
 {
     struct json *j = &l->json;
     buf_init(&l->text, LINE_MAX_LEN);
-    json_start(j, &l->text);
-    json_open(j, NULL, '{');
+    *j = json_begin(&l->text);
     json_text(j, "id", id);
     json_text(j, "event", event);
     json_number(j, "time_ms", time_ms);
@@ -64,8 +63,7 @@ static struct json *line_begin(struct line *l, const char *id, const char *event
 
 static void line_end(struct follow *f, struct line *l)
 {
-    json_close(&l->json, '}');
-    buf_str(&l->text, "\n");
+    json_end(&l->json);
     if (!f->has_output_failed)
         f->has_output_failed = cli_print(&l->text) != EXIT_DONE;
     buf_done(&l->text);

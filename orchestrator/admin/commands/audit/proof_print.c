@@ -146,10 +146,8 @@ static int print_walk(const struct proof_walk *w, bool json, struct err *err)
     buf_init(&row, ROW_MAX);
     buf_init(&text, ROW_MAX);
 
-    struct json j;
     buf_str(&row, ",\n");
-    json_start(&j, &row);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&row);
     put_walk(w, &m->entry_details, &j);
     write_walk(w, &m->entry_details, &text);
 
@@ -186,10 +184,8 @@ static int by_time(const void *a, const void *b)
 
 static void put_gap(const struct proof_gap *gap, struct buf *out)
 {
-    struct json j;
     buf_str(out, ",\n");
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "type", "gap");
     json_text(&j, "gap", gap->kind);
     json_text(&j, "node", gap->node);

@@ -270,10 +270,8 @@ int proof_summary(struct proof *p, bool json, bool with_trust, struct buf *out, 
         return add_totals(p, NULL, out, err);
     }
 
-    struct json j;
     buf_str(out, "[");
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     put_summary(p, &j);
 
     json_open(&j, "totals", '[');

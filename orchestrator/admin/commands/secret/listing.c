@@ -355,9 +355,7 @@ static int write_access(const struct listing *l, struct json *j, struct buf *out
 
 static int write_json(const struct listing *l, struct buf *out, struct err *err)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     if (l->name != NULL) {
         json_text(&j, "name", l->name);
         json_number(&j, "withdrawn_up_to", named_withdrawn_up_to(&l->secret.state));
@@ -380,8 +378,7 @@ static int write_json(const struct listing *l, struct buf *out, struct err *err)
         json_number(&j, "withdrawn_count", l->blocked_count);
 
     const int rc = write_access(l, &j, out, err);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
     return rc;
 }
 

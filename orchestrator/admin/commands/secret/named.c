@@ -136,20 +136,14 @@ int named_fail(const struct err *err, bool json, int exit_code, const char *key,
     }
 
     struct buf out;
-    struct json j;
     buf_init(&out, (size_t)8 * ERR_TEXT_MAX + WARNINGS_JSON_MAX);
-    json_start(&j, &out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&out);
     json_text(&j, "error", err_name(err->code));
     json_text(&j, "text", err->text);
     json_number(&j, "exit_code", (uint64_t)exit_code);
     json_text(&j, key, value);
     warnings_take(&j);
-    json_close(&j, '}');
-
-    const char *text = buf_cstr(&out);
-    (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
-    buf_done(&out);
+    json_end_on_stderr(&j);
     return exit_code;
 }
 

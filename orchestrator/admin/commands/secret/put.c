@@ -100,9 +100,7 @@ static int store(struct put_command *c, struct err *err)
 
 static void write_json(const struct put *p, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "name", p->name);
     json_number(&j, "version", p->version);
     json_flag(&j, "changed", true);
@@ -126,21 +124,17 @@ static void write_json(const struct put *p, struct buf *out)
     json_close(&j, ']');
 
     named_report_missing(p->remote, "the new version", &j);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static void write_rules(const struct put *p, struct buf *out)
 {
     const struct policy *policy = &p->plan.policy->policy;
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "policy", policy->name);
     json_text(&j, "operation", p->plan.operation);
     json_text(&j, "weakest", policy->templates[0].name[0] != '\0' ? p->plan.stages[0].template : "");
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 /* Returns why no workload can open the new version now, or NULL. */
@@ -183,14 +177,11 @@ static void write_kept(const struct put *p, bool is_json, struct buf *out)
         return;
     }
 
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "name", p->name);
     json_number(&j, "version", p->found);
     json_flag(&j, "changed", false);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static int fail(const struct put *p, bool is_json, struct err *err)

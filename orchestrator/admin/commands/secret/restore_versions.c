@@ -77,15 +77,12 @@ static int write_result(const struct edit_job *j, const struct closed *closed, s
         return 0;
     }
 
-    struct json json;
-    json_start(&json, out);
-    json_open(&json, NULL, '{');
+    struct json json = json_begin(out);
     json_text(&json, "name", name);
     json_number(&json, "version", current->version);
     json_number(&json, "withdrawn_up_to", named_withdrawn_up_to(&j->state));
     named_report_missing(j->remote, "the change", &json);
-    json_close(&json, '}');
-    buf_str(out, "\n");
+    json_end(&json);
     return 0;
 }
 

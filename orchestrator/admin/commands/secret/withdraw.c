@@ -36,9 +36,7 @@ static int confirm(const struct edit_job *j, struct err *err)
 
 static void write_json(const struct edit_job *j, struct buf *out)
 {
-    struct json json;
-    json_start(&json, out);
-    json_open(&json, NULL, '{');
+    struct json json = json_begin(out);
     json_text(&json, "name", j->edit.name);
     json_number(&json, "withdrawn_up_to", named_withdrawn_up_to(&j->state));
     named_report_missing(j->remote, edit_noun(&j->edit), &json);
