@@ -70,17 +70,14 @@ int history_verify(const struct history *h, struct bytes note, const char *sourc
 static int add_roster(struct history *h, struct bytes note, const char *source, struct err *err)
 {
     struct rosters *r = &h->rosters;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     TRY(history_verify(h, note, source, &d, err));
 
-    if (has_hash(r->at, r->count, BYTES_OF(d->hash))) {
-        document_unref(d);
+    if (has_hash(r->at, r->count, BYTES_OF(d->hash)))
         return 0;
-    }
 
-    struct document **grown = alloc_resize((void *)r->at, r->count + 1, sizeof(struct document *));
-    r->at = grown;
-    r->at[r->count++] = d;
+    r->at = alloc_resize((void *)r->at, r->count + 1, sizeof(struct document *));
+    r->at[r->count++] = document_ref(d);
     return 0;
 }
 
@@ -116,14 +113,12 @@ static bool is_earlier(const struct document *a, const struct document *b)
 /* The status is kept off the shelf, which would refuse it if an earlier one had been missed. */
 static void take_status(struct history *h, struct bytes note, [[maybe_unused]] const char *source)
 {
-    struct document *d = open_any(h, note, DOCUMENT_STATUS);
-    if (d == NULL || (h->status != NULL && is_earlier(d, h->status))) {
-        document_unref(d);
+    CLEANUP_POINTER(document_unref) struct document *d = open_any(h, note, DOCUMENT_STATUS);
+    if (d == NULL || (h->status != NULL && is_earlier(d, h->status)))
         return;
-    }
 
     document_unref(h->status);
-    h->status = d;
+    h->status = document_ref(d);
 }
 
 static void take_inventory(struct history *h, struct bytes note, [[maybe_unused]] const char *source)

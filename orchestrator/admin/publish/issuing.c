@@ -19,9 +19,12 @@ static struct required_signers root_role(const struct document *root)
     return (struct required_signers){.keys = role->keys, .count = role->count, .need = role->threshold};
 }
 
-static int sign_parsed(const struct loader *l, const struct keyring *k, const struct document *d, struct buf *text,
-                       struct buf *ret_missing, struct err *err)
+int issuing_sign(const struct loader *l, const struct keyring *k, struct buf *text, struct buf *ret_missing,
+                 struct err *err)
 {
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
+    TRY(document_parse(buf_view(text), "the next version", &d, err));
+
     const struct document *root = shelf_root(l->shelf);
     struct required_signers who;
     if (root == NULL && d->type == DOCUMENT_ROOT)
@@ -37,14 +40,6 @@ static int sign_parsed(const struct loader *l, const struct keyring *k, const st
     }
 
     return next_version_missing_signers(&who, buf_view(text), ret_missing, err);
-}
-
-int issuing_sign(const struct loader *l, const struct keyring *k, struct buf *text, struct buf *ret_missing,
-                 struct err *err)
-{
-    CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    TRY(document_parse(buf_view(text), "the next version", &d, err));
-    return sign_parsed(l, k, d, text, ret_missing, err);
 }
 
 /* ---- publishing */

@@ -109,7 +109,6 @@ static int check_outage(const struct sending *p, struct err *err)
         .before = {.roster = p->roster, .status = p->status},
         .after = &(struct guard_state){.roster = shelf_roster(s), .status = shelf_last_status(s)},
         .phase_count = 1};
-    struct guard_report r;
 
     if (p->status == NULL)
         return 0;
@@ -126,10 +125,10 @@ static int check_outage(const struct sending *p, struct err *err)
     /* A status that revokes or halts something is published even if the guard objects, unless the roster changes
      * too. */
     bool is_urgent = change.after->roster == p->roster && must_reach_all(p);
+    CLEANUP(guard_report_done) struct guard_report r;
     int rc = guard_check(&change, &r, err);
     if (rc == 0)
         rc = guard_report_refuse(&r, p->options->allows_outage || is_urgent, false, err);
-    guard_report_done(&r);
     return is_urgent ? 0 : rc;
 }
 

@@ -105,14 +105,13 @@ int build_nodes_open(struct build_login *login, const char *node, struct remote 
 static int visit_batch(const struct build_series *s, const struct message *question, build_visit visit, void *arg,
                        struct err *err)
 {
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     struct build_statement b;
     TRY(remote_ask(s->remote, s->node, question, MESSAGE_COLLATERAL, &answer, err));
     for (size_t i = 0; i < answer->collateral.items.count; i++)
         if (build_nodes_read(s->remote, &answer->collateral.items.at[i], &b) &&
             memcmp(b.signer.public, s->signer->public, ED25519_PUBLIC_LEN) == 0)
             visit(arg, &b, s->signer);
-    message_free(answer);
     return 0;
 }
 

@@ -56,7 +56,7 @@ static void add(struct remote_chunks *c, struct bytes packed, struct bytes posit
 
 static void load(struct remote_chunks *c)
 {
-    struct buf file = {0};
+    CLEANUP(buf_done) struct buf file = {0};
     struct bytes packed;
     struct message *chunk = NULL;
     uint32_t len = 0;
@@ -69,7 +69,6 @@ static void load(struct remote_chunks *c)
     }
 
     c->cached_count = count_of(c);
-    buf_done(&file);
 }
 
 /* There are 256 names, so that the files of old requests do not pile up. Requests that share one lose only time. */
@@ -147,13 +146,13 @@ void remote_chunks_save(struct remote_chunks *c)
 {
     const struct chunk *previous = NULL;
     bool has_changed = count_of(c) > c->cached_count;
-    struct buf file;
     for (size_t i = 0; i < c->cached_count; i++)
         has_changed = has_changed || !chunk_at(c, i)->is_listed;
     if (!has_changed)
         return;
 
     qsort(c->all.p, count_of(c), sizeof(struct chunk), compare_chunks);
+    CLEANUP(buf_done) struct buf file;
     buf_init(&file, FILE_MAX);
     for (size_t i = 0; i < count_of(c); i++) {
         const struct chunk *chunk = chunk_at(c, i);
@@ -166,7 +165,6 @@ void remote_chunks_save(struct remote_chunks *c)
 
     if (buf_ok(&file))
         remote_files_write(c->remote, c->name, buf_view(&file));
-    buf_done(&file);
 }
 
 void remote_chunks_free(struct remote_chunks *c)

@@ -1,11 +1,11 @@
 /* remote_collateral: turns each node's outcome for the item into that node's error. */
 #include "orchestrator/admin/remote/remote_collateral.h"
+#include "common/base/cleanup.h"
 #include <stdio.h>
 
 static void take_outcome(struct remote_node *node)
 {
     const struct msg_collateral_taken *taken = &node->answer->collateral_taken;
-    struct buf text;
     if (taken->outcomes.count != 1) {
         (void)err_set(&node->err, ERR_FORMAT, "its answer is malformed");
         return;
@@ -13,11 +13,11 @@ static void take_outcome(struct remote_node *node)
     if (taken->outcomes.at->code == 0)
         return;
 
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, 4 * sizeof(node->err.text));
     buf_printable(&text, taken->outcomes.at->text);
     const char *said = buf_cstr(&text);
     (void)err_set(&node->err, remote_code(taken->outcomes.at->code), "%s", said != NULL ? said : "refused");
-    buf_done(&text);
 }
 
 int remote_collateral_publish(struct remote *r, struct msg_piece *item, const char *what, size_t *ret_stored,

@@ -107,16 +107,15 @@ int remote_payload_upload(struct remote *r, const struct document *envelope, FIL
                           void (*progress)(uint64_t done_len, uint64_t len), size_t *ret_copy_count, struct err *err)
 {
     struct upload *u = alloc_zeroed(1, sizeof(*u));
-    const struct message **questions = alloc_zeroed(r->count, sizeof(*questions));
 
     u->remote = r;
     u->envelope = &envelope->envelope;
     u->file = file;
     u->progress = progress;
-    u->questions = questions;
+    u->questions = alloc_zeroed(r->count, sizeof(*u->questions));
     int rc = send_rounds(u, ret_copy_count, err);
 
-    free((void *)questions);
+    free((void *)u->questions);
     free(u);
     return rc;
 }

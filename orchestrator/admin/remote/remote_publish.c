@@ -318,13 +318,12 @@ static int save_parts(void *publishing, const struct shelf *next, const struct d
 /* A failure is ignored, because the next sync fetches the documents. */
 static void add_to_cache(struct publishing *p)
 {
-    struct remote_candidates candidates = {.count = 0};
+    CLEANUP(remote_candidates_done) struct remote_candidates candidates = {.count = 0};
     for (size_t i = 0; i < note_count_of(&p->documents); i++)
         (void)remote_candidates_add(&candidates, note_at(&p->documents, i).text, true);
     if (candidates.count > 0 && p->remote->config != NULL)
         (void)!remote_cache_update(p->remote, &candidates,
                                    (struct remote_state_rules){.complete = save_parts, .arg = p}, NULL);
-    remote_candidates_done(&candidates);
 }
 
 static int publish(struct publishing *p, struct remote_outcome *ret, struct err *err)

@@ -78,10 +78,9 @@ struct root_search {
 static void try_root(void *arg, struct document *d)
 {
     struct root_search *v = arg;
-    struct document *roster = NULL;
+    CLEANUP_POINTER(document_unref) struct document *roster = NULL;
     if (d->type == DOCUMENT_ROOT && !v->is_signed)
         v->is_signed = document_open(v->note, (struct document_trust){.root = d}, "a past roster", &roster, NULL) == 0;
-    document_unref(roster);
 }
 
 static bool is_authentic(void *source, struct bytes note)

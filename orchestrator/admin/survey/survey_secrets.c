@@ -404,7 +404,7 @@ static size_t mark_scarce(const struct survey *s, const struct remote_envelopes 
 /* Marks up to `room` more secrets: those that a node ranks as the worst, or else the first ones. */
 static void mark_worst(struct survey *s, const struct remote_envelopes *list, size_t room, bool *is_kept)
 {
-    struct message *worst = NULL;
+    CLEANUP_POINTER(message_free) struct message *worst = NULL;
     const size_t count = ask_for_worst(s, &worst, &s->secrets_error) == 0 ? worst->margins.margins.count : 0;
     if (count > 0)
         qsort(worst->margins.margins.at, count, sizeof(struct msg_margin), by_id);
@@ -421,7 +421,6 @@ static void mark_worst(struct survey *s, const struct remote_envelopes *list, si
                      bsearch(&key, worst->margins.margins.at, count, sizeof(key), by_id) != NULL;
         room -= is_kept[i];
     }
-    message_free(worst);
 }
 
 static void keep_worst(void *survey, struct remote_envelopes *list)

@@ -1,5 +1,6 @@
 /* versions_cache: names each file by owner and id, so that a new version replaces the previous one. */
 #include "orchestrator/admin/versions/versions_cache.h"
+#include "common/base/cleanup.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_files.h"
@@ -44,15 +45,13 @@ int versions_cache_fetch(struct remote *r, const struct remote_envelope *wanted,
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        struct buf file;
+        CLEANUP(buf_done) struct buf file;
         const struct bytes note = remote_files_read(r, name_of(wanted[i].owner, wanted[i].id).text, NOTE_MAX, &file);
-        struct document *d = remote_batches_recognize(r, note, &wanted[i]);
+        CLEANUP_POINTER(document_unref) struct document *d = remote_batches_recognize(r, note, &wanted[i]);
         if (d != NULL)
             rc = visit(arg, d, err);
         else
             missing[missing_count++] = wanted[i];
-        document_unref(d);
-        buf_done(&file);
     }
 
     if (rc == 0)

@@ -259,22 +259,22 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
                         struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *chain = NULL;
-    int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
+    const int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
     if (rc != 0)
-        err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
-    else {
-        struct document *envelopes[CHAIN_ENVELOPES_MAX];
-        const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
-        ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-        ret->until_ms = min_u64(request->until_ms, chain->expires_ms);
-        for (; ret->member_count < stage->count; ret->member_count++)
-            memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+        return err_set(err, rc, "%s",
+                       rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
 
-        rc = list_secrets(shelf, &chain->chain, envelopes, ret, err);
-        if (rc == 0 && !mutant("DOCKET"))
-            rc = check_request(shelf, request, chain, envelopes, ret, err);
-    }
-    return rc;
+    struct document *envelopes[CHAIN_ENVELOPES_MAX];
+    const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
+    ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+    ret->until_ms = min_u64(request->until_ms, chain->expires_ms);
+    for (; ret->member_count < stage->count; ret->member_count++)
+        memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+
+    TRY(list_secrets(shelf, &chain->chain, envelopes, ret, err));
+    if (mutant("DOCKET"))
+        return 0;
+    return check_request(shelf, request, chain, envelopes, ret, err);
 }
 
 static void add_request(struct inbox *d, const struct board_node *s, const struct msg_request *request)

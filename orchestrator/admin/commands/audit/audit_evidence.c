@@ -133,16 +133,13 @@ static int tell_nodes(struct telling *t, const struct client_config *c, struct e
     size_t asked = 0;
     for (size_t i = 0; i < c->node_count; i++) {
         const struct client_node *n = &c->nodes[i];
-        struct message question = {.type = MESSAGE_FORKS_GET}, *answer = NULL;
-        struct err why = {0};
-        if (!node_access_exists(n) || node_access_ask(n, &question, MESSAGE_FORKS, &answer, &why) != 0)
+        CLEANUP_POINTER(message_free)
+        struct message *answer = node_access_get(n, MESSAGE_FORKS_GET, MESSAGE_FORKS, NULL);
+        if (answer == NULL)
             continue;
         asked++;
-        int rc = 0;
-        for (size_t k = 0; rc == 0 && k < answer->forks.forks.count; k++)
-            rc = tell(t, answer->forks.forks.at[k].fork, n->node, err);
-        message_free(answer);
-        TRY(rc);
+        for (size_t k = 0; k < answer->forks.forks.count; k++)
+            TRY(tell(t, answer->forks.forks.at[k].fork, n->node, err));
     }
     if (asked == 0)
         return err_set(
@@ -156,16 +153,13 @@ static int tell_nodes(struct telling *t, const struct client_config *c, struct e
 static int evidence_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                          struct err *err)
 {
-    struct audit_trust trust;
-    struct history history;
-    struct telling t = {.given = g, .json = j};
+    CLEANUP(history_done) struct history history = {0};
+    CLEANUP(audit_trust_done) struct audit_trust trust = {0};
+    struct telling t = {.given = g, .json = j, .trust = &trust};
     if (g->policies.count > 0 && g->words.count == 0)
         return err_set(err, ERR_USAGE, "audit evidence: with --policy, name the files");
     TRY(audit_trust_gather(g, shelf, &history, &trust, err));
-    t.trust = &trust;
     int rc = g->words.count > 0 ? tell_files(&t, err) : tell_nodes(&t, shelf->config, err);
-    audit_trust_done(&trust);
-    history_done(&history);
     *ret_exit = t.exit_code;
     return rc;
 }

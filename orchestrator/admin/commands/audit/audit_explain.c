@@ -235,7 +235,7 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
     for (size_t i = 0; i < c->node_count; i++) {
         const struct client_node *n = &c->nodes[i];
         struct message question = {.type = MESSAGE_EXPLAIN_GET, .explain_get = {.denial_id = BYTES_OF(l.id)}};
-        struct message *answer = NULL;
+        CLEANUP_POINTER(message_free) struct message *answer = NULL;
         if (!is_asked(g, n) || (l.node != NULL && l.node != n->node))
             continue;
 
@@ -246,11 +246,9 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
 
         found = true;
         if (j != NULL)
-            rc = put_explain(j, g, n->node, &answer->explain, err);
+            TRY(put_explain(j, g, n->node, &answer->explain, err));
         else
-            rc = print_explain(g, n->node, &answer->explain, err);
-        message_free(answer);
-        TRY(rc);
+            TRY(print_explain(g, n->node, &answer->explain, err));
     }
 
     return found ? 0 : explain_none("that denial", asked, err);

@@ -128,10 +128,6 @@ static void tell(struct json *j, const char *name, const struct seen *s, const s
 
 /* ---- the visits of a walk's report */
 
-struct visit_bytes {
-    struct buf body, entry;
-};
-
 static int hex_bytes(const struct json_value *v, const char *key, struct buf *ret, struct err *err)
 {
     struct bytes text = json_view(json_get(v, key));
@@ -196,15 +192,19 @@ static int read_link_facts(const struct json_value *report, struct bytes body, s
 }
 
 static int check_visit(const struct audit_trust *t, const struct json_value *report, const struct json_value *v,
-                       const char *node, struct visit_bytes *b, struct seen *ret, struct err *err)
+                       const char *node, struct seen *ret, struct err *err)
 {
+    CLEANUP(buf_done) struct buf body, entry;
+    buf_init(&body, 8192);
+    buf_init(&entry, ENTRY_MAX);
+
     const struct audit_log *log = NULL;
-    TRY(hex_bytes(v, "link_body", &b->body, err));
-    TRY(hex_bytes(v, "entry", &b->entry, err));
+    TRY(hex_bytes(v, "link_body", &body, err));
+    TRY(hex_bytes(v, "entry", &entry, err));
     TRY(audit_trust_node(t, node, &log, err));
-    TRY(check_link(buf_view(&b->body), buf_view(&b->entry), err));
-    TRY(check(log, buf_view(&b->entry), json_view(json_get(v, "receipt")), ret, err));
-    return read_link_facts(report, buf_view(&b->body), ret, err);
+    TRY(check_link(buf_view(&body), buf_view(&entry), err));
+    TRY(check(log, buf_view(&entry), json_view(json_get(v, "receipt")), ret, err));
+    return read_link_facts(report, buf_view(&body), ret, err);
 }
 
 static int check_report(const struct audit_trust *t, const char *path, struct bytes text, struct json *j, int *ret_exit,
@@ -216,7 +216,6 @@ static int check_report(const struct audit_trust *t, const char *path, struct by
     size_t granted = 0;
     for (size_t i = 0; (v = json_at(visits, i)) != NULL; i++) {
         struct bytes name = json_view(json_get(v, "node"));
-        struct visit_bytes b;
         struct seen s = {.index = 0};
         struct err why = {0};
         char node[NAME_MAX_LEN + 1];
@@ -224,12 +223,8 @@ static int check_report(const struct audit_trust *t, const char *path, struct by
             continue; /* a denial */
         granted++;
         (void)snprintf(node, sizeof(node), "%.*s", PRINTF_BYTES(name_ok(name) ? name : bytes_str("?")));
-        buf_init(&b.body, 8192);
-        buf_init(&b.entry, ENTRY_MAX);
-        if (check_visit(t, report, v, node, &b, &s, &why) != 0)
+        if (check_visit(t, report, v, node, &s, &why) != 0)
             *ret_exit = EXIT_INTEGRITY;
-        buf_done(&b.body);
-        buf_done(&b.entry);
         tell(j, node, &s, &why);
     }
     json_release(report);
@@ -285,17 +280,15 @@ static int check_files(const struct audit_trust *t, const struct audit_given *g,
 static int receipt_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                         struct err *err)
 {
-    struct audit_trust t;
+    CLEANUP(audit_trust_done) struct audit_trust t = {0};
     CLEANUP(buf_done) struct buf file = {0};
     TRY(audit_trust_in_force(g, shelf, &t, err));
-    int rc = file_read(g->words.at[0], REPORT_MAX, &file, err);
-    struct bytes bytes = buf_view(&file);
-    if (rc == 0 && bytes.len > 0 && bytes.p[0] == '{')
-        rc = check_report(&t, g->words.at[0], bytes, j, ret_exit, err);
-    else if (rc == 0)
-        rc = check_files(&t, g, bytes, j, ret_exit, err);
-    audit_trust_done(&t);
-    return rc;
+    TRY(file_read(g->words.at[0], REPORT_MAX, &file, err));
+
+    const struct bytes bytes = buf_view(&file);
+    if (bytes.len > 0 && bytes.p[0] == '{')
+        return check_report(&t, g->words.at[0], bytes, j, ret_exit, err);
+    return check_files(&t, g, bytes, j, ret_exit, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

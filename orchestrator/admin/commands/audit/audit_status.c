@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
@@ -172,11 +173,11 @@ static void tell_node(const struct client_node *n, const struct msg_audit *said,
     CLEANUP_POINTER(message_free) struct message *held = node_access_get(n, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
     struct msg_audit a = *said;
     size_t held_count = held != NULL ? held->history.logs.count : 0;
-    struct msg_audit_peer *all = calloc(said->peers.count + held_count + 1, sizeof(*all));
-    for (size_t i = 0; all != NULL && i < said->peers.count; i++)
+    struct msg_audit_peer *all = alloc_zeroed(said->peers.count + held_count + 1, sizeof(*all));
+    for (size_t i = 0; i < said->peers.count; i++)
         all[i] = said->peers.at[i];
-    a.peers.at = all != NULL ? all : said->peers.at;
-    for (size_t i = 0; all != NULL && i < held_count; i++) {
+    a.peers.at = all;
+    for (size_t i = 0; i < held_count; i++) {
         const struct msg_held_log *log = &held->history.logs.at[i];
         if (!has_peer(said, log->node))
             all[a.peers.count++] = (struct msg_audit_peer){

@@ -87,12 +87,9 @@ int audit_trust_write_policy(const struct document *roster, const char *node, en
 static int load_policies(const struct audit_given *g, struct audit_trust *ret, struct err *err)
 {
     *ret = (struct audit_trust){.count = 0};
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < g->policies.count; i++)
-        rc = add_policy(ret, g->policies.at[i], err);
-    if (rc != 0)
-        audit_trust_done(ret);
-    return rc;
+    for (size_t i = 0; i < g->policies.count; i++)
+        TRY(add_policy(ret, g->policies.at[i], err));
+    return 0;
 }
 
 int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret, struct err *err)
@@ -122,16 +119,12 @@ struct audit_trust audit_trust_history(const struct history *h)
 int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct history *ret_history,
                        struct audit_trust *ret, struct err *err)
 {
-    *ret_history = (struct history){.shelf = NULL};
     if (g->policies.count > 0)
         return load_policies(g, ret, err);
 
-    const int rc = history_load(shelf, ret_history, err);
-    if (rc == 0)
-        *ret = audit_trust_history(ret_history);
-    else
-        history_done(ret_history);
-    return rc;
+    TRY(history_load(shelf, ret_history, err));
+    *ret = audit_trust_history(ret_history);
+    return 0;
 }
 
 void audit_trust_done(struct audit_trust *t)

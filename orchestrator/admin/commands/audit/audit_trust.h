@@ -21,7 +21,7 @@ struct audit_trust {
 };
 
 /* Takes the logs from the policy files if there are any. Otherwise it uses only the newest roster, so that the key of a
- * removed node does not count. */
+ * removed node does not count. *ret begins zeroed, and must be released after a failure too. */
 MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret,
                                     struct err *err);
 
@@ -29,7 +29,7 @@ MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct loader *
 struct audit_trust audit_trust_history(const struct history *h);
 
 /* Takes the logs from the policy files if there are any, and leaves *ret_history empty. Otherwise it loads the history,
- * and calls audit_trust_history. Call history_done and audit_trust_done only after success. */
+ * and calls audit_trust_history. Both results begin zeroed, and must be released after a failure too. */
 MUST_CHECK int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct history *ret_history,
                                   struct audit_trust *ret, struct err *err);
 

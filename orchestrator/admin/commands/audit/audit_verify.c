@@ -150,37 +150,31 @@ static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, c
 static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
 {
     const struct audit_log *log = NULL;
-    struct tiles_report *r = calloc(1, sizeof(*r));
+    struct tiles_report report = {0};
     CLEANUP(buf_done) struct buf note = {0};
     struct bytes network, node;
     struct err err = {0};
     char name[NOTE_NAME_MAX + 1];
     unsigned cosigned = 0;
-    if (r == NULL) {
-        verifying_worse(v, EXIT_INTERNAL);
-        return;
-    }
 
     int rc = log_owner(v, folder, &note, &log, &err);
     if (rc == 0)
-        rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
+        rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), &report, &err);
     if (rc == 0 && log->demanded)
         rc = quorum_verify(&log->quorum, buf_view(&note), &cosigned, &err);
-    if (rc != 0 && err.code == 0)
-        err_plain(&err, rc);
+    (void)err_complete(&err, rc);
 
     node = bytes_str(log != NULL ? log->log.name : "");
     (void)checkpoint_origin_split(node, &network, &node);
     (void)snprintf(name, sizeof(name), "%.*s", PRINTF_BYTES(node));
-    tell_verdict(v, log != NULL ? name : folder, r, &err);
+    tell_verdict(v, log != NULL ? name : folder, &report, &err);
 
     if (rc == 0)
-        coverage_mark_read(&v->coverage, name, r->checkpoint.size);
+        coverage_mark_read(&v->coverage, name, report.checkpoint.size);
     else if (rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG)
         verifying_worse(v, (int)err_exit(rc));
     else
         verifying_worse(v, EXIT_INTEGRITY);
-    free(r);
 }
 
 /* An export cannot be resumed, so a long log is read from its running node. Returns false if that is not possible or
@@ -278,21 +272,18 @@ static int verify_nodes(struct verifying *v, struct history *h, const struct cli
 {
     char *lines = NULL;
     size_t len = 0;
-    v->silent = calloc(h->shelf->config->node_count + 1, sizeof(*v->silent));
     v->out = open_memstream(&lines, &len);
-    int rc = 0;
-    if (v->silent == NULL || v->out == NULL) {
-        rc = err_nomem(err);
-    } else {
-        coverage_init(&v->coverage, h, without);
-        verify_continuity_begin(v, h);
-        verify_logs(v, h->shelf->config);
-        verify_continuity_finish(v);
-        tell_gaps(v);
-    }
+    if (v->out == NULL)
+        return err_nomem(err);
 
-    if (v->out != NULL && fclose(v->out) != 0)
-        rc = err_nomem(err);
+    v->silent = alloc_zeroed(h->shelf->config->node_count + 1, sizeof(*v->silent));
+    coverage_init(&v->coverage, h, without);
+    verify_continuity_begin(v, h);
+    verify_logs(v, h->shelf->config);
+    verify_continuity_finish(v);
+    tell_gaps(v);
+
+    const int rc = fclose(v->out) == 0 ? 0 : err_nomem(err);
     if (rc == 0 && prints_summary(v, without))
         printf("ok: all %zu copies of the logs are intact%s.\n", v->intact_count,
                v->is_pruned ? ", apart from old entries that the nodes have pruned" : "");
@@ -336,14 +327,16 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
                        struct err *err)
 {
     struct verifying v = {.json = j, .out = stdout};
-    struct history history;
+    CLEANUP(history_done) struct history history = {0};
+    CLEANUP(audit_trust_done) struct audit_trust trust = {0};
     char state[PATH_MAX];
     if (g->policies.count > 0 && g->words.count == 0)
         return err_set(err, ERR_USAGE, "audit verify: --policy applies to exported directories; name one");
     if (g->without.count > 0 && g->words.count > 0)
         return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported directories");
 
-    TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
+    TRY(audit_trust_gather(g, shelf, &history, &trust, err));
+    v.trust = trust;
     v.roster = history.roster;
     verify_state_open(&v.verified, find_state(g, shelf->config, state), g->all);
 
@@ -355,8 +348,6 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
     if (j == NULL)
         tell_skipped(&v.verified);
 
-    audit_trust_done(&v.trust);
-    history_done(&history);
     *ret_exit = v.exit_code == EXIT_DONE && v.verified.is_unsaved ? EXIT_USAGE : v.exit_code;
     return rc;
 }

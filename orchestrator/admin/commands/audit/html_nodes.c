@@ -146,9 +146,9 @@ static size_t put_forks(const struct client_config *config, const struct audit_t
     buf_str(o, "<h2 id=\"evidence\">Evidence of forks</h2>\n<table class=\"forks\">\n");
     for (size_t i = 0; i < config->node_count; i++) {
         const struct client_node *n = &config->nodes[i];
-        struct message question = {.type = MESSAGE_FORKS_GET}, *answer = NULL;
-        struct err err = {0};
-        if (!node_access_exists(n) || node_access_ask(n, &question, MESSAGE_FORKS, &answer, &err) != 0)
+        CLEANUP_POINTER(message_free)
+        struct message *answer = node_access_get(n, MESSAGE_FORKS_GET, MESSAGE_FORKS, NULL);
+        if (answer == NULL)
             continue;
 
         for (size_t k = 0; k < answer->forks.forks.count; k++) {
@@ -156,7 +156,6 @@ static size_t put_forks(const struct client_config *config, const struct audit_t
                 buf_str(o, "<tr><th>reported by</th><th>forked node</th><th>proof</th></tr>\n");
             fork_row(o, trust, answer->forks.forks.at[k].fork, n->node);
         }
-        message_free(answer);
     }
 
     buf_printf(o, "</table>\n<p class=\"%s\">%s</p>\n", count > 0 ? "bad" : "good",

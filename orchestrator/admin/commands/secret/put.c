@@ -1,4 +1,5 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
@@ -280,7 +281,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct put *p = &c->put;
     TRY(read_arguments(c, operands, err));
 
-    struct buf out;
+    CLEANUP(buf_done) struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = store(c, err);
     if (rc == 0 && c->is_dry_run) {
@@ -311,7 +312,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (rc == 0 && exit_code != EXIT_DONE && !c->is_dry_run) /* only the output has failed */
         exit_code = EXIT_STORED;
 
-    buf_done(&out);
     put_version_done(p);
     remote_close(p->remote);
     return exit_code;

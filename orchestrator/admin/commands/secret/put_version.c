@@ -100,12 +100,9 @@ static int reserve(struct put *p, struct err *err)
     if (p->condition == PUT_ALWAYS)
         return fence_retry_if_stale(remote_reserve(p->remote, &plain, &p->version, err), err);
 
-    struct remote_secret held = {.count = 0};
-    int rc = fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err);
-    if (rc == 0)
-        rc = check_condition(p, &held, err);
-    remote_secret_done(&held);
-    return rc;
+    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
+    TRY(fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err));
+    return check_condition(p, &held, err);
 }
 
 int put_version_seal(struct put *p, struct err *err)

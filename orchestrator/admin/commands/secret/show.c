@@ -386,6 +386,7 @@ int show_write(struct remote *r, struct document *envelope, bool is_full, struct
     CLEANUP(access_history_done) struct access_history history;
     access_history_fetch(r, &history);
 
+    CLEANUP(access_network_close)
     struct access_network n = {.root = shelf_root(r->shelf),
                                .inventory = shelf_inventory(r->shelf),
                                .status = shelf_last_status(r->shelf),
@@ -399,6 +400,5 @@ int show_write(struct remote *r, struct document *envelope, bool is_full, struct
         write_text(&s, is_full, out);
 
     access_close(&s.access);
-    access_network_close(&n);
     return rc;
 }

@@ -1,5 +1,6 @@
 /* sole_readers: runs the analysis of `secret show` for single people, on the documents of a put's plan. */
 #include "orchestrator/admin/commands/secret/sole_readers.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/base/spec.h"
 
 void sole_readers_add(struct access_findings *f, const struct put *p)
@@ -8,11 +9,12 @@ void sole_readers_add(struct access_findings *f, const struct put *p)
     if (spec_is_development(p->remote->network, roster))
         return;
 
+    CLEANUP(access_network_close)
     struct access_network network = {.root = shelf_root(p->remote->shelf),
                                      .inventory = shelf_inventory(p->remote->shelf),
                                      .status = p->plan.status,
                                      .roster = roster};
-    struct access access;
+    CLEANUP(access_close) struct access access;
     struct err why = {0};
     access_network_open(&network);
 
@@ -20,9 +22,6 @@ void sole_readers_add(struct access_findings *f, const struct put *p)
     if (rc == 0)
         rc = access_findings_add_secret(f, &access, p->envelope, &p->envelope->envelope, &why);
     f->has_more |= rc != 0;
-
-    access_close(&access);
-    access_network_close(&network);
 }
 
 void sole_readers_write(const struct access_findings *f, const char *deed, struct buf *out)

@@ -149,10 +149,9 @@ static int keep_other_variables(const char *path, const struct entries *entries,
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
         return 0;
 
-    struct buf earlier;
+    CLEANUP(buf_done) struct buf earlier = {0};
     TRY(file_read(path, TEXT_MAX, &earlier, err));
     const int rc = copy_other_variables(buf_view(&earlier), entries, skips_empty, out, err);
-    buf_done(&earlier);
     if (rc != 0)
         return err_wrap(err, rc, "%s", path);
     return 0;

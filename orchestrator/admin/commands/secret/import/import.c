@@ -201,7 +201,6 @@ static int print_result(const struct import_command *c)
             im->tolerance.nodes.why);
 
     const int exit_code = cli_print(&out);
-    buf_done(&out);
     if (str_equal(c->entries.source, "vault"))
         (void)fputs(
             "enfilade: note: each field becomes a secret of its own. Vault's clients expect one secret with all "

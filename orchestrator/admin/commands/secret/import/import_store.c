@@ -139,13 +139,12 @@ static int plan_alone(const struct import *im, struct import_item *item, struct 
 static int check_item(struct import *im, struct import_item *item, struct put *shared, struct err *err)
 {
     if (item->is_alone) {
-        struct put p = im->settings;
+        CLEANUP(put_version_done) struct put p = im->settings;
         int rc = plan_alone(im, item, &p, err);
         if (rc == 0 && is_to_store(item))
             (void)inherited_warn_of_policy(p.remote, &p.plan, &p.choices);
         im->needs_answer |= p.notice.needs_answer;
         memcpy(item->notice.hash, p.notice.hash, HASH_LEN);
-        put_version_done(&p);
         if (rc != 0)
             return err_wrap(err, rc, "%s", item->entry->name);
         return 0;
@@ -165,12 +164,10 @@ static int check_empty(const struct import *im, const struct import_item *item, 
     if (!item->is_alone || im->skips_empty)
         return 0;
 
-    struct remote_secret held;
-    const int rc = remote_secret_get_latest(im->settings.remote, im->owner, item->id, &held, NULL, err);
-    const bool exists = rc == 0 && held.current != NULL;
-    remote_secret_done(&held);
-    if (!exists)
-        return rc;
+    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
+    TRY(remote_secret_get_latest(im->settings.remote, im->owner, item->id, &held, NULL, err));
+    if (held.current == NULL)
+        return 0;
     return err_set(err, ERR_STALE,
                    "line %zu is empty, but the secret %s has a value. Give the line a value, remove the secret with "
                    "`enfilade secret rm %s`, or keep it with --skip-empty",
@@ -217,7 +214,7 @@ static int make_items(struct import *im, struct err *err)
 
 int import_store_check(struct import *im, struct err *err)
 {
-    struct put shared = im->settings;
+    CLEANUP(put_version_done) struct put shared = im->settings;
     shared.choices.is_for_new_secrets = true;
     im->progress_ms = clock_system_monotonic_ms() + PROGRESS_FIRST_MS;
 
@@ -225,17 +222,14 @@ int import_store_check(struct import *im, struct err *err)
     TRY(make_items(im, err));
     TRY(find_used_names(im, err));
 
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < im->entries->count; i++) {
+    for (size_t i = 0; i < im->entries->count; i++) {
         if (im->items[i].action == IMPORT_SKIP)
-            rc = check_empty(im, &im->items[i], err);
+            TRY(check_empty(im, &im->items[i], err));
         else if (im->items[i].action == IMPORT_CREATE || im->items[i].may_differ)
-            rc = check_item(im, &im->items[i], &shared, err);
+            TRY(check_item(im, &im->items[i], &shared, err));
         im->total += is_to_store(&im->items[i]);
         show_progress(im, "checked", i + 1, im->entries->count);
     }
-    put_version_done(&shared);
-    TRY(rc);
 
     return refuse_existing(im, err);
 }
@@ -306,14 +300,13 @@ static int put_alone(struct import *im, struct import_item *item, struct put *p,
 
 static int store_alone(struct import *im, struct import_item *item, struct err *err)
 {
-    struct put p = im->settings;
+    CLEANUP(put_version_done) struct put p = im->settings;
     int rc = put_alone(im, item, &p, err);
     if (rc == 0 && item->action == IMPORT_KEEP && !im->keeps)
         rc = err_set(
             err, ERR_STALE,
             "another command has created it meanwhile. --if-absent keeps that value, and --replace stores the file's");
     show_progress(im, "stored", im->stored_count, im->total);
-    put_version_done(&p);
     if (rc != 0)
         return err_wrap(err, rc, "%s", item->entry->name);
     return 0;
@@ -370,13 +363,11 @@ static int store_group(struct import *im, struct group *g, struct err *err)
 {
     int rc = reserve(im, g, err);
     while (rc == 0 && g->published_count < g->count) {
-        struct put p = im->settings;
-        struct arena texts = {0};
+        CLEANUP(put_version_done) struct put p = im->settings;
+        CLEANUP(arena_done) struct arena texts = {0};
         p.choices.is_for_new_secrets = true;
         p.version = g->version;
         rc = publish_next(im, g, &p, &texts, err);
-        arena_done(&texts);
-        put_version_done(&p);
     }
 
     if (rc != ERR_BUSY)

@@ -36,16 +36,13 @@ static int fetch_chunks(struct remote *r, struct remote_node *node, const struct
     for (uint64_t offset = 0; offset < len; offset += PAYLOAD_TRANSFER_LEN) {
         const size_t wanted = len - offset < PAYLOAD_TRANSFER_LEN ? (size_t)(len - offset) : PAYLOAD_TRANSFER_LEN;
         const struct message get = {.type = MESSAGE_PAYLOAD_GET, .payload_get = {BYTES_OF(d->hash), offset, wanted}};
-        struct message *answer = NULL;
+        CLEANUP_POINTER(message_free) struct message *answer = NULL;
         TRY(remote_ask(r, node, &get, MESSAGE_PAYLOAD, &answer, err));
 
-        int rc = 0;
         if (answer->payload.data.len != wanted)
-            rc = err_set(err, ERR_PAYLOAD, "%s sent a piece of the wrong length", node->name);
-        else if (fwrite(answer->payload.data.p, 1, wanted, file) != wanted)
-            rc = err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
-        message_free(answer);
-        TRY(rc);
+            return err_set(err, ERR_PAYLOAD, "%s sent a piece of the wrong length", node->name);
+        if (fwrite(answer->payload.data.p, 1, wanted, file) != wanted)
+            return err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
     }
 
     if (fflush(file) != 0 || fsync(fileno(file)) != 0)
@@ -97,10 +94,8 @@ static int save_note(const struct exporting *x, const struct document *d, struct
                    hex_text(BYTES(d->hash, HASH_PREFIX_LEN)).text);
     const struct path path = path_in(x->directory, name);
 
-    struct buf old = {0};
-    const bool is_there = file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note);
-    buf_done(&old);
-    if (is_there)
+    CLEANUP(buf_done) struct buf old = {0};
+    if (file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note))
         return 0;
     return file_write(path.text, d->note, 0644, err);
 }

@@ -1,4 +1,5 @@
 /* key_command: `enfilade recover key` creates or opens a recovery key, tests it, and prints its line for a policy. */
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/commands/secret/recover/recover_options.h"
 #include "orchestrator/admin/key/recovery_key.h"
 #include "orchestrator/cli/cli.h"
@@ -13,7 +14,7 @@ static int test_key(const struct recovery_private *own, struct bytes mlkem, stru
     static const uint8_t ctx[HASH_LEN];
     uint8_t point[EC_POINT_LEN];
     struct hybrid_ciphertext ciphertext = {.len = 0};
-    struct secret *sent = NULL, *received = NULL;
+    CLEANUP_POINTER(secret_free) struct secret *sent = NULL, *received = NULL;
     struct ec_key *r = NULL;
     if (ec_key_new(&r) != 0)
         return err_nomem(err);
@@ -25,8 +26,6 @@ static int test_key(const struct recovery_private *own, struct bytes mlkem, stru
     if (rc == 0 && !secret_equal(sent, received))
         rc = err_set(err, ERR_KEYS, "the private key does not belong to the public key");
 
-    secret_free(sent);
-    secret_free(received);
     ec_key_free(r);
     return rc;
 }
@@ -42,12 +41,11 @@ static void write_line(const char *name, const struct recovery_private *own, str
 
 static void json_base64(struct json *j, const char *key, struct bytes data)
 {
-    struct buf text;
+    CLEANUP(buf_done) struct buf text;
     buf_init(&text, OUTPUT_MAX);
     buf_base64(&text, data);
     json_bytes(j, key, buf_view(&text));
     j->out->failed |= !buf_ok(&text);
-    buf_done(&text);
 }
 
 static void write_json(const char *name, const struct recovery_private *own, struct bytes mlkem, struct buf *out)
@@ -95,16 +93,13 @@ static int run(void *arguments, struct operands operands, struct err *err)
         return err_set(err, ERR_USAGE, "recover key: --key is required, and --no-passphrase needs --new");
     TRY(cli_value(text_name(operands.at[0], "NAME", err), err));
 
-    struct opened_recovery_key key = {.close = NULL};
-    int result;
+    CLEANUP(recovery_key_close) struct opened_recovery_key key = {.close = NULL};
     if (a->is_new)
-        result = recovery_key_create(&a->source, mlkem_require(NULL) == 0, !a->is_plain, &key, err);
+        TRY(recovery_key_create(&a->source, mlkem_require(NULL) == 0, !a->is_plain, &key, err));
     else
-        result = recovery_key_open(&a->source, &key, err);
-    if (result == 0)
-        result = describe(operands.at[0], &key.private, a->json, err);
-    recovery_key_close(&key);
-    return result;
+        TRY(recovery_key_open(&a->source, &key, err));
+
+    return describe(operands.at[0], &key.private, a->json, err);
 }
 
 static const struct command_option options[] = {

@@ -136,13 +136,12 @@ static int deliver(const struct opening *o, const struct document *d, const stru
     if (d->envelope.payload.len == 0 && o->payloads == NULL)
         return err_set(err, ERR_USAGE, "its value is in a separate file: name that file's directory with --payloads");
 
-    struct payload_source source = {.left = 0};
+    CLEANUP(payload_source_done) struct payload_source source = {.left = 0};
     int rc = payload_find(d, o->payloads, &source, err);
     if (rc == 0)
         rc = payload_deliver(d, &source, key, write_piece, &fd, err);
     if (rc == ERR_IO && err->code == 0)
         (void)err_set(err, rc, "the value cannot be written: %s", strerror(errno));
-    payload_source_done(&source);
     return rc;
 }
 

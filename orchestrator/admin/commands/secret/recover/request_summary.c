@@ -20,7 +20,7 @@ struct row {
 
 struct summary {
     size_t count;
-    struct arena memory;
+    struct arena *memory;
     struct row **order;
 };
 
@@ -28,7 +28,7 @@ static int add_row(void *arg, const struct requested_envelope *e, struct err *er
 {
     struct summary *s = arg;
     const struct document *d = e->document;
-    struct row *row = alloc_in(&s->memory, 1, sizeof(*row));
+    struct row *row = alloc_in(s->memory, 1, sizeof(*row));
     CLEANUP(buf_done) struct buf owner;
     buf_init(&owner, OWNER_TEXT_MAX);
     note_key_text(&e->owner, &owner);
@@ -120,13 +120,13 @@ static void write_json(const struct recovery_request *r, const struct summary *s
     json_end(&j);
 }
 
-static int print(const struct recovery_request *r, struct summary *s, enum request_summary_form form, FILE *to,
-                 struct err *err)
+int request_summary_print(const struct recovery_request *r, enum request_summary_form form, FILE *to, struct err *err)
 {
-    s->order = alloc_in(&s->memory, r->count, sizeof(struct row *));
+    CLEANUP(arena_done) struct arena memory = {0};
+    struct summary s = {.memory = &memory, .order = alloc_in(&memory, r->count, sizeof(struct row *))};
 
-    TRY(recovery_request_each(r, add_row, s, err));
-    TRY(sort(s, err));
+    TRY(recovery_request_each(r, add_row, &s, err));
+    TRY(sort(&s, err));
     if (to == NULL)
         return 0;
 
@@ -134,19 +134,11 @@ static int print(const struct recovery_request *r, struct summary *s, enum reque
     CLEANUP(buf_done) struct buf out;
     buf_init(&out, RECOVERY_REQUEST_MAX);
     if (form == SUMMARY_JSON)
-        write_json(r, s, created.text, &out);
+        write_json(r, &s, created.text, &out);
     else
-        write_text(r, s, created.text, &out);
+        write_text(r, &s, created.text, &out);
 
     if (!buf_ok(&out) || fwrite(out.p, 1, out.len, to) != out.len || fflush(to) != 0)
         return err_set(err, ERR_IO, "the description could not be written");
     return 0;
-}
-
-int request_summary_print(const struct recovery_request *r, enum request_summary_form form, FILE *to, struct err *err)
-{
-    struct summary s = {.count = 0};
-    int rc = print(r, &s, form, to, err);
-    arena_done(&s.memory);
-    return rc;
 }

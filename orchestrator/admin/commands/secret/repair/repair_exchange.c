@@ -298,21 +298,19 @@ static struct repair_proof proof_of(const struct repair_task *t, const char *nod
 static int open_note(const struct remote *r, struct repair_task *t, const struct repair_record *record,
                      struct bytes note)
 {
-    struct document *opened = NULL, *effective = NULL;
+    CLEANUP_POINTER(document_unref) struct document *opened = NULL, *effective = NULL;
     const struct document_trust trust = {shelf_root(r->shelf), t->world.policy};
     TRY(document_open(note, trust, "the new record", &opened, &t->err));
     int rc = repair_apply(opened, t->world.roster, t->world.status, &effective);
-    document_unref(opened);
     if (rc != 0)
         return err_set(&t->err, rc, "out of memory");
 
     const struct envelope_member *m = holders_in_slot(&effective->envelope.stages[t->stage], t->slot);
-    if (memcmp(m->seal, record->member.seal, EC_POINT_LEN) == 0) {
-        t->repaired = effective;
-        return 0;
-    }
-    document_unref(effective);
-    return err_set(&t->err, ERR_PROOF, "the new record does not give the slot to %s", record->member.node);
+    if (memcmp(m->seal, record->member.seal, EC_POINT_LEN) != 0)
+        return err_set(&t->err, ERR_PROOF, "the new record does not give the slot to %s", record->member.node);
+
+    t->repaired = document_ref(effective);
+    return 0;
 }
 
 static void attach_record(const struct exchange *x, size_t i, unsigned accepted_index)

@@ -1,6 +1,7 @@
 /* repair_report: keeps one line for each slot that is not repaired. */
 #include "orchestrator/admin/commands/secret/repair/repair_report.h"
 #include "common/admission/holders.h"
+#include "common/base/cleanup.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/analysis/policy_first.h"
@@ -129,7 +130,7 @@ void repair_report_clear(struct repair_report *r)
 
 static void put_consent(struct json *j, const struct wanted_consent *c)
 {
-    struct buf command;
+    CLEANUP(buf_done) struct buf command;
     buf_init(&command, OUTPUT_MAX);
     consent_list_write_command(c, &command);
 
@@ -141,7 +142,6 @@ static void put_consent(struct json *j, const struct wanted_consent *c)
     json_bytes(j, "command", buf_view(&command));
     json_close(j, '}');
     j->out->failed |= !buf_ok(&command);
-    buf_done(&command);
 }
 
 static void put_leftover(struct json *j, const struct repair_leftover *l)

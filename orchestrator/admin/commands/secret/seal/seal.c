@@ -1,11 +1,13 @@
 /* seal: enfilade seal: a secret into a signed envelope. */
 #include "orchestrator/seal/seal.h"
+#include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/crypto/key_file.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_team.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/change/own_removal.h"
 #include "orchestrator/admin/commands/secret/earlier.h"
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
@@ -77,17 +79,14 @@ struct given {
 /* A holder replaces an envelope of the team. seal_target_find reports a file that cannot be read. */
 static void find_team(const struct given *g, struct seal_order *o, struct work *w)
 {
-    struct buf file = {0};
-    struct document *old = NULL;
+    CLEANUP(buf_done) struct buf file = {0};
+    CLEANUP_POINTER(document_unref) struct document *old = NULL;
     if (g->replaces != NULL)
         (void)!cli_read_typed(g->replaces, &file, &old, NULL);
 
     const struct envelope *e = old != NULL && old->type == DOCUMENT_ENVELOPE ? &old->envelope : NULL;
     const bool is_holder = e != NULL && team_is_holder(o->root, e->owner, e->secret_name, o->owner.public);
     o->team = memcpy(w->team, is_holder ? e->owner : o->owner.public, sizeof(w->team));
-
-    document_unref(old);
-    buf_done(&file);
 }
 
 static int fill_order(const struct given *g, struct loader *shelf, struct seal_order *o, struct work *w,
@@ -148,12 +147,11 @@ static int offer_policy(const char *path, struct loader *shelf, const struct sea
             return check_consent(shelf->shelf, *ret, o, err);
     }
 
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     enum shelf_outcome outcome;
     int rc = cli_read_note(path, &note, err);
     if (rc == 0)
         rc = shelf_offer(shelf->shelf, buf_view(&note), path, now_ms(), &outcome, ret, err);
-    buf_done(&note);
     if (rc == 0 && (*ret)->type != DOCUMENT_POLICY)
         rc = err_set(err, ERR_USAGE, "%s is not a policy", path);
     if (rc != 0)
@@ -179,9 +177,7 @@ static int take_key(const struct given *g, struct seal_order *o, struct work *w,
 static int take_pins(const struct given *g, const struct loader *shelf, struct seal_order *o, struct work *w,
                      struct err *err)
 {
-    w->self = calloc(1, sizeof(*w->self));
-    if (w->self == NULL)
-        return err_nomem(err);
+    w->self = alloc_zeroed(1, sizeof(*w->self));
     o->pins = w->self->pins;
     return self_measure(shelf->config, o, &g->pcrs, w->self, err);
 }
@@ -233,9 +229,6 @@ static int close_files(struct work *w, struct err *err)
 static int make_envelope(const struct given *g, struct loader *shelf, struct seal_stage *stages, struct seal_order *o,
                          struct work *w, struct buf *note, struct err *err)
 {
-    if (stages == NULL)
-        return err_nomem(err);
-
     const struct user_key *owner = NULL;
     TRY(loader_key(shelf, &owner, err));
     o->owner = owner->signer;
@@ -256,7 +249,7 @@ static int make_envelope(const struct given *g, struct loader *shelf, struct sea
 
 static int seal_given(const struct given *g, struct loader *shelf, struct work *w, struct buf *note, struct err *err)
 {
-    struct seal_stage *stages = calloc(STAGES_ALL_MAX, sizeof(*stages));
+    struct seal_stage *stages = alloc_zeroed(STAGES_ALL_MAX, sizeof(*stages));
     struct attestation_source source = {.files = &g->attestations, .config = shelf->config, .remote = shelf->remote};
     struct seal_order o = {
         .stages = stages, .verifier = attestation_source_verifier(&source), .read = read_piece, .arg = w};
@@ -278,7 +271,7 @@ static int seal_given(const struct given *g, struct loader *shelf, struct work *
 static int seal_out(const struct given *g)
 {
     struct err err = {0};
-    struct buf note;
+    CLEANUP(buf_done) struct buf note;
     struct loader shelf = {0};
     struct work w = {.in = -1};
     buf_init(&note, NOTE_MAX);
@@ -291,7 +284,7 @@ static int seal_out(const struct given *g)
                                          .paths = g->documents.at,
                                          .path_count = g->documents.count};
 
-    struct document *named = NULL;
+    CLEANUP_POINTER(document_unref) struct document *named = NULL;
     int rc = loader_open(&source, &shelf, &err);
     if (rc == 0 && shelf.remote == NULL && g->earlier != NULL)
         rc = err_set(&err, ERR_USAGE, "--earlier needs a connection to the nodes");
@@ -312,7 +305,6 @@ static int seal_out(const struct given *g)
     }
     if (rc == 0)
         rc = earlier_withdraw(shelf.remote, g->earlier, named, &err);
-    document_unref(named);
     loader_close(&shelf);
 
     int exit_code = EXIT_DONE;
@@ -320,7 +312,6 @@ static int seal_out(const struct given *g)
         exit_code = cli_fail(&err, g->json);
     else if (g->out == NULL && !publishes)
         exit_code = cli_print(&note);
-    buf_done(&note);
 
     if (exit_code != EXIT_DONE && !publishes) /* some node may have the envelope */
         remove_payload(&w);

@@ -1,5 +1,6 @@
 /* seal_connected: compares the target with the newest generation that the nodes hold, and reserves its number. */
 #include "orchestrator/admin/commands/secret/seal/seal_connected.h"
+#include "common/base/cleanup.h"
 #include "orchestrator/admin/remote/remote_publish.h"
 #include "orchestrator/admin/remote/remote_secret.h"
 #include "orchestrator/client/remote/remote_voters.h"
@@ -12,13 +13,11 @@ int seal_connected_reserve(struct remote *r, const uint8_t owner[ED25519_PUBLIC_
 {
     remote_voters_include_revoked(r, false);
 
-    struct remote_secret secret;
-    int rc = remote_secret_get_latest(r, owner, target->id, &secret, NULL, err);
+    CLEANUP(remote_secret_done) struct remote_secret secret = {.count = 0};
+    TRY(remote_secret_get_latest(r, owner, target->id, &secret, NULL, err));
     const uint64_t held = secret.current != NULL ? secret.current->version : 0, least = secret.highest + 1;
     if (secret.latest != NULL) /* with --id, a named secret keeps its name too */
         memcpy(target->secret_name, secret.latest->envelope.secret_name, sizeof(target->secret_name));
-    remote_secret_done(&secret);
-    TRY(rc);
 
     if (target->generation < least)
         return err_set(err, ERR_USAGE,

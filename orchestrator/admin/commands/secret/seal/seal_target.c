@@ -121,13 +121,11 @@ static int follow(const struct seal_request *r, const struct document *old, stru
 static int from_envelope(const struct seal_request *r, const struct loader *documents, struct seal_target *t,
                          struct err *err)
 {
-    struct buf file;
-    struct document *old = NULL;
+    CLEANUP(buf_done) struct buf file;
+    CLEANUP_POINTER(document_unref) struct document *old = NULL;
     int rc = cli_read_typed(r->replaces, &file, &old, err);
     if (rc == 0)
         rc = follow(r, old, t, err);
-    document_unref(old);
-    buf_done(&file);
 
     struct search s = {.request = r, .config = documents->config, .id = t->id};
     if (rc == 0)
@@ -147,12 +145,11 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
     if (r->out == NULL || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
         return 0;
 
-    struct buf file = {.p = NULL};
+    CLEANUP(buf_done) struct buf file = {.p = NULL};
     struct document_claim claim;
     bool is_another = file_read(r->out, NOTE_MAX, &file, NULL) == 0 &&
                       document_peek(buf_view(&file), &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE &&
                       !str_equal(claim.name, hex_text(BYTES_OF(t->id)).text);
-    buf_done(&file);
 
     if (is_another)
         return err_set(

@@ -75,14 +75,13 @@ static int measure_stage(const struct measuring *m, const struct policy_stage *s
         order.wants[i].registers.bank[BANK_SHA256] |= m->pcrs;
     TRY(rng.fill(rng.arg, order.bind, sizeof(order.bind)));
 
-    struct attest_result made = {.count = 0};
+    CLEANUP(attest_result_done) struct attest_result made = {.count = 0};
     int rc = attesters_make(m->attesters, &order, &made, err);
     for (size_t i = 0; rc == 0 && i < made.count; i++)
         rc = read_made(&made.at[i], pin, err);
 
     name_text lacking;
     needed_evidence_missing(&stage->factors, &made, lacking);
-    attest_result_done(&made);
 
     if (rc == 0 && pin->count == 0)
         rc = err_set(err, ERR_CONFIG,
