@@ -77,3 +77,9 @@ int audit_run(struct audit_given *g, struct operands operands, enum audit_needs 
         exit_code = EXIT_INTERNAL;
     return rc != 0 ? rc : exit_code;
 }
+
+int audit_run_command(void *arguments, struct operands operands, struct err *err)
+{
+    struct audit_given *g = arguments;
+    return audit_run(g, operands, g->needs, g->work, err);
+}

@@ -10,6 +10,20 @@
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 
+/* What audit_run loads for a subcommand. */
+enum audit_needs {
+    AUDIT_NEEDS_NODES,     /* client.yaml, and the documents only if it is connected */
+    AUDIT_NEEDS_DOCUMENTS, /* client.yaml and the documents */
+    AUDIT_NEEDS_TRUST,     /* both; with --policy neither, and shelf->config and shelf->shelf are NULL */
+};
+
+struct audit_given;
+
+/* Does the work of a subcommand. Returns 0 or an error, and may set *ret_exit to an exit code other than 0. j is NULL
+ * without --json. */
+typedef int (*audit_work)(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
+                          struct err *err);
+
 /* The options and operands of a subcommand. */
 struct audit_given {
     const char *config, *key, *from, *count, *node, *author, *entry, *out, *roster;
@@ -21,6 +35,8 @@ struct audit_given {
     struct operands words;
     const char *cursor;
     bool follows, has_heartbeat;
+    enum audit_needs needs; /* these two are for audit_run_command, from the command's `defaults` */
+    audit_work work;
 };
 
 #define AUDIT_NODE_ROWS                                                                                                \
@@ -37,20 +53,9 @@ struct audit_given {
                 "Accept that the log of this node is missing. Can be repeated.")
 extern const char audit_notes[]; /* for the help of every command */
 
-/* What audit_run loads for a subcommand. */
-enum audit_needs {
-    AUDIT_NEEDS_NODES,     /* client.yaml, and the documents only if it is connected */
-    AUDIT_NEEDS_DOCUMENTS, /* client.yaml and the documents */
-    AUDIT_NEEDS_TRUST,     /* both; with --policy neither, and shelf->config and shelf->shelf are NULL */
-};
-
-/* Does the work of a subcommand. Returns 0 or an error, and may set *ret_exit to an exit code other than 0. j is NULL
- * without --json. */
-typedef int (*audit_work)(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
-                          struct err *err);
-
 /* Loads what the command needs, does its work, and prints its JSON as one array. Returns what command.run returns. */
 int audit_run(struct audit_given *g, struct operands operands, enum audit_needs needs, audit_work work,
               struct err *err);
+int audit_run_command(void *arguments, struct operands operands, struct err *err);
 
 #endif

@@ -164,11 +164,6 @@ static int evidence_work(const struct audit_given *g, struct loader *shelf, stru
     return rc;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, evidence_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, out, "out", "DIR", "Save each proof as a file in this directory."),
     AUDIT_POLICY_ROW,
@@ -183,5 +178,6 @@ const struct command command_audit_evidence = {
                    "that the nodes have.",
     .notes = audit_notes,
     .example = "enfilade audit evidence --out proofs",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_TRUST, .work = evidence_work},
+    .run = audit_run_command,
 };

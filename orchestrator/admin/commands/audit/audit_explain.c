@@ -254,11 +254,6 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
     return found ? 0 : explain_none("that denial", asked, err);
 }
 
-static int run_explain(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, explain_work, err);
-}
-
 static const struct command_option explain_options[] = {
     OPTION_TEXT(struct audit_given, device, "workload", "NAME",
                 "Explain this workload's latest denial, without an ID."),
@@ -277,5 +272,6 @@ const struct command command_audit_explain = {
     .notes = audit_notes,
     .example = "enfilade audit explain 5f0c9a7be1d24c36a8b07e4d19f3c2a1\n"
                "enfilade audit explain --workload web-1",
-    .run = run_explain,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = explain_work},
+    .run = audit_run_command,
 };

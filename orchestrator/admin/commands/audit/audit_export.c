@@ -226,11 +226,6 @@ static int export_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, export_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, until, "until", "KIND",
                 "Stop at the newest checkpoint that is signed, confirmed or witnessed. Default: signed."),
@@ -248,5 +243,6 @@ const struct command command_audit_export = {
                    "finds and verifies entries.",
     .notes = audit_notes,
     .example = "enfilade audit export n1 /var/www/logs/n1 --until confirmed",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = export_work},
+    .run = audit_run_command,
 };

@@ -206,11 +206,6 @@ static int lookup_work(const struct audit_given *g, struct loader *shelf, struct
     return find_input(g, shelf, j, ret_exit, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, lookup_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, digest, "digest", "HEX", "Look for this SHA-2 digest instead of a file."),
     OPTION_TEXT(
@@ -232,5 +227,6 @@ const struct command command_audit_lookup = {
     .exit_codes =
         "0 one of the walks was granted, 2 usage, 3 none was, 4 a log is missing, or none was found but the input of "
         "some walks is unknown on this host, 5 a log was altered, or an approval or a key's input does not verify.",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_DOCUMENTS, .work = lookup_work},
+    .run = audit_run_command,
 };

@@ -154,11 +154,6 @@ static int policy_work(const struct audit_given *g, struct loader *shelf, struct
     return 0;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, policy_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, roster, "roster", "VERSION",
                 "Use this roster. An old receipt needs the policy of its time."),
@@ -176,5 +171,6 @@ const struct command command_audit_policy = {
     .description = "Prints the C2SP tlog-policy of NODE's log under the current roster.",
     .notes = audit_notes,
     .example = "enfilade audit policy n1 > n1.policy",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_DOCUMENTS, .work = policy_work},
+    .run = audit_run_command,
 };

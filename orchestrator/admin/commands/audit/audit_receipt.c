@@ -291,11 +291,6 @@ static int receipt_work(const struct audit_given *g, struct loader *shelf, struc
     return check_files(&t, g, bytes, j, ret_exit, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_TRUST, receipt_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, entry, "entry", "FILE",
                 "The entry of a single receipt. Default: the one in the receipt's `extra` line."),
@@ -312,5 +307,6 @@ const struct command command_audit_receipt = {
                    "what the log proves, and fails if the report's network, chain or session differ from that.",
     .notes = audit_notes,
     .example = "enfilade audit receipt report.json",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_TRUST, .work = receipt_work},
+    .run = audit_run_command,
 };

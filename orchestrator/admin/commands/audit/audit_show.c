@@ -141,11 +141,6 @@ static int show_work(const struct audit_given *g, struct loader *shelf, struct j
     return 0;
 }
 
-static int run_show(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, show_work, err);
-}
-
 static const struct command_option show_options[] = {
     OPTION_TEXT(struct audit_given, author, "author", "A", "Print NODE's copy of the log of the node A."),
     OPTION_TEXT(struct audit_given, from, "from", "N", "Begin at this entry."),
@@ -161,7 +156,8 @@ const struct command command_audit_show = {
     .description = "Prints entries of a running node's log as that node sends them. `audit verify` verifies them.",
     .notes = audit_notes,
     .example = "enfilade audit show n1 --from 100 --count 5",
-    .run = run_show,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = show_work},
+    .run = audit_run_command,
 };
 
 static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err)
@@ -198,11 +194,6 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     }
 }
 
-static int run_tail(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, tail_work, err);
-}
-
 static const struct command_option tail_options[] = {
     OPTION_TEXT(struct audit_given, count, "count", "N", "Begin with the last N entries. Default: 10."),
     AUDIT_NODE_ROWS,
@@ -217,5 +208,6 @@ const struct command command_audit_tail = {
                    "use `audit show`, and for verified events `audit report --follow`.",
     .notes = audit_notes,
     .example = "enfilade audit tail n1",
-    .run = run_tail,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = tail_work},
+    .run = audit_run_command,
 };

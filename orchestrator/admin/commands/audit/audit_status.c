@@ -226,11 +226,6 @@ static int status_work(const struct audit_given *g, struct loader *shelf, struct
                     : err_set(err, ERR_UNAVAILABLE, "no configured node holds a log: run this on an HSM node's host");
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, status_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_FLAG(struct audit_given, pairs, "pairs", "Also show how much of each log every node holds."),
     AUDIT_ROWS,
@@ -242,5 +237,6 @@ const struct command command_audit_status = {
         "Prints one line for each node: how much of its log is confirmed, and which peers are lost or frozen.",
     .notes = audit_notes,
     .example = "enfilade audit status --pairs",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = status_work},
+    .run = audit_run_command,
 };

@@ -731,13 +731,6 @@ const struct command command_secret_history = {
     .run = run_history,
 };
 
-static int run_show(void *arguments, struct operands operands, struct err *err)
-{
-    struct listing *l = arguments;
-    l->shows_access = true;
-    return run_history(l, operands, err);
-}
-
 static const char show_description[] =
     "Prints the workloads and builds that can open the current version, how many people could read it without a "
     "workload, the nodes that hold its shares, and the failures that it tolerates. Then it lists the versions. The "
@@ -766,5 +759,6 @@ const struct command command_secret_show = {
     .example = "enfilade secret show shop/db",
     .exit_codes = history_exit_codes,
     .locks_memory = true,
-    .run = run_show,
+    .defaults = &(const struct listing){.shows_access = true},
+    .run = run_history,
 };

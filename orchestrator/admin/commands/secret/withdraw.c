@@ -91,8 +91,10 @@ static int edit_and_report(struct edit_job *j, struct buf *out, struct err *err)
     return 0;
 }
 
-static int close_versions(struct edit_job *j, struct err *err)
+static int close_versions(void *arguments, struct operands operands, struct err *err)
 {
+    struct edit_job *j = arguments;
+    j->edit.name = operands.at[0];
     TRY(named_check_name(j->edit.name, err));
     if (!j->is_confirmed && !terminal_is_there())
         return err_set(err, ERR_USAGE, "there is no terminal to ask for confirmation: add --yes to %s the secret",
@@ -118,13 +120,6 @@ static const struct command_option confirmed_options[] = {
     EDIT_ROWS,
 };
 
-static int run_rm(void *arguments, struct operands operands, struct err *err)
-{
-    struct edit_job *j = arguments;
-    j->edit = (struct edit){.kind = EDIT_REMOVE, .name = operands.at[0]};
-    return close_versions(j, err);
-}
-
 const struct command command_secret_rm = {
     .operands = "NAME",
     .operands_min = 1,
@@ -136,18 +131,19 @@ const struct command command_secret_rm = {
     .example = "enfilade secret rm shop/db --yes",
     .exit_codes = exit_codes,
     .locks_memory = true,
-    .run = run_rm,
+    .defaults = &(const struct edit_job){.edit.kind = EDIT_REMOVE},
+    .run = close_versions,
 };
 
 static int run_withdraw(void *arguments, struct operands operands, struct err *err)
 {
     struct edit_job *j = arguments;
-    j->edit = (struct edit){.kind = EDIT_WITHDRAW, .name = operands.at[0]};
+    j->edit.kind = EDIT_WITHDRAW;
     j->is_confirmed = true;
     if (j->version == NULL)
         return err_set(err, ERR_USAGE, "secret withdraw: give --before N, the oldest version that stays readable");
     TRY(cli_value(text_u64(j->version, "--before", 1, INT64_MAX, &j->edit.version, err), err));
-    return close_versions(j, err);
+    return close_versions(j, operands, err);
 }
 
 static const struct command_option withdraw_options[] = {
@@ -168,13 +164,6 @@ const struct command command_secret_withdraw = {
     .run = run_withdraw,
 };
 
-static int run_destroy(void *arguments, struct operands operands, struct err *err)
-{
-    struct edit_job *j = arguments;
-    j->edit = (struct edit){.kind = EDIT_DESTROY, .name = operands.at[0]};
-    return close_versions(j, err);
-}
-
 static const char destroy_description[] =
     "The nodes delete the removed and withdrawn versions, and readable versions stay. This is the only way to delete a "
     "key of enfilade-bridge. It cannot be undone, so the policy role must sign too. The command prints an id, and the "
@@ -193,5 +182,6 @@ const struct command command_secret_destroy = {
     .example = "enfilade secret destroy shop/db --yes",
     .exit_codes = destroy_exit_codes,
     .locks_memory = true,
-    .run = run_destroy,
+    .defaults = &(const struct edit_job){.edit.kind = EDIT_DESTROY},
+    .run = close_versions,
 };
