@@ -7,6 +7,7 @@
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <locale.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <wchar.h>
@@ -29,9 +30,15 @@ const char *display_source_address(const struct inbox_item *m)
     return best;
 }
 
-static void label(const char *name)
+/* Begins a line of the table. */
+[[gnu::format(printf, 2, 3)]] static void print_field(const char *label, const char *format, ...)
 {
-    (void)printf("  %-9s ", name);
+    (void)printf("  %-9s ", label);
+
+    va_list args;
+    va_start(args, format);
+    (void)vprintf(format, args);
+    va_end(args);
 }
 
 /* The width of a character in terminal columns. If libc does not know it, assume the maximum. */
@@ -72,8 +79,7 @@ static void print_untrusted(const char *name, struct bytes text)
         CLEANUP(buf_done) struct buf line;
         buf_init(&line, sizeof(unicode_line_text));
         unicode_line_isolate(BYTES(left.p, len), &line);
-        label(name);
-        (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : "...");
+        print_field(name, "| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : "...");
         left = BYTES(left.p + len, left.len - len);
     }
 }
@@ -91,15 +97,16 @@ static void print_input(const struct inbox_item *m)
     if (space == NULL)
         return;
 
-    label(m->key_use == KEY_USE_SIGN ? "digest" : "sender");
-    (void)puts(space + 1);
+    print_field(m->key_use == KEY_USE_SIGN ? "digest" : "sender", "%s\n", space + 1);
 }
 
 static void print_reports(const struct inbox_item *m)
 {
     for (const struct inbox_report *r = m->reports; r < m->reports + m->report_count; r++) {
-        label(r == m->reports ? "evidence" : "WARNING");
-        (void)fputs(r == m->reports ? "as reported by" : "the nodes disagree; this is reported by", stdout);
+        if (r == m->reports)
+            print_field("evidence", "as reported by");
+        else
+            print_field("WARNING", "the nodes disagree; this is reported by");
         for (size_t i = 0; i < m->member_count; i++)
             if (r->is_by[i])
                 (void)printf(" %s", m->members[i].node);
@@ -111,10 +118,8 @@ static void print_reports(const struct inbox_item *m)
         print_untrusted("subject", d->subject);
     }
 
-    if (m->report_count == 0 && m->c.asked.device[0] == '\0') {
-        label("evidence");
-        (void)puts("none is reported");
-    }
+    if (m->report_count == 0 && m->c.asked.device[0] == '\0')
+        print_field("evidence", "none is reported\n");
 }
 
 static void print_until(uint64_t until_ms)
@@ -128,9 +133,8 @@ static void print_until(uint64_t until_ms)
     while (s >= units[i].below_s)
         i++;
 
-    label("until");
-    (void)printf("%s, in %" PRIu64 " %s\n", time_text(until_ms).text, (s + units[i].length_s / 2) / units[i].length_s,
-                 units[i].name);
+    print_field("until", "%s, in %" PRIu64 " %s\n", time_text(until_ms).text,
+                (s + units[i].length_s / 2) / units[i].length_s, units[i].name);
 }
 
 /* Fewer nodes can invent a request more easily, so they are named unless all members show it. */
@@ -139,7 +143,7 @@ static void print_reporters(const struct inbox_item *m)
     if (inbox_item_reporter_count(m) == m->member_count)
         return;
 
-    label("shown by");
+    print_field("shown by", "%s", "");
     for (size_t i = 0; i < m->member_count; i++)
         if (m->members[i].shows)
             (void)printf("%s ", m->members[i].node);
@@ -150,37 +154,30 @@ static void print_request(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
     print_input(m);
-    label("who");
-    (void)printf("%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
+    print_field("who", "%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
     print_reports(m);
 
-    label("from");
-    (void)printf("%s\n", display_source_address(m));
+    print_field("from", "%s\n", display_source_address(m));
     for (size_t i = 0; i < m->member_count; i++)
-        if (m->members[i].shows && !str_equal(m->members[i].from, display_source_address(m))) {
-            label("");
-            (void)printf("but %s sees it at %s\n", m->members[i].node, m->members[i].from);
-        }
+        if (m->members[i].shows && !str_equal(m->members[i].from, display_source_address(m)))
+            print_field("", "but %s sees it at %s\n", m->members[i].node, m->members[i].from);
 
     display_quote("it says", a->reason);
     print_reporters(m);
-    if (!m->is_awaited) {
-        label("gone");
-        (void)puts("its workload is no longer waiting, because it was stopped or has finished");
-    }
+    if (!m->is_awaited)
+        print_field("gone", "its workload is no longer waiting, because it was stopped or has finished\n");
 }
 
 static void print_standing(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    label("who");
+    print_field("who", "%s", a->device_count > 0 ? "workload " : "any workload that meets the policy");
     for (size_t i = 0; i < a->device_count; i++)
-        (void)printf("%s%s", i == 0 ? "workload " : ", ", a->devices[i]);
-    (void)puts(a->device_count == 0 ? "any workload that meets the policy" : "");
+        (void)printf("%s%s", i == 0 ? "" : ", ", a->devices[i]);
+    (void)puts("");
     display_quote("for", a->comment);
 
-    label("uses");
-    (void)printf("at most %" PRIu64, a->uses);
+    print_field("uses", "at most %" PRIu64, a->uses);
     for (size_t i = 0; i < m->member_count; i++)
         if (m->members[i].shows)
             (void)printf("; %s has granted %" PRIu64 " of %" PRIu64, m->members[i].node, m->members[i].used,
@@ -195,12 +192,11 @@ static void print_purpose(const struct inbox_item *m)
 {
     unicode_line_text text;
     const char *shown = unicode_line_show(m->c.asked.text, text);
-    label("what");
     if (m->key_use == KEY_USE_NONE)
-        (void)puts(shown);
+        print_field("what", "%s\n", shown);
     else
-        (void)printf("%s (policy: %s)\n", m->key_use == KEY_USE_SIGN ? "Makes a signature" : "Decrypts a message",
-                     shown);
+        print_field("what", "%s (policy: %s)\n",
+                    m->key_use == KEY_USE_SIGN ? "Makes a signature" : "Decrypts a message", shown);
 }
 
 static void print_secrets(const struct inbox_item *m)
@@ -208,20 +204,15 @@ static void print_secrets(const struct inbox_item *m)
     const struct approval *a = &m->c.asked;
 
     if (inbox_item_is_standing(m) || m->secret_name[0] == '\0') {
-        label("");
-        (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
-        label("");
-        (void)printf("secret %s in %s\n", hex_text(BYTES_OF(a->secret)).text, a->network);
+        print_field("", "operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
+        print_field("", "secret %s in %s\n", hex_text(BYTES_OF(a->secret)).text, a->network);
     }
-    if (m->secret_name[0] != '\0') {
-        label("name");
-        (void)puts(m->secret_name);
-    }
+    if (m->secret_name[0] != '\0')
+        print_field("name", "%s\n", m->secret_name);
 
-    for (size_t i = 0; i < m->other_count; i++) {
-        label(i == 0 ? "and" : "");
-        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : hex_text(BYTES_OF(m->others[i].id)).text);
-    }
+    for (size_t i = 0; i < m->other_count; i++)
+        print_field(i == 0 ? "and" : "", "%s\n",
+                    m->others[i].name[0] != '\0' ? m->others[i].name : hex_text(BYTES_OF(m->others[i].id)).text);
 }
 
 static const char *what_was_refused(const struct inbox_item *m, const struct inbox_refusal *refusal)
@@ -236,15 +227,12 @@ static const char *what_was_refused(const struct inbox_item *m, const struct inb
 static void print_refusals(const struct inbox_item *m)
 {
     for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
-        label("WARNING");
-        (void)printf("%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r),
-                     time_text(r->note->issued_ms).text);
+        print_field("WARNING", "%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r),
+                    time_text(r->note->issued_ms).text);
         display_quote("", r->note->comment);
     }
-    if (m->omitted_refusal_count > 0) {
-        label("WARNING");
-        (void)printf("%zu further refusals are not shown\n", m->omitted_refusal_count);
-    }
+    if (m->omitted_refusal_count > 0)
+        print_field("WARNING", "%zu further refusals are not shown\n", m->omitted_refusal_count);
 }
 
 void display_announce(const struct inbox_item *m)
@@ -268,19 +256,16 @@ void display_print(const struct inbox_item *m)
         print_request(m);
     print_until(m->until_ms);
 
-    label("approved");
-    (void)printf("%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);
+    print_field("approved", "%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);
     for (size_t i = 0; i < m->tally.count; i++)
         (void)printf("%s%s", i == 0 ? ": " : ", ", m->tally.yes[i]->signer.name);
     (void)puts("");
 
     if (m->tally.no != NULL) {
-        label(inbox_item_is_standing(m) ? "withdrawn" : "refused");
-        (void)printf("by %s\n", m->tally.no->signer.name);
+        print_field(inbox_item_is_standing(m) ? "withdrawn" : "refused", "by %s\n", m->tally.no->signer.name);
         display_quote("", m->tally.no->comment);
     } else if (m->obstacle != NULL) {
-        label("");
-        (void)puts(m->obstacle);
+        print_field("", "%s\n", m->obstacle);
     }
     print_refusals(m);
 }
