@@ -74,11 +74,6 @@ const struct document *prefix_policies_find(const struct prefix_policies *s, con
 
 /* ---- prefixes */
 
-const struct root_owner *prefix_policies_find_prefix(const struct prefix_policies *s, const char *prefix)
-{
-    return root_find_prefix(s->root, prefix);
-}
-
 size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     size_t count = 0;

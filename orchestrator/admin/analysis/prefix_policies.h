@@ -42,7 +42,6 @@ void prefix_policies_done(struct prefix_policies *s);
 const struct document *prefix_policies_find(const struct prefix_policies *s, const char *policy); /* or NULL */
 
 /* `o` is always one of the root's owners. */
-const struct root_owner *prefix_policies_find_prefix(const struct prefix_policies *s, const char *prefix); /* or NULL */
 bool prefix_policies_is_oldest(const struct prefix_policies *s, const struct root_owner *o); /* of its key's prefixes */
 size_t prefix_policies_count_prefixes(const struct prefix_policies *s, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* Does the policy list the prefix's key, and has an owner of the prefix signed it? */

@@ -107,11 +107,6 @@ static const char *copy_text(struct walk_history *c, const char *text)
     return text != NULL ? alloc_text(&c->memory, text) : NULL;
 }
 
-static void *copy_item(struct walk_history *c, const void *item, size_t size)
-{
-    return memcpy(alloc_in(&c->memory, 1, size), item, size);
-}
-
 static void copy_record(struct walk_history *c, const struct walk_record *p, struct walk_record *ret)
 {
     const char **texts[] = {&ret->device, &ret->operation, &ret->address, &ret->message,
@@ -131,16 +126,16 @@ static void copy_record(struct walk_history *c, const struct walk_record *p, str
     for (size_t i = 0; i < COUNT_OF(texts); i++)
         *texts[i] = copy_text(c, *texts[i]);
     for (struct walk_build **at = &ret->builds; *at != NULL; at = &(*at)->next)
-        *at = copy_item(c, *at, sizeof(**at));
+        *at = alloc_copy(&c->memory, BYTES(*at, sizeof(**at)));
 
     for (struct walk_approver **at = &ret->approvers; *at != NULL; at = &(*at)->next) {
-        *at = copy_item(c, *at, sizeof(**at));
+        *at = alloc_copy(&c->memory, BYTES(*at, sizeof(**at)));
         (*at)->name = copy_text(c, (*at)->name);
         (*at)->comment = copy_text(c, (*at)->comment);
     }
 
     for (struct walk_statement **at = &ret->statements; *at != NULL; at = &(*at)->next) {
-        *at = copy_item(c, *at, sizeof(**at));
+        *at = alloc_copy(&c->memory, BYTES(*at, sizeof(**at)));
         (*at)->text = copy_text(c, (*at)->text);
     }
 }

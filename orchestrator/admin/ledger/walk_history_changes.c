@@ -33,8 +33,7 @@ void walk_history_changes_begin(struct walk_history *c)
     s->held = alloc_zeroed(count + 1, sizeof(*s->held));
 
     /* A lazy history asks only for the name's present owner. The nodes' details identify the puts of former ones. */
-    const struct root *root = &shelf_root(c->shelf->shelf)->root;
-    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, f->secret);
+    const struct root_owner *owner = root_owner_of(&shelf_root(c->shelf->shelf)->root, f->secret);
     s->is_unknown = true;
     for (; s->held_count < count; s->held_count++) {
         const struct candidate *secret = &named[s->held_count];

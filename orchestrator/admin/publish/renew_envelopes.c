@@ -8,6 +8,7 @@
 #include "common/documents/lifetime.h"
 #include "common/documents/repair_record.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/publish/signing.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -34,23 +35,19 @@ struct renewing {
     size_t batch_count;
 };
 
-static const char *name_of(const struct document *d)
-{
-    return d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->name;
-}
-
 bool renew_envelopes_skip_expired(const struct document *d, uint64_t now_ms)
 {
     if (d->type != DOCUMENT_ENVELOPE || d->expires_ms > now_ms)
         return false;
-    (void)fprintf(stderr, "enfilade: secret %s has expired, and stays closed: %s\n", name_of(d), expiry_advice(d).text);
+    (void)fprintf(stderr, "enfilade: secret %s has expired, and stays closed: %s\n", printed_secret(d),
+                  expiry_advice(d).text);
     return true;
 }
 
 void renew_envelopes_print(const struct document *d)
 {
-    (void)fprintf(stderr, "enfilade: renewed envelope %s, version %" PRIu64 ", until %s\n", name_of(d), d->version,
-                  time_text(d->expires_ms).text);
+    (void)fprintf(stderr, "enfilade: renewed envelope %s, version %" PRIu64 ", until %s\n", printed_secret(d),
+                  d->version, time_text(d->expires_ms).text);
 }
 
 static void print_note(struct bytes note)

@@ -296,12 +296,8 @@ static int explain(const struct remote *r, const struct remote_outcome *o, struc
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes have it, which is %s majority. It is missing at",
                    o->stored_count, o->voter_count, o->has_majority ? "a" : "not a");
 
-    int rc = remote_explain(r, what, err);
-    if (o->has_majority)
-        rc = ERR_UNAVAILABLE;
-    if (err != NULL)
-        err->code = rc;
-    return rc;
+    const int rc = remote_explain(r, what, err);
+    return err_recode(err, o->has_majority ? ERR_UNAVAILABLE : rc);
 }
 
 static int save_parts(void *publishing, const struct shelf *next, const struct document *d)

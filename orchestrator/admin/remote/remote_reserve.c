@@ -109,9 +109,7 @@ static int explain(const struct remote *r, const struct votes *v, struct err *er
     int rc = remote_explain(r, "no majority of the nodes reserved a version number", err);
     if (v->outdated > 0 && v->granted + v->taken + v->outdated >= r->majority)
         rc = ERR_STALE;
-    if (err != NULL)
-        err->code = rc;
-    return rc;
+    return err_recode(err, rc);
 }
 
 static int begin(struct remote *r, struct msg_reserve *request, struct err *err)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/word_list.h"
 #include "common/documents/audit_levels.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/node_probe.h"
@@ -398,9 +399,8 @@ static enum survey_node_state state_of(const struct survey *s, struct survey_nod
     struct bytes name = bytes_str(n->entry->name);
     if (s->status != NULL && status_revokes(s->status, REVOKED_NODE, name))
         return set_why(n, SURVEY_REVOKED, "replace it, or remove it from the roster", BYTES_NONE);
-    for (size_t i = 0; i < without->count; i++)
-        if (bytes_is(name, without->at[i]))
-            return set_why(n, SURVEY_EXCLUDED, "--without treats it as lost", BYTES_NONE);
+    if (word_list_has(without->at, without->count, n->entry->name))
+        return set_why(n, SURVEY_EXCLUDED, "--without treats it as lost", BYTES_NONE);
 
     if (!n->is_reachable) {
         explain_silence(s, n);

@@ -67,13 +67,12 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
 
 static void copy_name(const struct shelf *shelf, const struct document *envelope, char ret[SECRET_NAME_MAX + 1])
 {
-    const struct root *root = &shelf_root(shelf)->root;
     if (envelope == NULL || envelope->envelope.secret_name[0] == '\0')
         return;
 
     /* Any owner can seal under any name, so the name is shown only if the root gives it to this owner. */
-    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, envelope->envelope.secret_name);
-    if (owner != NULL && memcmp(owner->key.public, envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+    const struct root_owner *owner = root_owner_of(&shelf_root(shelf)->root, envelope->envelope.secret_name);
+    if (root_owner_has_key(owner, envelope->envelope.owner))
         memcpy(ret, envelope->envelope.secret_name, SECRET_NAME_MAX + 1);
 }
 

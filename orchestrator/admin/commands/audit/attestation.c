@@ -1,5 +1,6 @@
 /* attestation: `enfilade attestation verify` checks an HSM's statements, and `list` checks those of all nodes. */
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/join/attestation_files.h"
 #include "orchestrator/admin/join/attestation_source.h"
@@ -41,16 +42,14 @@ static void write_statements_json(const struct key_statements *all, struct json 
 static void write_statements(const struct key_statements *all, struct buf *out)
 {
     for (const struct key_statement *s = all->at; s < all->at + all->count; s++) {
-        buf_printf(out, "%sThis key was generated in %s %s, and cannot be exported.\n  SHA-256  ",
-                   s > all->at ? "\n" : "", s->vendor, s->device);
-        buf_hex(out, BYTES_OF(s->key_hash));
+        buf_printf(out, "%sThis key was generated in %s %s, and cannot be exported.\n  SHA-256  %s",
+                   s > all->at ? "\n" : "", s->vendor, s->device, hex_text(BYTES_OF(s->key_hash)).text);
         if (s->point[0] != 0) {
             buf_str(out, "\n  P-256    ");
             buf_base64(out, BYTES_OF(s->point));
         }
-        buf_str(out, "\n  root     ");
-        buf_hex(out, BYTES_OF(s->root));
-        buf_str(out, s->is_vendor_root ? " (the vendor's)\n" : " (from --root)\n");
+        buf_printf(out, "\n  root     %s (%s)\n", hex_text(BYTES_OF(s->root)).text,
+                   s->is_vendor_root ? "the vendor's" : "from --root");
     }
 }
 
@@ -196,7 +195,7 @@ static int run_list(void *arguments, struct operands, struct err *err)
     struct listing *l = arguments;
     const struct loader_source source = {
         .config = cli_config(l->config), .is_offline = l->is_offline, .accepts_minority = true};
-    struct loader loaded;
+    CLEANUP(loader_close) struct loader loaded = {0};
     TRY(loader_open(&source, &loaded, err));
 
     diagnostics_output_begin(&l->o, l->json);
@@ -204,7 +203,6 @@ static int run_list(void *arguments, struct operands, struct err *err)
     if (result == 0)
         result = diagnostics_output_print(&l->o);
 
-    loader_close(&loaded);
     buf_done(&l->roots);
     buf_done(&l->o.out);
 

@@ -19,7 +19,7 @@ const char audit_notes[] = "The root in client.yaml verifies the rosters. If cli
 static int load_owners(const char *secret, struct loader *shelf, struct err *err)
 {
     const struct root *root = &shelf_root(shelf->shelf)->root;
-    if (secret != NULL ? secret_name_owner(root->owners, root->owner_count, secret) != NULL : root->owner_count > 0)
+    if (secret != NULL ? root_owner_of(root, secret) != NULL : root->owner_count > 0)
         return 0;
 
     remote_policies_select_all(shelf->remote);

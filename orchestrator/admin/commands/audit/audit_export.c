@@ -27,9 +27,7 @@ struct export
 
 static int read_file(const struct export *x, const char *name, struct buf *ret, struct err *err)
 {
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/%s", x->directory, name);
-    return file_read(path, CHECKPOINT_ANY_MAX, ret, err);
+    return file_read(path_in(x->directory, name).text, CHECKPOINT_ANY_MAX, ret, err);
 }
 
 /* ---- the policy */

@@ -67,8 +67,7 @@ static int read_file(const char *path, struct input *ret, struct err *err)
         (void)fclose(file);
 
     struct jwe jwe;
-    struct err ignored = {0};
-    ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &ignored) == 0;
+    ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &(struct err){0}) == 0;
     if (ret->is_jwe) {
         memcpy(ret->point, jwe.sender, EC_POINT_LEN);
         jwe_done(&jwe);

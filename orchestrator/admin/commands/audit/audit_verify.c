@@ -181,7 +181,6 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
  * finds a fault. The caller then exports the log, which shows the altered entry. */
 static bool verify_long(struct verifying *v, const struct client_node *n, const struct roster_node *author)
 {
-    const struct err none = {0};
     struct tiles_report report;
     if (author == NULL || !node_access_exists(n) || !verify_state_is_enabled(&v->verified) || v->verified.rereads_all)
         return false;
@@ -191,7 +190,7 @@ static bool verify_long(struct verifying *v, const struct client_node *n, const 
 
     if (!is_long || !verify_running(v, n, author, &report))
         return false;
-    tell_verdict(v, n->node, &report, &none);
+    tell_verdict(v, n->node, &report, &(struct err){0});
     return true;
 }
 

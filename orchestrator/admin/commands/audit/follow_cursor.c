@@ -14,19 +14,15 @@
 
 static int take_range(struct cursor *c, struct merkle_range *ret)
 {
-    struct bytes hashes;
     TRY(cursor_u64be(c, &ret->size));
     ret->count = (unsigned)__builtin_popcountll(ret->size);
-    TRY(cursor_take(c, (size_t)ret->count * HASH_LEN, &hashes));
-    memcpy(ret->hash, hashes.p, hashes.len);
+    TRY(cursor_copy(c, ret->hash, (size_t)ret->count * HASH_LEN));
     return ret->size < MERKLE_SIZE_MAX ? 0 : ERR_FORMAT;
 }
 
 static int take_log(struct cursor *c, struct follow_log *ret)
 {
-    struct bytes key;
-    TRY(cursor_take(c, sizeof(ret->key), &key));
-    memcpy(ret->key, key.p, key.len);
+    TRY(cursor_copy(c, ret->key, sizeof(ret->key)));
     TRY(cursor_u64be(c, &ret->since_ms));
     TRY(cursor_u64be(c, &ret->old_size));
     TRY(cursor_u64be(c, &ret->last_ms));

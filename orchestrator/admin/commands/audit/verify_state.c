@@ -6,6 +6,7 @@
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/client/path.h"
@@ -74,18 +75,16 @@ void verify_state_open(struct verify_state *v, const char *state, bool rereads_a
         delete_places(v);
 }
 
-static void name_of(struct bytes what, char ret[2 * NAME_LEN + 1])
+static struct value_text name_of(struct bytes what)
 {
     uint8_t hash[HASH_LEN];
     sha256(what, hash);
-    hex_encode(BYTES(hash, NAME_LEN), ret);
+    return hex_text(BYTES(hash, NAME_LEN));
 }
 
 static void path_of(const struct verify_state *v, struct bytes what, const char *ending, char ret[PATH_MAX])
 {
-    char name[2 * NAME_LEN + 1];
-    name_of(what, name);
-    (void)snprintf(ret, PATH_MAX, "%s/%s.%.16s", v->directory, name, ending);
+    (void)snprintf(ret, PATH_MAX, "%s/%s.%.16s", v->directory, name_of(what).text, ending);
 }
 
 /* ---- checkpoints */
@@ -122,17 +121,14 @@ void verify_state_read_last_run(const struct verify_state *v, const char *networ
 {
     char path[PATH_MAX];
     CLEANUP(buf_done) struct buf file = {0};
-    struct bytes hash = BYTES_NONE;
     *ret = (struct verify_last_run){.is_known = false};
     path_of(v, bytes_str(network), "run", path);
 
     if (verify_state_is_enabled(v) && file_read(path, RUN_LEN, &file, NULL) == 0) {
         struct cursor c = {buf_view(&file)};
-        ret->is_known = cursor_u64be(&c, &ret->root_version) == 0 && cursor_take(&c, HASH_LEN, &hash) == 0 &&
+        ret->is_known = cursor_u64be(&c, &ret->root_version) == 0 && cursor_copy(&c, ret->root_hash, HASH_LEN) == 0 &&
                         cursor_u64be(&c, &ret->time_ms) == 0;
     }
-    if (ret->is_known)
-        memcpy(ret->root_hash, hash.p, HASH_LEN);
 }
 
 void verify_state_write_last_run(struct verify_state *v, const char *network, const struct verify_last_run *run)
@@ -172,12 +168,12 @@ static void save_place(struct verify_resume *r, const struct tiles_place *p)
 static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_place *ret)
 {
     struct cursor c = {file};
-    struct bytes files, hashes;
+    struct bytes hashes;
     uint8_t version = 0, sum[HASH_LEN];
     TRY(cursor_u8(&c, &version));
     TRY(cursor_u64be(&c, ret_since_ms));
     TRY(cursor_u64be(&c, &ret->said));
-    TRY(cursor_take(&c, HASH_LEN, &files));
+    TRY(cursor_copy(&c, ret->files, HASH_LEN));
     TRY(cursor_u64be(&c, &ret->range.size));
     ret->range.count = (unsigned)__builtin_popcountll(ret->range.size);
     TRY(cursor_take(&c, (size_t)ret->range.count * HASH_LEN, &hashes));
@@ -187,7 +183,6 @@ static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_p
         ret->range.size >= MERKLE_SIZE_MAX / 2)
         return ERR_FORMAT;
 
-    memcpy(ret->files, files.p, HASH_LEN);
     memcpy(ret->range.hash, hashes.p, hashes.len);
     return 0;
 }
@@ -195,7 +190,6 @@ static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_p
 void verify_resume_open(struct verify_resume *r, struct verify_state *v, const struct note_key *log, const char *copy,
                         struct tiles_place *ret_place)
 {
-    char log_name[2 * NAME_LEN + 1], copy_name[2 * NAME_LEN + 1];
     CLEANUP(buf_done) struct buf file = {0};
     struct err err = {0};
     const uint64_t now_ms = cli_now_s_ms();
@@ -204,9 +198,8 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
     if (!verify_state_is_enabled(v))
         return;
 
-    name_of(BYTES_OF(log->public), log_name);
-    name_of(bytes_str(copy), copy_name);
-    (void)snprintf(r->place_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, log_name, copy_name);
+    (void)snprintf(r->place_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, name_of(BYTES_OF(log->public)).text,
+                   name_of(bytes_str(copy)).text);
     r->head = read_head(v, log, r->head_path);
 
     bool has_place = file_read(r->place_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&

@@ -1,5 +1,6 @@
 /* edit: moves the bounds of a record, and names its current value. */
 #include "orchestrator/admin/commands/secret/edit.h"
+#include "common/base/minmax.h"
 #include "common/documents/secret_kind.h"
 #include <inttypes.h>
 
@@ -12,17 +13,11 @@ static size_t count_closed(const struct remote_secret *s, struct secret_bounds b
     return count;
 }
 
-static void lower(uint64_t *bound, uint64_t to)
-{
-    if (to < *bound)
-        *bound = to;
-}
-
 static void reopen(struct secret_bounds *bounds, const struct document *envelope)
 {
     const struct secret_version v = secret_version_of(envelope);
-    lower(&bounds->withdrawn_below, v.generation);
-    lower(&bounds->removed_below, v.origin);
+    bounds->withdrawn_below = min_u64(bounds->withdrawn_below, v.generation);
+    bounds->removed_below = min_u64(bounds->removed_below, v.origin);
 }
 
 static int find_version(const struct edit *e, const struct remote_secret *s, const struct document **ret,
@@ -77,8 +72,7 @@ static int withdraw(const struct edit *e, const struct remote_secret *s, struct 
                        "the current version of '%s' is %" PRIu64 ". To withdraw it too, use `enfilade secret rm`",
                        e->name, s->current->version);
 
-    if (e->version > o->bounds.withdrawn_below)
-        o->bounds.withdrawn_below = e->version;
+    o->bounds.withdrawn_below = max_u64(o->bounds.withdrawn_below, e->version);
     if (e->version > o->bounds.removed_below && has_copy_of_older_value(s, e->version))
         o->bounds.removed_below = e->version;
 
@@ -103,8 +97,8 @@ static struct secret_bounds bounds_after_undo(const struct remote_secret *s)
 {
     struct secret_bounds bounds = s->state.bounds;
     if (s->record != NULL) {
-        lower(&bounds.withdrawn_below, s->record->record.undo.withdrawn_below);
-        lower(&bounds.removed_below, s->record->record.undo.removed_below);
+        bounds.withdrawn_below = min_u64(bounds.withdrawn_below, s->record->record.undo.withdrawn_below);
+        bounds.removed_below = min_u64(bounds.removed_below, s->record->record.undo.removed_below);
     }
     if (s->latest != NULL)
         reopen(&bounds, s->latest);

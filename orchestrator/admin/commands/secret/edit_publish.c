@@ -162,9 +162,8 @@ static int check_named_value(const struct edit_job *j, struct err *err)
 
 static int send_record(struct edit_job *j, const struct document *next, struct bytes note, struct err *err)
 {
-    struct err reason = {0};
     if (next->signed_by.role == TEAM_NEW_OWNER ||
-        secret_state_check_unapproved(j->held.record, next, j->held.envelopes, j->held.count, &reason) != 0)
+        secret_state_check_unapproved(j->held.record, next, j->held.envelopes, j->held.count, &(struct err){0}) != 0)
         return change_record_propose(j->remote, note, j->change_id, err);
 
     j->may_have_effect = true;

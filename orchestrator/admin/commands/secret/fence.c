@@ -19,17 +19,9 @@ void fence_init(struct fence *f, enum reserve_fence kind, uint64_t timeout_ms)
     *f = (struct fence){.kind = kind, .until_ms = clock_system_monotonic_ms() + timeout_ms};
 }
 
-int fence_retry(struct err *err)
-{
-    err->code = ERR_BUSY;
-    return ERR_BUSY;
-}
-
 int fence_retry_if_stale(int rc, struct err *err)
 {
-    if (rc == ERR_STALE)
-        return fence_retry(err);
-    return rc;
+    return rc == ERR_STALE ? err_recode(err, ERR_BUSY) : rc;
 }
 
 static int read_from_granters(const struct fence *f, struct remote *r, const struct named *n, const bool *has_granted,
@@ -106,7 +98,7 @@ int fence_publish(struct remote *r, struct bytes note, size_t fewest_nodes, stru
     if (outcome.has_majority && count_lacking(r) < fewest_nodes)
         return 0;
     if (fence_was_hit(r))
-        return fence_retry(err);
+        return err_recode(err, ERR_BUSY);
     return rc;
 }
 

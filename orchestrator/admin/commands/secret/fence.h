@@ -35,10 +35,7 @@ MUST_CHECK int fence_publish(struct remote *r, struct bytes note, size_t fewest_
 bool fence_was_hit_at(const struct remote_node *node);
 bool fence_was_hit(const struct remote *r);
 
-/* Changes the error's code to ERR_BUSY, and returns that. */
-int fence_retry(struct err *err);
-
-/* Calls fence_retry if rc is the ERR_STALE of remote_reserve, and otherwise returns rc. */
+/* Changes the ERR_STALE of remote_reserve to ERR_BUSY, and returns any other rc as it is. */
 int fence_retry_if_stale(int rc, struct err *err);
 
 /* Waits for a random time that grows with each call. Returns false, without waiting, after the timeout. */

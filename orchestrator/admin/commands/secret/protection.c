@@ -29,15 +29,6 @@ static bool enforces(const struct question *q, const char *node)
     return q->check == CHECK_TPM || n->health->health.verifies_approvals != 0;
 }
 
-static bool is_member(const struct envelope *e, const char *node)
-{
-    for (const struct envelope_stage *stage = e->stages; stage < e->stages + e->stage_count; stage++)
-        for (size_t i = 0; i < stage->count; i++)
-            if (str_equal(stage->members[i].node, node))
-                return true;
-    return false;
-}
-
 /* A node keeps a key in its HSM after it has stopped being a member. */
 static bool has_key(const struct survey_node *n, const struct document *envelope)
 {
@@ -55,7 +46,8 @@ static void each_unprotected(const struct question *q, access_workloads_visit vi
 {
     const struct document *d = q->envelope;
     for (const struct survey_node *n = q->survey->nodes; n < q->survey->nodes + q->survey->node_count; n++)
-        if (!enforces(q, n->entry->name) && (is_key(d) ? has_key(n, d) : is_member(&d->envelope, n->entry->name)))
+        if (!enforces(q, n->entry->name) &&
+            (is_key(d) ? has_key(n, d) : envelope_has_member(&d->envelope, n->entry->name)))
             visit(arg, n->entry->name);
 }
 

@@ -186,9 +186,8 @@ static void count_tolerance(struct put *p, const struct impact_node *surveyed)
 /* The version is stored, so a survey that fails only leaves the count of the nodes that took it. */
 static void ask_whether_it_opens(struct put *p)
 {
-    struct err ignored = {.code = 0};
     CLEANUP(closed_release_survey) struct survey survey = {.remote = p->remote};
-    if (survey_nodes_take_brief(&survey, &ignored) != 0)
+    if (survey_nodes_take_brief(&survey, &(struct err){0}) != 0)
         return;
 
     if (hash_equal(survey.roster->hash, p->plan.roster->hash))
@@ -240,7 +239,7 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
         p->unconfirmed = p->version;
     }
     if (rc != 0 && fence_was_hit(p->remote))
-        return fence_retry(err);
+        return err_recode(err, ERR_BUSY);
     TRY(rc);
 
     p->stored = PUT_STORED_YES;

@@ -1,6 +1,7 @@
 /* token_key: reads a reference, and compares it with the previous version. */
 #include "orchestrator/admin/commands/secret/token_key.h"
 #include "common/base/cleanup.h"
+#include "common/base/split.h"
 #include "common/documents/roster_successors.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/remote/remote_secret.h"
@@ -9,22 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Returns the text before the next separator, or all that is left, and moves past it. */
-static struct bytes take_field(struct bytes *rest, char separator)
-{
-    const uint8_t *end = memchr(rest->p, separator, rest->len);
-    const struct bytes field = BYTES(rest->p, end != NULL ? (size_t)(end - rest->p) : rest->len);
-    const size_t taken = field.len + (end != NULL);
-    *rest = BYTES(rest->p + taken, rest->len - taken);
-    return field;
-}
-
 static bool copy_name(struct bytes name, name_text ret)
 {
     if (!name_ok(name))
         return false;
-    memcpy(ret, name.p, name.len);
-    ret[name.len] = '\0';
+    words_copy_bytes(ret, sizeof(name_text), name);
     return true;
 }
 
@@ -42,7 +32,7 @@ static bool read_holders(struct bytes list, struct token_key *k)
         if (k->holder_count == SLOT_MAX)
             return false;
 
-        const struct bytes name = take_field(&list, ',');
+        const struct bytes name = bytes_take_until(&list, ',');
         if (!copy_name(name, k->holders[k->holder_count]))
             return false;
         if (!has_holder(k, k->holders[k->holder_count]))
@@ -72,11 +62,11 @@ static bool is_same_key(const struct envelope_key *a, const struct envelope_key 
 
 static int add_line(struct bytes rest, const char *name, struct token_key *all, struct err *err)
 {
-    const struct bytes made_for = take_field(&rest, ':');
-    const struct bytes policy = take_field(&rest, ':');
-    const struct bytes use = take_field(&rest, ':');
-    const struct bytes holders = take_field(&rest, ':');
-    const struct bytes public = take_field(&rest, ':');
+    const struct bytes made_for = bytes_take_until(&rest, ':');
+    const struct bytes policy = bytes_take_until(&rest, ':');
+    const struct bytes use = bytes_take_until(&rest, ':');
+    const struct bytes holders = bytes_take_until(&rest, ':');
+    const struct bytes public = bytes_take_until(&rest, ':');
 
     struct token_key k = *all;
     const bool has_valid_end = rest.len == 0 || bytes_is(rest, "imported");

@@ -17,7 +17,7 @@ static const struct document *find_policy(const struct shelf *live, const char *
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     prefix_policies_open(&s, live);
 
-    const struct root_owner *o = prefix_policies_find_prefix(&s, prefix);
+    const struct root_owner *o = root_find_prefix(s.root, prefix);
     for (size_t i = 0; o != NULL && i < s.count; i++) {
         const struct document *policy = s.at[i].document;
         if (str_equal(s.at[i].claim.text, prefix) && awaits(policy, key) &&

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/import/yaml_json.h"
 #include "common/base/macros.h"
 #include "common/base/secret.h"
+#include "common/base/word_list.h"
 #include <stdio.h>
 #include <string.h>
 #include <yaml.h>
@@ -57,13 +58,7 @@ static bool is_known_tag(const yaml_char_t *tag)
 {
     static const char *const known[] = {YAML_STR_TAG, YAML_INT_TAG, YAML_FLOAT_TAG,    YAML_BOOL_TAG,
                                         YAML_MAP_TAG, YAML_SEQ_TAG, YAML_TIMESTAMP_TAG};
-    if (tag == NULL)
-        return true;
-
-    for (size_t i = 0; i < COUNT_OF(known); i++)
-        if (str_equal((const char *)tag, known[i]))
-            return true;
-    return false;
+    return tag == NULL || word_list_has(known, COUNT_OF(known), (const char *)tag);
 }
 
 static bool has_marker(const yaml_event_t *e)

@@ -1,5 +1,6 @@
 /* contribution: writes and parses a holder's answer, and derives the key of its shares at both ends. */
 #include "orchestrator/admin/commands/secret/recover/contribution.h"
+#include "common/base/value_text.h"
 #include "common/crypto/keywrap.h"
 #include "orchestrator/admin/change/change_lines.h"
 #include <string.h>
@@ -34,9 +35,7 @@ int contribution_begin(const struct recovery_request *r, const uint8_t key[EC_PO
     ec_key_free(ephemeral);
     TRY(rc);
 
-    buf_str(out, "enfilade: " TYPE "/v1\nrequest: ");
-    buf_hex(out, BYTES_OF(c.request_hash));
-    buf_str(out, "\n");
+    buf_printf(out, "enfilade: " TYPE "/v1\nrequest: %s\n", hex_text(BYTES_OF(c.request_hash)).text);
     recovery_request_put_base64(out, "key", BYTES_OF(c.key));
     recovery_request_put_base64(out, "point", BYTES_OF(c.point));
     if (c.ciphertext.len > 0)

@@ -126,8 +126,10 @@ static void report(struct exporting *x, const struct document *d, const struct e
     json_close(&x->j, '}');
 }
 
-static int save(struct exporting *x, const struct document *d, struct err *err)
+static int save(void *exporting, const struct stored_version *v, struct err *err)
 {
+    struct exporting *x = exporting;
+    const struct document *d = v->envelope;
     const struct envelope *e = &d->envelope;
     struct err fault = {0};
     if (e->payload.len == 0)
@@ -139,11 +141,6 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
     x->failed_count += fault.code != 0 && payload_is_on_nodes(e);
     report(x, d, &fault);
     return 0;
-}
-
-static int on_version(void *exporting, const struct stored_version *v, struct err *err)
-{
-    return save(exporting, v->envelope, err);
 }
 
 /* DIR keeps earlier versions, so without the records a removed or rolled back one would look current. */
@@ -181,7 +178,7 @@ static int copy_all(struct exporting *x, struct err *err)
     TRY(teams.rc);
     TRY(save_records(x, err));
 
-    return versions_each(&(struct versions_query){x->remote, .scope = VERSIONS_CURRENT, .arg = x}, on_version, err);
+    return versions_each(&(struct versions_query){x->remote, .scope = VERSIONS_CURRENT, .arg = x}, save, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)
