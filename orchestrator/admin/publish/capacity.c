@@ -3,6 +3,7 @@
 #include "common/base/macros.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -45,13 +46,12 @@ static void warn_of_members(const struct document *root, capacity_warn warn, voi
     if (!capacity_is_low(count, ROOT_TEAM_LINES_MAX))
         return;
 
-    char text[ERR_TEXT_MAX];
-    (void)snprintf(text, sizeof(text),
-                   "the root's list of members needs %zu of at most %u lines, and `plan` adds no member beyond that. "
-                   "Each new key takes two lines for ever in each of its prefixes, so replace keys less often, and put "
-                   "new teams into another network",
-                   count, ROOT_TEAM_LINES_MAX);
-    warn(arg, text);
+    const struct description text = printed_text(
+        "the root's list of members needs %zu of at most %u lines, and `plan` adds no member beyond that. "
+        "Each new key takes two lines for ever in each of its prefixes, so replace keys less often, and put "
+        "new teams into another network",
+        count, ROOT_TEAM_LINES_MAX);
+    warn(arg, text.text);
 }
 
 /* ---- the longest change that must stay possible */
@@ -118,18 +118,17 @@ static const struct document *find_longest(const struct shelf *s, const struct d
 
 struct description capacity_change_advice(const struct shelf *s)
 {
-    struct description names = {""}, text = {""};
+    struct description names = {""};
     const struct document *d = NULL;
     for (size_t i = 0; i < LONGEST_SHOWN && (d = find_longest(s, d)) != NULL; i++)
         description_add(&names, ", ", "%s (%zu KiB)", d->name, d->note.len / 1024);
 
-    description_add(&text, "",
-                    "The policies have %zu KiB, and the longest are %s. Remove unused ones with `enfilade remove "
-                    "policy/NAME`, or replace long lists of workloads in a policy's file with a pattern such as web-*, "
-                    "which also admits later workloads. Put new "
-                    "applications into another network",
-                    capacity_policies_len(s) / 1024, names.text);
-    return text;
+    return printed_text(
+        "The policies have %zu KiB, and the longest are %s. Remove unused ones with `enfilade remove "
+        "policy/NAME`, or replace long lists of workloads in a policy's file with a pattern such as web-*, "
+        "which also admits later workloads. Put new "
+        "applications into another network",
+        capacity_policies_len(s) / 1024, names.text);
 }
 
 static void warn_of_change(const struct shelf *s, capacity_warn warn, void *arg)
@@ -138,11 +137,10 @@ static void warn_of_change(const struct shelf *s, capacity_warn warn, void *arg)
     if (!capacity_is_low(len, CAPACITY_CHANGE_MAX))
         return;
 
-    struct description text = {""};
-    description_add(&text, "",
-                    "a change that removes an administrator may need %zu of at most %u KiB, and `plan` and `add` add "
-                    "nothing beyond that. %s",
-                    len / 1024, CAPACITY_CHANGE_MAX / 1024, capacity_change_advice(s).text);
+    const struct description text =
+        printed_text("a change that removes an administrator may need %zu of at most %u KiB, and `plan` and `add` add "
+                     "nothing beyond that. %s",
+                     len / 1024, CAPACITY_CHANGE_MAX / 1024, capacity_change_advice(s).text);
     warn(arg, text.text);
 }
 
@@ -171,12 +169,11 @@ void capacity_each_warning(const struct shelf *s, capacity_warn warn, void *arg)
     };
 
     for (size_t i = 0; i < COUNT_OF(counts); i++) {
-        char text[ERR_TEXT_MAX];
         if (!capacity_is_low(counts[i].count, counts[i].limit))
             continue;
-        (void)snprintf(text, sizeof(text), "the network has %zu of at most %zu %s: %s", counts[i].count,
-                       counts[i].limit, counts[i].what, counts[i].remedy);
-        warn(arg, text);
+        const struct description text = printed_text("the network has %zu of at most %zu %s: %s", counts[i].count,
+                                                     counts[i].limit, counts[i].what, counts[i].remedy);
+        warn(arg, text.text);
     }
     warn_of_members(shelf_root(s), warn, arg);
     warn_of_change(s, warn, arg);

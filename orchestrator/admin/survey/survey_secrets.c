@@ -13,6 +13,7 @@
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -324,10 +325,8 @@ struct description survey_secrets_advise_workload(const struct survey *s, const 
     const struct document *own = o != NULL && o->prefix[0] != '\0' ? prefix_policies_own(&policies, o) : NULL;
     const bool is_own = own != NULL && str_equal(own->name, e->policy_name);
 
-    struct description advice = {""};
-    description_add(&advice, "", "`enfilade add --workloads NAME --for %s%s` adds one", is_own ? "" : "policy/",
-                    is_own ? o->prefix : e->policy_name);
-    return advice;
+    return printed_text("`enfilade add --workloads NAME --for %s%s` adds one", is_own ? "" : "policy/",
+                        is_own ? o->prefix : e->policy_name);
 }
 
 /* ---- choosing and fetching the envelopes */

@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/join/attestation_files.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -126,13 +127,12 @@ struct listing {
 
 static int verify_node(const struct listing *l, const struct roster_node *n, struct key_statement *ret, struct err *err)
 {
-    char name[sizeof(n->name) + 16];
-    (void)snprintf(name, sizeof(name), "%s.attestation", n->name);
+    const struct description name = printed_text("%s.attestation", n->name);
 
     CLEANUP(buf_done) struct buf text = {0};
     TRY(attestation_source_find(&l->source, n, &text, err));
     if (l->directory != NULL)
-        TRY(file_write(path_in(l->directory, name).text, buf_view(&text), 0644, err));
+        TRY(file_write(path_in(l->directory, name.text).text, buf_view(&text), 0644, err));
     return key_attestation_verify(buf_view(&text), n, buf_view(&l->roots), ret, err);
 }
 

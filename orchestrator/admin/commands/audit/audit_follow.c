@@ -12,6 +12,7 @@
 #include "common/base/word_list.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/alloc_exit.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/ledger/log_check.h"
@@ -252,11 +253,10 @@ static void read_absent(struct feed *d, struct follow_log *log)
         return;
 
     if (!has_left && !log->is_reported_absent) {
-        char text[2 * ERR_TEXT_MAX];
-        (void)snprintf(text, sizeof(text),
-                       "The node cannot be read (%s). Until it can, its events come from mirrors and are provisional.",
-                       log->failure.text);
-        follow_print_gap(f, log, log->named.size, "unreachable", text);
+        const struct description text = printed_text(
+            "The node cannot be read (%s). Until it can, its events come from mirrors and are provisional.",
+            log->failure.text);
+        follow_print_gap(f, log, log->named.size, "unreachable", text.text);
         log->is_reported_absent = true;
     }
 

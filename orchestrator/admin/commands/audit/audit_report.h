@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/walk_history.h"
 #include "orchestrator/admin/loader/loader.h"
+#include "orchestrator/cli/description.h"
 
 #define REPORT_FILTER_ROWS                                                                                             \
     OPTION_TEXT(                                                                                                       \
@@ -59,16 +60,11 @@ struct report_gaps report_list_gaps(const struct walk_history *c);
 bool report_next_gap(struct report_gaps *g, struct gap *ret); /* false when there are no more */
 bool report_begins_late(const struct walk_history *c); /* Has pruning or a restore taken the start of the period? */
 
-struct report_period {
-    char text[96]; /* "from ... to ...", without what pruning or a restore has taken */
-};
-struct report_period report_period(const struct walk_history *c);
+/* Returns "from ... to ...", without what pruning or a restore has taken. */
+struct description report_period(const struct walk_history *c);
 
-struct report_extent {
-    char text[640];
-};
 /* Says from when on the changes of the rules are complete, and what only the feed has. */
-struct report_extent report_rules_extent(const struct walk_history *c);
+struct description report_rules_extent(const struct walk_history *c);
 
 /* ERR_USAGE if the filter's pattern matches no node that the network has had. */
 MUST_CHECK int report_check_node(const struct walk_history *c, struct err *err);

@@ -5,6 +5,7 @@
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
@@ -22,18 +23,16 @@ static uint64_t covered_since_ms(const struct walk_history *c)
     return report_begins_late(c) ? c->pruned_ms + 1000 : c->filter.since_ms;
 }
 
-struct report_period report_period(const struct walk_history *c)
+struct description report_period(const struct walk_history *c)
 {
     const uint64_t until_ms = c->filter.until_ms, since_ms = min_u64(covered_since_ms(c), until_ms);
     const bool has_first_entry = c->span.from_ms <= c->span.to_ms, is_open = until_ms == UINT64_MAX;
 
-    struct report_period period;
-    (void)snprintf(period.text, sizeof(period.text), "from %s%s to %s%s",
-                   since_ms > 0 || has_first_entry ? time_text(since_ms > 0 ? since_ms : c->span.from_ms).text
-                                                   : "the start of the logs",
-                   since_ms == 0 && has_first_entry ? " (the start of the logs)" : "",
-                   time_text(is_open ? c->read_ms : until_ms).text, is_open ? " (now)" : "");
-    return period;
+    return printed_text("from %s%s to %s%s",
+                        since_ms > 0 || has_first_entry ? time_text(since_ms > 0 ? since_ms : c->span.from_ms).text
+                                                        : "the start of the logs",
+                        since_ms == 0 && has_first_entry ? " (the start of the logs)" : "",
+                        time_text(is_open ? c->read_ms : until_ms).text, is_open ? " (now)" : "");
 }
 
 /* ---- gaps: those of the logs, and then the report's own */
@@ -45,36 +44,31 @@ static bool may_see_all_names(void)
 
 /* An invitation pins the root of its time, and nothing proves which roots came before that one. Version 1
  * has only the founding key, and no machine keeps it. */
-static struct report_extent note_first_root(const struct walk_history *c)
+static struct description note_first_root(const struct walk_history *c)
 {
     const struct shelf *s = c->history.first_roots;
     const struct document *first = shelf_roots_at(s != NULL && shelf_root(s) != NULL ? s : c->shelf->shelf, 0);
-    struct report_extent e = {""};
     if (first->version > 2 && !first->root.is_founding && first->issued_ms > c->filter.since_ms)
-        (void)snprintf(e.text, sizeof(e.text),
-                       " This machine knows no root before version %" PRIu64
-                       ", so it cannot describe earlier ones, and omits those that no log has.",
-                       first->version);
-    return e;
+        return printed_text(" This machine knows no root before version %" PRIu64
+                            ", so it cannot describe earlier ones, and omits those that no log has.",
+                            first->version);
+    return (struct description){""};
 }
 
-struct report_extent report_rules_extent(const struct walk_history *c)
+struct description report_rules_extent(const struct walk_history *c)
 {
     bool is_whole = !c->rules.is_cut;
     struct gap gap;
     for (size_t position = 0; coverage_next_gap(&c->coverage, &position, &gap);)
         is_whole &= !gap.is_missing;
 
-    struct report_extent e;
     const bool lacks_details = c->stats.unknown_change_count > 0 || !may_see_all_names();
-    (void)snprintf(
-        e.text, sizeof(e.text),
+    return printed_text(
         "This list is %s %s%s. Only the feed has revocations, halts, when a policy took effect, what an inventory "
         "changed, and what a restore has lost.%.160s",
         is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
         lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "",
         note_first_root(c).text);
-    return e;
 }
 
 #define WRITTEN_WITH_DETAILS 4u /* the logs of release 0.3 and earlier have no details */

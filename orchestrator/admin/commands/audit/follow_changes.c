@@ -7,6 +7,7 @@
 #include "common/documents/parts_files.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/shelf_roots.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/describe/describe_published.h"
 #include "orchestrator/client/path.h"
@@ -27,10 +28,9 @@ static struct document **find_seen(struct follow *f, enum document_type type, co
 
 static struct path path_of(const struct follow *f, const struct document *d)
 {
-    char name[2 * NAME_MAX_LEN];
-    (void)snprintf(name, sizeof(name), "%s%s%s.note", document_type_name(d->type), d->name[0] != '\0' ? "-" : "",
-                   d->name);
-    return path_in(f->directory, name);
+    const struct description name =
+        printed_text("%s%s%s.note", document_type_name(d->type), d->name[0] != '\0' ? "-" : "", d->name);
+    return path_in(f->directory, name.text);
 }
 
 static void remember(struct follow *f, struct document *d)

@@ -7,6 +7,7 @@
 #include "common/evidence/machine_name.h"
 #include "common/ledger/entry.h"
 #include "common/walk/context.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/ledger/walk_end.h"
 #include <inttypes.h>
@@ -106,11 +107,10 @@ bool follow_remember(struct follow *f, struct follow_id id)
 static void print_notice(struct follow *f, const struct follow_log *log, uint64_t index, const char *event,
                          const char *key, const char *value, const char *text)
 {
-    char id[ID_MAX_LEN];
-    (void)snprintf(id, sizeof(id), "%s/%" PRIu64 "/%s/%s", log->covered->name, index, event, value);
+    const struct description id = printed_text("%s/%" PRIu64 "/%s/%s", log->covered->name, index, event, value);
 
     struct line l;
-    struct json *j = line_begin(&l, id, event, cli_now_s_ms(), log, index);
+    struct json *j = line_begin(&l, id.text, event, cli_now_s_ms(), log, index);
     json_text(j, key, value);
     put_number(j, "from_ms", log->last_ms);
     json_text(j, "text", text);
@@ -143,9 +143,8 @@ void follow_print_altered(struct follow *f, const struct follow_log *log, uint64
 
 static struct json *line_begin_now(struct line *l, const char *event)
 {
-    char id[ID_MAX_LEN];
-    (void)snprintf(id, sizeof(id), "%s/%" PRIu64, event, clock_system_now_ms());
-    return line_begin(l, id, event, cli_now_s_ms(), NULL, 0);
+    const struct description id = printed_text("%s/%" PRIu64, event, clock_system_now_ms());
+    return line_begin(l, id.text, event, cli_now_s_ms(), NULL, 0);
 }
 
 void follow_print_heartbeat(struct follow *f, uint64_t incomplete_s)
@@ -194,13 +193,12 @@ static void put_change(const struct follow *f, struct json *j, const struct foll
 void follow_print_change(struct follow *f, const struct follow_change *c, struct bytes sentences)
 {
     const struct follow_id hash = follow_id(c->next->note, sentences);
-    char id[ID_MAX_LEN];
 
     struct cursor rest = {sentences};
     for (unsigned part = 1; part == 1 || (rest.left.len > 0 && !f->has_output_failed); part++) {
         struct line l;
-        (void)snprintf(id, sizeof(id), "change/%s/%u", hex_text(BYTES_OF(hash.hash)).text, part);
-        struct json *j = line_begin(&l, id, "change", cli_now_s_ms(), NULL, 0);
+        const struct description id = printed_text("change/%s/%u", hex_text(BYTES_OF(hash.hash)).text, part);
+        struct json *j = line_begin(&l, id.text, "change", cli_now_s_ms(), NULL, 0);
         put_change(f, j, c);
         json_flag(j, "routine", sentences.len == 0 && c->lift == NULL);
 
@@ -236,12 +234,11 @@ void follow_print_issuer_key(struct follow *f, const struct follow_log *holder, 
 {
     const struct follow_id of_list = follow_id(bytes_str(list->name), BYTES_OF(list->signer.public));
     const struct follow_id hash = follow_id(BYTES_OF(of_list.hash), key->base64);
-    char id[ID_MAX_LEN];
-    (void)snprintf(id, sizeof(id), "issuer/%s/%" PRIu64 "/%s", hex_text(BYTES_OF(hash.hash)).text, list->issued_ms,
-                   change);
+    const struct description id =
+        printed_text("issuer/%s/%" PRIu64 "/%s", hex_text(BYTES_OF(hash.hash)).text, list->issued_ms, change);
 
     struct line l;
-    struct json *j = line_begin(&l, id, "issuer", cli_now_s_ms(), holder, 0);
+    struct json *j = line_begin(&l, id.text, "issuer", cli_now_s_ms(), holder, 0);
     json_text(j, "change", change);
     json_text(j, "name", list->name);
     put_text(j, "issuer", list->issuer);
@@ -462,10 +459,9 @@ void follow_print_entry(struct follow *f, const struct follow_log *log, const st
 
     print_version(f, log, e, found, 0);
     for (size_t i = 1; i < found->version_count; i++) {
-        char text[ERR_TEXT_MAX];
-        (void)snprintf(text, sizeof(text), "the details of an entry differ from those at %s, so one version is false",
-                       found->versions[i].holders);
-        follow_print_altered(f, log, e->index, found->versions[0].holders, text);
+        const struct description text = printed_text(
+            "the details of an entry differ from those at %s, so one version is false", found->versions[i].holders);
+        follow_print_altered(f, log, e->index, found->versions[0].holders, text.text);
         print_version(f, log, e, found, i);
     }
 }

@@ -7,6 +7,7 @@
 #include "common/collateral/collateral_set.h"
 #include "common/evidence/issuer_signers.h"
 #include "common/factors/evidence.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/follow.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include "orchestrator/client/path.h"
@@ -77,9 +78,8 @@ static void print_extra_keys(struct follow *f, const struct follow_log *log, con
 /* A node replaces a list only by a later one, so the date identifies what it holds. */
 static struct follow_id id_of(const struct follow_log *log, const char *item, uint64_t issued_ms)
 {
-    char text[3 * NAME_MAX_LEN];
-    (void)snprintf(text, sizeof(text), "%s %s", log->covered->name, item);
-    return follow_id(bytes_str(text), BYTES(&issued_ms, sizeof(issued_ms)));
+    const struct description text = printed_text("%s %s", log->covered->name, item);
+    return follow_id(bytes_str(text.text), BYTES(&issued_ms, sizeof(issued_ms)));
 }
 
 static int compare(struct follow *f, const struct follow_log *log, struct bytes note, struct err *err)

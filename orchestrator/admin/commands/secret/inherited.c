@@ -4,6 +4,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/cli/warnings.h"
 #include "orchestrator/client/terminal.h"
@@ -119,11 +120,10 @@ static struct description describe_readers(const struct remote *r, const struct 
 static void warn(const struct remote *r, const struct put_plan *plan, const char *choices,
                  struct inherited_notice *notice)
 {
-    struct description warning = {{0}};
     uint8_t hash[HASH_LEN];
-    description_add(&warning, "",
-                    "%s keeps %s. It can be opened by %s. To choose the rules yourself, give them on the command line",
-                    plan->secret.name, choices, describe_readers(r, plan).text);
+    const struct description warning =
+        printed_text("%s keeps %s. It can be opened by %s. To choose the rules yourself, give them on the command line",
+                     plan->secret.name, choices, describe_readers(r, plan).text);
     sha256(bytes_str(warning.text), hash);
     if (hash_equal(hash, notice->hash))
         return;

@@ -7,6 +7,7 @@
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/warnings.h"
 #include <signal.h>
@@ -121,11 +122,9 @@ int named_absent(const char *name, const struct remote_secret *s, struct err *er
 
 struct description named_expiry(uint64_t expires_ms)
 {
-    struct description words = {""};
-    if (expires_ms < LIFETIME_ENDLESS)
-        description_add(&words, "", "%s at %s", expires_ms > now_ms() ? "expires" : "expired",
-                        time_text(expires_ms).text);
-    return words;
+    if (expires_ms >= LIFETIME_ENDLESS)
+        return (struct description){""};
+    return printed_text("%s at %s", expires_ms > now_ms() ? "expires" : "expired", time_text(expires_ms).text);
 }
 
 int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value)

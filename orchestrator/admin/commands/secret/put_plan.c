@@ -8,6 +8,7 @@
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_leaving.h"
 #include "orchestrator/admin/commands/secret/put_policy.h"
 #include "orchestrator/admin/join/attestation_source.h"
@@ -259,8 +260,7 @@ static const char keeps_earlier_rules[] = "the earlier versions keep their own r
 
 struct description put_plan_warning(const struct put_plan *plan, uint64_t version)
 {
-    struct description text = {""};
-    description_add(&text, "", "%s", plan->warning);
+    struct description text = printed_text("%s", plan->warning);
     if (plan->warning == keeps_earlier_rules)
         description_add(&text, "",
                         ", and open under them until you run `enfilade secret withdraw %s --before %" PRIu64 "`",

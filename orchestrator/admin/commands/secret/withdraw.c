@@ -1,5 +1,6 @@
 /* withdraw: `enfilade secret rm`, `withdraw` and `destroy`, which close versions of a secret. */
 #include "common/documents/secret_kind.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/secret/edit_publish.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/client/terminal.h"
@@ -22,12 +23,11 @@ static int confirm(const struct edit_job *j, struct err *err)
     const bool destroys = j->edit.kind == EDIT_DESTROY;
     const char *consequence = destroys ? " This cannot be undone." : "";
 
-    char question[SECRET_NAME_MAX + 256];
-    (void)snprintf(question, sizeof(question), "%s %s?%s%s [y/N] ",
-                   destroys ? "Delete the removed versions of" : "Remove all versions of", j->edit.name,
-                   bridge_warning(j), consequence);
+    const struct description question =
+        printed_text("%s %s?%s%s [y/N] ", destroys ? "Delete the removed versions of" : "Remove all versions of",
+                     j->edit.name, bridge_warning(j), consequence);
 
-    if (terminal_confirm(question))
+    if (terminal_confirm(question.text))
         return 0;
     return err_set(err, ERR_USAGE, "nothing was %s", destroys ? "deleted" : "removed");
 }

@@ -4,6 +4,7 @@
 #include "common/base/value_text.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -89,10 +90,9 @@ static int save_payload(const struct exporting *x, const struct document *d, str
 
 static int save_note(const struct exporting *x, const struct document *d, struct err *err)
 {
-    char name[PAYLOAD_NAME_MAX + 32];
-    (void)snprintf(name, sizeof(name), "%.32s-%" PRIu64 "-%s.note", d->name[0] != '\0' ? d->name : "root", d->version,
-                   hex_text(BYTES(d->hash, HASH_PREFIX_LEN)).text);
-    const struct path path = path_in(x->directory, name);
+    const struct description name = printed_text("%.32s-%" PRIu64 "-%s.note", d->name[0] != '\0' ? d->name : "root",
+                                                 d->version, hex_text(BYTES(d->hash, HASH_PREFIX_LEN)).text);
+    const struct path path = path_in(x->directory, name.text);
 
     CLEANUP(buf_done) struct buf old = {0};
     if (file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note))
