@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
+#include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/admin/commands/secret/sole_readers.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -110,19 +111,7 @@ static void write_json(const struct put *p, struct buf *out)
     json_text(&j, "expires", time_text(p->envelope->expires_ms).text);
     secret_tolerance_write_json(&p->tolerance, &j);
 
-    json_open(&j, "stages", '[');
-    for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++) {
-        json_open(&j, NULL, '{');
-        json_text(&j, "template", s->template);
-        json_text(&j, "name", s->name);
-        json_number(&j, "need", s->need);
-        json_open(&j, "members", '[');
-        for (size_t i = 0; i < s->count; i++)
-            json_text(&j, NULL, s->nodes[i]);
-        json_close(&j, ']');
-        json_close(&j, '}');
-    }
-    json_close(&j, ']');
+    show_write_stages(&p->envelope->envelope, &j);
 
     named_report_missing(p->remote, "the new version", &j);
     json_end(&j);

@@ -231,9 +231,8 @@ static void write_text(const struct showing *s, bool is_full, struct buf *out)
 
 /* ---- JSON */
 
-static void write_members_json(const struct showing *s, struct json *j)
+void show_write_stages(const struct envelope *e, struct json *j)
 {
-    const struct envelope *e = &s->envelope->envelope;
     json_open(j, "stages", '[');
     for (size_t i = 0; i < e->stage_count; i++) {
         json_open(j, NULL, '{');
@@ -325,7 +324,7 @@ static void write_json(const struct showing *s, struct json *j)
     if (is_of_team(s))
         json_text(j, "within_team", ACCESS_WITHIN_TEAM);
 
-    write_members_json(s, j);
+    show_write_stages(&s->envelope->envelope, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
     protection_write_json(s->survey, s->envelope, s->access.policy, j);

@@ -10,4 +10,7 @@
 MUST_CHECK int show_write(struct remote *r, struct document *envelope, bool is_full, struct json *j, struct buf *out,
                           struct err *err);
 
+/* Adds the key `stages`, which `secret put` prints too. */
+void show_write_stages(const struct envelope *e, struct json *j);
+
 #endif

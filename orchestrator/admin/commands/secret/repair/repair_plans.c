@@ -128,8 +128,3 @@ int repair_plans_check_free(struct repair_plans *p, const char *replaced, const 
     }
     return 0;
 }
-
-void repair_plans_done(struct repair_plans *p)
-{
-    remote_rosters_done(&p->rosters);
-}

@@ -36,6 +36,5 @@ struct successor_request repair_plans_request(struct repair_plans *p, size_t sta
  * stage. Other errors are those of fetching the envelopes. */
 MUST_CHECK int repair_plans_check_free(struct repair_plans *p, const char *replaced, const char *successor,
                                        struct err *err);
-void repair_plans_done(struct repair_plans *p);
 
 #endif

@@ -424,12 +424,8 @@ int repair_routing_run(struct repair_routing *r, struct repair_task *tasks, size
 
 void repair_routing_done(struct repair_routing *r)
 {
-    if (r->plans != NULL)
-        repair_plans_done(r->plans);
+    remote_rosters_done(&r->plans->rosters);
     free(r->plans);
-    r->plans = NULL;
     remote_consents_done(&r->consents);
     free(r->verdicts);
-    r->verdicts = NULL;
-    r->verdict_count = 0;
 }
