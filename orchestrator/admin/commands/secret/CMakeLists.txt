@@ -8,6 +8,8 @@ target_sources(enfilade-admin PRIVATE
   inherited.c
   listing.c
   listing_export.c
+  listing_find.c
+  listing_write.c
   named.c
   protection.c
   put.c

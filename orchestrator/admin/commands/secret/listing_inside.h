@@ -40,6 +40,11 @@ struct listing {
     size_t blocked_count; /* for `list`: the secrets that it leaves out, because a status has withdrawn them */
 };
 
+/* Connects to the nodes, and fills the rows. */
+MUST_CHECK int listing_find(struct listing *l, struct err *err);
+MUST_CHECK int listing_write_table(const struct listing *l, struct buf *out, struct err *err);
+MUST_CHECK int listing_write_json(const struct listing *l, struct buf *out, struct err *err);
+
 /* Checks --leave before the nodes are asked. ERR_USAGE. */
 MUST_CHECK int listing_check_export(const struct listing *l, struct err *err);
 /* Writes the list for `run --export` from the rows of all versions. It names on stderr all that an export leaves out,
