@@ -445,7 +445,7 @@ static void name_of(const uint8_t hash[HASH_LEN], const uint8_t repairs[HASH_LEN
 static struct path path_of(const char *directory, const uint8_t hash[HASH_LEN], const char *prefix)
 {
     char name[2 * HASH_LEN + 32];
-    (void)snprintf(name, sizeof(name), "%s%s" FILE_SUFFIX, prefix, hex_text(BYTES(hash, HASH_LEN)).text);
+    (void)snprintf(name, sizeof(name), "%s%.64s" FILE_SUFFIX, prefix, hex_text(BYTES(hash, HASH_LEN)).text);
     return path_in(directory, name);
 }
 

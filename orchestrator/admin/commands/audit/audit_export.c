@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/audit/assets.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
 #include "orchestrator/admin/commands/audit/ledger_export.h"
+#include "orchestrator/client/path.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>

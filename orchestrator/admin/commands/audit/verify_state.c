@@ -6,7 +6,6 @@
 #include "common/base/file.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
-#include "common/base/value_text.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/client/path.h"
@@ -75,16 +74,18 @@ void verify_state_open(struct verify_state *v, const char *state, bool rereads_a
         delete_places(v);
 }
 
-static struct value_text name_of(struct bytes what)
+static void name_of(struct bytes what, char ret[2 * NAME_LEN + 1])
 {
     uint8_t hash[HASH_LEN];
     sha256(what, hash);
-    return hex_text(BYTES(hash, NAME_LEN));
+    hex_encode(BYTES(hash, NAME_LEN), ret);
 }
 
 static void path_of(const struct verify_state *v, struct bytes what, const char *ending, char ret[PATH_MAX])
 {
-    (void)snprintf(ret, PATH_MAX, "%s/%s.%.16s", v->directory, name_of(what).text, ending);
+    char name[2 * NAME_LEN + 1];
+    name_of(what, name);
+    (void)snprintf(ret, PATH_MAX, "%s/%s.%.16s", v->directory, name, ending);
 }
 
 /* ---- checkpoints */
@@ -190,6 +191,7 @@ static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_p
 void verify_resume_open(struct verify_resume *r, struct verify_state *v, const struct note_key *log, const char *copy,
                         struct tiles_place *ret_place)
 {
+    char log_name[2 * NAME_LEN + 1], copy_name[2 * NAME_LEN + 1];
     CLEANUP(buf_done) struct buf file = {0};
     struct err err = {0};
     const uint64_t now_ms = cli_now_s_ms();
@@ -198,8 +200,9 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
     if (!verify_state_is_enabled(v))
         return;
 
-    (void)snprintf(r->place_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, name_of(BYTES_OF(log->public)).text,
-                   name_of(bytes_str(copy)).text);
+    name_of(BYTES_OF(log->public), log_name);
+    name_of(bytes_str(copy), copy_name);
+    (void)snprintf(r->place_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, log_name, copy_name);
     r->head = read_head(v, log, r->head_path);
 
     bool has_place = file_read(r->place_path, PLACE_MAX, &file, &err) == 0 && !v->rereads_all &&

@@ -6,6 +6,7 @@
 #include "common/base/prefix.h"
 #include "common/documents/recovery.h"
 #include "common/documents/secret_kind.h"
+#include "common/documents/secret_name.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/secret/listing_inside.h"

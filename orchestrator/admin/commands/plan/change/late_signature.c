@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/change/late_signature.h"
 #include "common/base/cleanup.h"
 #include "common/documents/policy_owners.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/remote/remote_publish.h"
