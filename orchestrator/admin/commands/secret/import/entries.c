@@ -102,7 +102,7 @@ static bool has_unquoted_newline_escape(const struct entry *e)
 
 static int check_value(const struct collector *c, struct entry *e, struct err *err)
 {
-    CLEANUP_POINTER(secret_free) struct secret *value = NULL;
+    struct secret *value = NULL;
     size_t len = 0;
     int rc = e->is_empty ? 0 : entries_value(e, &value, &len, err);
 
@@ -119,6 +119,7 @@ static int check_value(const struct collector *c, struct entry *e, struct err *e
                      place_of(c, e).text);
 
     e->is_empty = len == 0;
+    secret_free(value);
     return rc;
 }
 

@@ -1,5 +1,4 @@
 /* contribute: `enfilade recover contribute` opens a holder's shares and encrypts them to the request's key. */
-#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/secret/recover/contribution.h"
@@ -75,7 +74,7 @@ static int add_share(void *arg, const struct requested_envelope *e, struct err *
     if (index >= 0 && e->document->envelope.is_hybrid && c->key.private.mlkem_seed == NULL)
         return err_set(err, ERR_USAGE, "%s is post-quantum: give the other half of your key with --mlkem-key", name);
 
-    CLEANUP_POINTER(secret_free) struct secret *share = NULL;
+    struct secret *share = NULL;
     struct err why = {0};
     int rc = 0;
     if (index >= 0)
@@ -89,6 +88,7 @@ static int add_share(void *arg, const struct requested_envelope *e, struct err *
 
     contribution_add(c->wrapping_key, share, &c->text);
     c->share_count += share != NULL;
+    secret_free(share);
     return 0;
 }
 

@@ -14,7 +14,7 @@ static int test_key(const struct recovery_private *own, struct bytes mlkem, stru
     static const uint8_t ctx[HASH_LEN];
     uint8_t point[EC_POINT_LEN];
     struct hybrid_ciphertext ciphertext = {.len = 0};
-    CLEANUP_POINTER(secret_free) struct secret *sent = NULL, *received = NULL;
+    struct secret *sent = NULL, *received = NULL;
     struct ec_key *r = NULL;
     if (ec_key_new(&r) != 0)
         return err_nomem(err);
@@ -26,6 +26,8 @@ static int test_key(const struct recovery_private *own, struct bytes mlkem, stru
     if (rc == 0 && !secret_equal(sent, received))
         rc = err_set(err, ERR_KEYS, "the private key does not belong to the public key");
 
+    secret_free(sent);
+    secret_free(received);
     ec_key_free(r);
     return rc;
 }
