@@ -296,12 +296,8 @@ static int explain(const struct remote *r, const struct remote_outcome *o, struc
     (void)snprintf(what, sizeof(what), "%zu of %zu nodes have it, which is %s majority. It is missing at",
                    o->stored_count, o->voter_count, o->has_majority ? "a" : "not a");
 
-    int rc = remote_explain(r, what, err);
-    if (o->has_majority)
-        rc = ERR_UNAVAILABLE;
-    if (err != NULL)
-        err->code = rc;
-    return rc;
+    const int rc = remote_explain(r, what, err);
+    return err_recode(err, o->has_majority ? ERR_UNAVAILABLE : rc);
 }
 
 static int save_parts(void *publishing, const struct shelf *next, const struct document *d)
@@ -318,13 +314,12 @@ static int save_parts(void *publishing, const struct shelf *next, const struct d
 /* A failure is ignored, because the next sync fetches the documents. */
 static void add_to_cache(struct publishing *p)
 {
-    struct remote_candidates candidates = {.count = 0};
+    CLEANUP(remote_candidates_done) struct remote_candidates candidates = {.count = 0};
     for (size_t i = 0; i < note_count_of(&p->documents); i++)
         (void)remote_candidates_add(&candidates, note_at(&p->documents, i).text, true);
     if (candidates.count > 0 && p->remote->config != NULL)
         (void)!remote_cache_update(p->remote, &candidates,
                                    (struct remote_state_rules){.complete = save_parts, .arg = p}, NULL);
-    remote_candidates_done(&candidates);
 }
 
 static int publish(struct publishing *p, struct remote_outcome *ret, struct err *err)

@@ -4,6 +4,7 @@
 #include "common/admission/key_ids.h"
 #include "common/admission/rules.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
@@ -12,6 +13,7 @@
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/base/alloc.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/survey/survey_nodes.h"
 #include "orchestrator/admin/survey/survey_payloads.h"
@@ -323,10 +325,8 @@ struct description survey_secrets_advise_workload(const struct survey *s, const 
     const struct document *own = o != NULL && o->prefix[0] != '\0' ? prefix_policies_own(&policies, o) : NULL;
     const bool is_own = own != NULL && str_equal(own->name, e->policy_name);
 
-    struct description advice = {""};
-    description_add(&advice, "", "`enfilade add --workloads NAME --for %s%s` adds one", is_own ? "" : "policy/",
-                    is_own ? o->prefix : e->policy_name);
-    return advice;
+    return printed_text("`enfilade add --workloads NAME --for %s%s` adds one", is_own ? "" : "policy/",
+                        is_own ? o->prefix : e->policy_name);
 }
 
 /* ---- choosing and fetching the envelopes */
@@ -371,12 +371,11 @@ static int by_id(const void *a, const void *b)
 /* The nodes do not rank expired secrets, but name a few of them. */
 static bool is_named_as_expired(const struct survey *s, const struct remote_envelope *listed)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(listed->id), id);
+    const struct value_text id = hex_text(BYTES_OF(listed->id));
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++)
         for (size_t i = 0; n->endings != NULL && i < n->endings->endings.endings.count; i++) {
             const struct msg_ending *e = &n->endings->endings.endings.at[i];
-            if (e->expires_ms <= s->now_ms && bytes_is(e->name, id))
+            if (e->expires_ms <= s->now_ms && bytes_is(e->name, id.text))
                 return true;
         }
     return false;
@@ -404,7 +403,7 @@ static size_t mark_scarce(const struct survey *s, const struct remote_envelopes 
 /* Marks up to `room` more secrets: those that a node ranks as the worst, or else the first ones. */
 static void mark_worst(struct survey *s, const struct remote_envelopes *list, size_t room, bool *is_kept)
 {
-    struct message *worst = NULL;
+    CLEANUP_POINTER(message_free) struct message *worst = NULL;
     const size_t count = ask_for_worst(s, &worst, &s->secrets_error) == 0 ? worst->margins.margins.count : 0;
     if (count > 0)
         qsort(worst->margins.margins.at, count, sizeof(struct msg_margin), by_id);
@@ -421,7 +420,6 @@ static void mark_worst(struct survey *s, const struct remote_envelopes *list, si
                      bsearch(&key, worst->margins.margins.at, count, sizeof(key), by_id) != NULL;
         room -= is_kept[i];
     }
-    message_free(worst);
 }
 
 static void keep_worst(void *survey, struct remote_envelopes *list)
@@ -447,11 +445,10 @@ static void keep_worst(void *survey, struct remote_envelopes *list)
     free(is_kept);
 }
 
-static int add_secret(void *survey, const struct stored_version *v, struct err *err)
+static int add_secret(void *survey, const struct stored_version *v, struct err *)
 {
     struct survey *s = survey;
     const struct document *last = s->secret_count > 0 ? s->secrets[s->secret_count - 1].envelope : NULL;
-    (void)err;
     if (last != NULL && str_equal(last->name, v->envelope->name) &&
         memcmp(last->envelope.owner, v->envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
         s->secrets[s->secret_count - 1].has_two_values = true;

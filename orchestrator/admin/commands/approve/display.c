@@ -3,9 +3,11 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 #include <locale.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <wchar.h>
@@ -28,9 +30,15 @@ const char *display_source_address(const struct inbox_item *m)
     return best;
 }
 
-static void label(const char *name)
+/* Begins a line of the table. */
+[[gnu::format(printf, 2, 3)]] static void print_field(const char *label, const char *format, ...)
 {
-    (void)printf("  %-9s ", name);
+    (void)printf("  %-9s ", label);
+
+    va_list args;
+    va_start(args, format);
+    (void)vprintf(format, args);
+    va_end(args);
 }
 
 /* The width of a character in terminal columns. If libc does not know it, assume the maximum. */
@@ -71,8 +79,7 @@ static void print_untrusted(const char *name, struct bytes text)
         CLEANUP(buf_done) struct buf line;
         buf_init(&line, sizeof(unicode_line_text));
         unicode_line_isolate(BYTES(left.p, len), &line);
-        label(name);
-        (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : "...");
+        print_field(name, "| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : "...");
         left = BYTES(left.p + len, left.len - len);
     }
 }
@@ -90,15 +97,16 @@ static void print_input(const struct inbox_item *m)
     if (space == NULL)
         return;
 
-    label(m->key_use == KEY_USE_SIGN ? "digest" : "sender");
-    (void)puts(space + 1);
+    print_field(m->key_use == KEY_USE_SIGN ? "digest" : "sender", "%s\n", space + 1);
 }
 
 static void print_reports(const struct inbox_item *m)
 {
     for (const struct inbox_report *r = m->reports; r < m->reports + m->report_count; r++) {
-        label(r == m->reports ? "evidence" : "WARNING");
-        (void)fputs(r == m->reports ? "as reported by" : "the nodes disagree; this is reported by", stdout);
+        if (r == m->reports)
+            print_field("evidence", "as reported by");
+        else
+            print_field("WARNING", "the nodes disagree; this is reported by");
         for (size_t i = 0; i < m->member_count; i++)
             if (r->is_by[i])
                 (void)printf(" %s", m->members[i].node);
@@ -110,10 +118,8 @@ static void print_reports(const struct inbox_item *m)
         print_untrusted("subject", d->subject);
     }
 
-    if (m->report_count == 0 && m->c.asked.device[0] == '\0') {
-        label("evidence");
-        (void)puts("none is reported");
-    }
+    if (m->report_count == 0 && m->c.asked.device[0] == '\0')
+        print_field("evidence", "none is reported\n");
 }
 
 static void print_until(uint64_t until_ms)
@@ -127,10 +133,8 @@ static void print_until(uint64_t until_ms)
     while (s >= units[i].below_s)
         i++;
 
-    char text[CLOCK_TEXT_LEN + 1];
-    clock_text(until_ms, text);
-    label("until");
-    (void)printf("%s, in %" PRIu64 " %s\n", text, (s + units[i].length_s / 2) / units[i].length_s, units[i].name);
+    print_field("until", "%s, in %" PRIu64 " %s\n", time_text(until_ms).text,
+                (s + units[i].length_s / 2) / units[i].length_s, units[i].name);
 }
 
 /* Fewer nodes can invent a request more easily, so they are named unless all members show it. */
@@ -139,7 +143,7 @@ static void print_reporters(const struct inbox_item *m)
     if (inbox_item_reporter_count(m) == m->member_count)
         return;
 
-    label("shown by");
+    print_field("shown by", "%s", "");
     for (size_t i = 0; i < m->member_count; i++)
         if (m->members[i].shows)
             (void)printf("%s ", m->members[i].node);
@@ -150,37 +154,30 @@ static void print_request(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
     print_input(m);
-    label("who");
-    (void)printf("%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
+    print_field("who", "%s%s\n", a->device[0] != '\0' ? "workload " : "a workload that is not enrolled", a->device);
     print_reports(m);
 
-    label("from");
-    (void)printf("%s\n", display_source_address(m));
+    print_field("from", "%s\n", display_source_address(m));
     for (size_t i = 0; i < m->member_count; i++)
-        if (m->members[i].shows && !str_equal(m->members[i].from, display_source_address(m))) {
-            label("");
-            (void)printf("but %s sees it at %s\n", m->members[i].node, m->members[i].from);
-        }
+        if (m->members[i].shows && !str_equal(m->members[i].from, display_source_address(m)))
+            print_field("", "but %s sees it at %s\n", m->members[i].node, m->members[i].from);
 
     display_quote("it says", a->reason);
     print_reporters(m);
-    if (!m->is_awaited) {
-        label("gone");
-        (void)puts("its workload is no longer waiting, because it was stopped or has finished");
-    }
+    if (!m->is_awaited)
+        print_field("gone", "its workload is no longer waiting, because it was stopped or has finished\n");
 }
 
 static void print_standing(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    label("who");
+    print_field("who", "%s", a->device_count > 0 ? "workload " : "any workload that meets the policy");
     for (size_t i = 0; i < a->device_count; i++)
-        (void)printf("%s%s", i == 0 ? "workload " : ", ", a->devices[i]);
-    (void)puts(a->device_count == 0 ? "any workload that meets the policy" : "");
+        (void)printf("%s%s", i == 0 ? "" : ", ", a->devices[i]);
+    (void)puts("");
     display_quote("for", a->comment);
 
-    label("uses");
-    (void)printf("at most %" PRIu64, a->uses);
+    print_field("uses", "at most %" PRIu64, a->uses);
     for (size_t i = 0; i < m->member_count; i++)
         if (m->members[i].shows)
             (void)printf("; %s has granted %" PRIu64 " of %" PRIu64, m->members[i].node, m->members[i].used,
@@ -195,36 +192,27 @@ static void print_purpose(const struct inbox_item *m)
 {
     unicode_line_text text;
     const char *shown = unicode_line_show(m->c.asked.text, text);
-    label("what");
     if (m->key_use == KEY_USE_NONE)
-        (void)puts(shown);
+        print_field("what", "%s\n", shown);
     else
-        (void)printf("%s (policy: %s)\n", m->key_use == KEY_USE_SIGN ? "Makes a signature" : "Decrypts a message",
-                     shown);
+        print_field("what", "%s (policy: %s)\n",
+                    m->key_use == KEY_USE_SIGN ? "Makes a signature" : "Decrypts a message", shown);
 }
 
 static void print_secrets(const struct inbox_item *m)
 {
     const struct approval *a = &m->c.asked;
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(a->secret), id);
 
     if (inbox_item_is_standing(m) || m->secret_name[0] == '\0') {
-        label("");
-        (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
-        label("");
-        (void)printf("secret %s in %s\n", id, a->network);
+        print_field("", "operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
+        print_field("", "secret %s in %s\n", hex_text(BYTES_OF(a->secret)).text, a->network);
     }
-    if (m->secret_name[0] != '\0') {
-        label("name");
-        (void)puts(m->secret_name);
-    }
+    if (m->secret_name[0] != '\0')
+        print_field("name", "%s\n", m->secret_name);
 
-    for (size_t i = 0; i < m->other_count; i++) {
-        hex_encode(BYTES_OF(m->others[i].id), id);
-        label(i == 0 ? "and" : "");
-        (void)puts(m->others[i].name[0] != '\0' ? m->others[i].name : id);
-    }
+    for (size_t i = 0; i < m->other_count; i++)
+        print_field(i == 0 ? "and" : "", "%s\n",
+                    m->others[i].name[0] != '\0' ? m->others[i].name : hex_text(BYTES_OF(m->others[i].id)).text);
 }
 
 static const char *what_was_refused(const struct inbox_item *m, const struct inbox_refusal *refusal)
@@ -239,16 +227,12 @@ static const char *what_was_refused(const struct inbox_item *m, const struct inb
 static void print_refusals(const struct inbox_item *m)
 {
     for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(r->note->issued_ms, time);
-        label("WARNING");
-        (void)printf("%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r), time);
+        print_field("WARNING", "%s refused %s at %s\n", r->note->signer.name, what_was_refused(m, r),
+                    time_text(r->note->issued_ms).text);
         display_quote("", r->note->comment);
     }
-    if (m->omitted_refusal_count > 0) {
-        label("WARNING");
-        (void)printf("%zu further refusals are not shown\n", m->omitted_refusal_count);
-    }
+    if (m->omitted_refusal_count > 0)
+        print_field("WARNING", "%zu further refusals are not shown\n", m->omitted_refusal_count);
 }
 
 void display_announce(const struct inbox_item *m)
@@ -272,30 +256,25 @@ void display_print(const struct inbox_item *m)
         print_request(m);
     print_until(m->until_ms);
 
-    label("approved");
-    (void)printf("%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);
+    print_field("approved", "%u of %u from %s", m->tally.count, m->c.terms->count, m->c.terms->of);
     for (size_t i = 0; i < m->tally.count; i++)
         (void)printf("%s%s", i == 0 ? ": " : ", ", m->tally.yes[i]->signer.name);
     (void)puts("");
 
     if (m->tally.no != NULL) {
-        label(inbox_item_is_standing(m) ? "withdrawn" : "refused");
-        (void)printf("by %s\n", m->tally.no->signer.name);
+        print_field(inbox_item_is_standing(m) ? "withdrawn" : "refused", "by %s\n", m->tally.no->signer.name);
         display_quote("", m->tally.no->comment);
     } else if (m->obstacle != NULL) {
-        label("");
-        (void)puts(m->obstacle);
+        print_field("", "%s\n", m->obstacle);
     }
     print_refusals(m);
 }
 
 static void append_name(const char *name, const uint8_t id[ENVELOPE_ID_LEN], char names[DISPLAY_NAMES_MAX])
 {
-    char hex[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
-
     const size_t len = strlen(names);
-    (void)snprintf(names + len, DISPLAY_NAMES_MAX - len, "%s%s", len > 0 ? ", " : "", name[0] != '\0' ? name : hex);
+    (void)snprintf(names + len, DISPLAY_NAMES_MAX - len, "%s%s", len > 0 ? ", " : "",
+                   name[0] != '\0' ? name : hex_text(BYTES(id, ENVELOPE_ID_LEN)).text);
 }
 
 void display_secret_names(const struct inbox_item *m, char ret[DISPLAY_NAMES_MAX])
@@ -404,12 +383,9 @@ static void json_refusals(const struct inbox_item *m, struct json *j)
 {
     json_open(j, "earlier_refusals", '[');
     for (const struct inbox_refusal *r = m->refusals; r < m->refusals + m->refusal_count; r++) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(r->note->issued_ms, time);
-
         json_open(j, NULL, '{');
         json_text(j, "by", r->note->signer.name);
-        json_text(j, "time", time);
+        json_text(j, "time", time_text(r->note->issued_ms).text);
         display_json_words(j, "comment", r->note->comment);
         json_flag(j, "same_device", r->is_same_workload);
         json_flag(j, "same_secret", r->is_same_secret);
@@ -422,8 +398,6 @@ static void json_refusals(const struct inbox_item *m, struct json *j)
 static void json_item(const struct inbox_item *m, struct json *j)
 {
     const struct approval *a = &m->c.asked;
-    char until[CLOCK_TEXT_LEN + 1];
-    clock_text(m->until_ms, until);
 
     json_open(j, NULL, '{');
     json_text(j, "id", m->id);
@@ -441,7 +415,7 @@ static void json_item(const struct inbox_item *m, struct json *j)
 
     json_text(j, "policy", a->policy);
     json_text(j, "stage", a->stage);
-    json_text(j, "until", until);
+    json_text(j, "until", time_text(m->until_ms).text);
     json_number(j, "need", m->c.terms->count);
 
     display_json_tally(&m->tally, j);

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
@@ -66,13 +67,12 @@ static const struct approval *add_note(struct inbox *d, const struct shelf *shel
 
 static void copy_name(const struct shelf *shelf, const struct document *envelope, char ret[SECRET_NAME_MAX + 1])
 {
-    const struct root *root = &shelf_root(shelf)->root;
     if (envelope == NULL || envelope->envelope.secret_name[0] == '\0')
         return;
 
     /* Any owner can seal under any name, so the name is shown only if the root gives it to this owner. */
-    const struct root_owner *owner = secret_name_owner(root->owners, root->owner_count, envelope->envelope.secret_name);
-    if (owner != NULL && memcmp(owner->key.public, envelope->envelope.owner, ED25519_PUBLIC_LEN) == 0)
+    const struct root_owner *owner = root_owner_of(&shelf_root(shelf)->root, envelope->envelope.secret_name);
+    if (root_owner_has_key(owner, envelope->envelope.owner))
         memcpy(ret, envelope->envelope.secret_name, SECRET_NAME_MAX + 1);
 }
 
@@ -102,9 +102,7 @@ static int list_secrets(const struct shelf *shelf, const struct chain *chain,
 /* Returns NULL if it has not been fetched. */
 static const struct document *envelope_of(const struct shelf *shelf, const struct approval *standing)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1];
-    hex_encode(BYTES_OF(standing->secret), id);
-    return shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(id));
+    return shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(hex_text(BYTES_OF(standing->secret)).text));
 }
 
 /* A standing approval has only the id of its secret. */
@@ -260,22 +258,22 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
                         struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *chain = NULL;
-    int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
+    const int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
     if (rc != 0)
-        err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
-    else {
-        struct document *envelopes[CHAIN_ENVELOPES_MAX];
-        const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
-        ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-        ret->until_ms = min_u64(request->until_ms, chain->expires_ms);
-        for (; ret->member_count < stage->count; ret->member_count++)
-            memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+        return err_set(err, rc, "%s",
+                       rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
 
-        rc = list_secrets(shelf, &chain->chain, envelopes, ret, err);
-        if (rc == 0 && !mutant("DOCKET"))
-            rc = check_request(shelf, request, chain, envelopes, ret, err);
-    }
-    return rc;
+    struct document *envelopes[CHAIN_ENVELOPES_MAX];
+    const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
+    ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+    ret->until_ms = min_u64(request->until_ms, chain->expires_ms);
+    for (; ret->member_count < stage->count; ret->member_count++)
+        memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+
+    TRY(list_secrets(shelf, &chain->chain, envelopes, ret, err));
+    if (mutant("DOCKET"))
+        return 0;
+    return check_request(shelf, request, chain, envelopes, ret, err);
 }
 
 static void add_request(struct inbox *d, const struct board_node *s, const struct msg_request *request)

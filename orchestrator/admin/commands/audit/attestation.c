@@ -1,6 +1,8 @@
 /* attestation: `enfilade attestation verify` checks an HSM's statements, and `list` checks those of all nodes. */
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/join/attestation_files.h"
 #include "orchestrator/admin/join/attestation_source.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -41,16 +43,14 @@ static void write_statements_json(const struct key_statements *all, struct json 
 static void write_statements(const struct key_statements *all, struct buf *out)
 {
     for (const struct key_statement *s = all->at; s < all->at + all->count; s++) {
-        buf_printf(out, "%sThis key was generated in %s %s, and cannot be exported.\n  SHA-256  ",
-                   s > all->at ? "\n" : "", s->vendor, s->device);
-        buf_hex(out, BYTES_OF(s->key_hash));
+        buf_printf(out, "%sThis key was generated in %s %s, and cannot be exported.\n  SHA-256  %s",
+                   s > all->at ? "\n" : "", s->vendor, s->device, hex_text(BYTES_OF(s->key_hash)).text);
         if (s->point[0] != 0) {
             buf_str(out, "\n  P-256    ");
             buf_base64(out, BYTES_OF(s->point));
         }
-        buf_str(out, "\n  root     ");
-        buf_hex(out, BYTES_OF(s->root));
-        buf_str(out, s->is_vendor_root ? " (the vendor's)\n" : " (from --root)\n");
+        buf_printf(out, "\n  root     %s (%s)\n", hex_text(BYTES_OF(s->root)).text,
+                   s->is_vendor_root ? "the vendor's" : "from --root");
     }
 }
 
@@ -127,13 +127,12 @@ struct listing {
 
 static int verify_node(const struct listing *l, const struct roster_node *n, struct key_statement *ret, struct err *err)
 {
-    char name[sizeof(n->name) + 16];
-    (void)snprintf(name, sizeof(name), "%s.attestation", n->name);
+    const struct description name = printed_text("%s.attestation", n->name);
 
     CLEANUP(buf_done) struct buf text = {0};
     TRY(attestation_source_find(&l->source, n, &text, err));
     if (l->directory != NULL)
-        TRY(file_write(path_in(l->directory, name).text, buf_view(&text), 0644, err));
+        TRY(file_write(path_in(l->directory, name.text).text, buf_view(&text), 0644, err));
     return key_attestation_verify(buf_view(&text), n, buf_view(&l->roots), ret, err);
 }
 
@@ -191,13 +190,12 @@ static int list_nodes(struct listing *l, const struct loader *loaded, struct err
     return 0;
 }
 
-static int run_list(void *arguments, struct operands operands, struct err *err)
+static int run_list(void *arguments, struct operands, struct err *err)
 {
     struct listing *l = arguments;
     const struct loader_source source = {
         .config = cli_config(l->config), .is_offline = l->is_offline, .accepts_minority = true};
-    struct loader loaded;
-    (void)operands;
+    CLEANUP(loader_close) struct loader loaded = {0};
     TRY(loader_open(&source, &loaded, err));
 
     diagnostics_output_begin(&l->o, l->json);
@@ -205,7 +203,6 @@ static int run_list(void *arguments, struct operands operands, struct err *err)
     if (result == 0)
         result = diagnostics_output_print(&l->o);
 
-    loader_close(&loaded);
     buf_done(&l->roots);
     buf_done(&l->o.out);
 

@@ -19,7 +19,7 @@ const char audit_notes[] = "The root in client.yaml verifies the rosters. If cli
 static int load_owners(const char *secret, struct loader *shelf, struct err *err)
 {
     const struct root *root = &shelf_root(shelf->shelf)->root;
-    if (secret != NULL ? secret_name_owner(root->owners, root->owner_count, secret) != NULL : root->owner_count > 0)
+    if (secret != NULL ? root_owner_of(root, secret) != NULL : root->owner_count > 0)
         return 0;
 
     remote_policies_select_all(shelf->remote);
@@ -76,4 +76,10 @@ int audit_run(struct audit_given *g, struct operands operands, enum audit_needs 
     if (rc == 0 && g->json && cli_print(&b) != EXIT_DONE)
         exit_code = EXIT_INTERNAL;
     return rc != 0 ? rc : exit_code;
+}
+
+int audit_run_command(void *arguments, struct operands operands, struct err *err)
+{
+    struct audit_given *g = arguments;
+    return audit_run(g, operands, g->needs, g->work, err);
 }

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/denials.h"
 #include "orchestrator/admin/commands/audit/audit.h"
@@ -84,9 +85,7 @@ static bool has_new_pcrs(const struct msg_explain *x)
 
 static int print_explain(const struct audit_given *g, const char *node, const struct msg_explain *x, struct err *err)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(x->time_ms, time);
-    printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time, x->entry_index,
+    printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time_text(x->time_ms).text, x->entry_index,
            err_name(err_from_wire((unsigned)x->code)));
     print_message(x->text);
     printf("\n  workload %s%.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n",
@@ -226,19 +225,17 @@ static int choose_denial(const struct audit_given *g, const struct client_config
     return l->node != NULL ? 0 : explain_none("a denial of that workload", has_answer, err);
 }
 
-static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
-                        struct err *err)
+static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *, struct err *err)
 {
     const struct client_config *c = shelf->config;
     struct latest l = {.workload = g->device};
     bool found = false, asked = false;
-    (void)ret_exit;
     TRY(choose_denial(g, c, &l, err));
 
     for (size_t i = 0; i < c->node_count; i++) {
         const struct client_node *n = &c->nodes[i];
         struct message question = {.type = MESSAGE_EXPLAIN_GET, .explain_get = {.denial_id = BYTES_OF(l.id)}};
-        struct message *answer = NULL;
+        CLEANUP_POINTER(message_free) struct message *answer = NULL;
         if (!is_asked(g, n) || (l.node != NULL && l.node != n->node))
             continue;
 
@@ -249,19 +246,12 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
 
         found = true;
         if (j != NULL)
-            rc = put_explain(j, g, n->node, &answer->explain, err);
+            TRY(put_explain(j, g, n->node, &answer->explain, err));
         else
-            rc = print_explain(g, n->node, &answer->explain, err);
-        message_free(answer);
-        TRY(rc);
+            TRY(print_explain(g, n->node, &answer->explain, err));
     }
 
     return found ? 0 : explain_none("that denial", asked, err);
-}
-
-static int run_explain(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, explain_work, err);
 }
 
 static const struct command_option explain_options[] = {
@@ -282,5 +272,6 @@ const struct command command_audit_explain = {
     .notes = audit_notes,
     .example = "enfilade audit explain 5f0c9a7be1d24c36a8b07e4d19f3c2a1\n"
                "enfilade audit explain --workload web-1",
-    .run = run_explain,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = explain_work},
+    .run = audit_run_command,
 };

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/audit/assets.h"
 #include "orchestrator/admin/commands/audit/audit_trust.h"
 #include "orchestrator/admin/commands/audit/ledger_export.h"
+#include "orchestrator/client/path.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>
@@ -27,9 +28,7 @@ struct export
 
 static int read_file(const struct export *x, const char *name, struct buf *ret, struct err *err)
 {
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/%s", x->directory, name);
-    return file_read(path, CHECKPOINT_ANY_MAX, ret, err);
+    return file_read(path_in(x->directory, name).text, CHECKPOINT_ANY_MAX, ret, err);
 }
 
 /* ---- the policy */
@@ -226,11 +225,6 @@ static int export_work(const struct audit_given *g, struct loader *shelf, struct
     return rc;
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, export_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, until, "until", "KIND",
                 "Stop at the newest checkpoint that is signed, confirmed or witnessed. Default: signed."),
@@ -248,5 +242,6 @@ const struct command command_audit_export = {
                    "finds and verifies entries.",
     .notes = audit_notes,
     .example = "enfilade audit export n1 /var/www/logs/n1 --until confirmed",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = export_work},
+    .run = audit_run_command,
 };

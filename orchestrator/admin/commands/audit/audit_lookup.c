@@ -1,7 +1,7 @@
 /* audit_lookup: `enfilade audit lookup`, which finds the walks that asked a token key to sign or decrypt a given
  * input. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
@@ -67,8 +67,7 @@ static int read_file(const char *path, struct input *ret, struct err *err)
         (void)fclose(file);
 
     struct jwe jwe;
-    struct err ignored = {0};
-    ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &ignored) == 0;
+    ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &(struct err){0}) == 0;
     if (ret->is_jwe) {
         memcpy(ret->point, jwe.sender, EC_POINT_LEN);
         jwe_done(&jwe);
@@ -88,15 +87,11 @@ static bool matches_input(void *arg, const struct walk_record *p)
 
 static void print_walk(const struct walk_history *c, const struct walk_record *p)
 {
-    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
-    clock_text(p->events[0]->time_ms, time);
-
-    hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
     const char *caller = walk_history_caller(p);
 
-    printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
-           walk_end_outcome_name(p->outcome), caller != NULL ? caller : "not known",
-           p->operation != NULL ? p->operation : "not known", walk);
+    printf("%s  %s  %s  workload %s, operation %s, walk %s, entries", time_text(p->events[0]->time_ms).text,
+           walk_history_use_name(p), walk_end_outcome_name(p->outcome), caller != NULL ? caller : "not known",
+           p->operation != NULL ? p->operation : "not known", hex_text(BYTES_OF(p->events[0]->walk_id)).text);
     for (size_t i = 0; i < p->event_count; i++)
         printf(" %s:%" PRIu64, walk_history_node(c, p->events[i]), p->events[i]->index);
     printf("\n");
@@ -210,11 +205,6 @@ static int lookup_work(const struct audit_given *g, struct loader *shelf, struct
     return find_input(g, shelf, j, ret_exit, err);
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_DOCUMENTS, lookup_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_TEXT(struct audit_given, digest, "digest", "HEX", "Look for this SHA-2 digest instead of a file."),
     OPTION_TEXT(
@@ -236,5 +226,6 @@ const struct command command_audit_lookup = {
     .exit_codes =
         "0 one of the walks was granted, 2 usage, 3 none was, 4 a log is missing, or none was found but the input of "
         "some walks is unknown on this host, 5 a log was altered, or an approval or a key's input does not verify.",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_DOCUMENTS, .work = lookup_work},
+    .run = audit_run_command,
 };

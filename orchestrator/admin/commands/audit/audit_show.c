@@ -1,6 +1,6 @@
 /* audit_show: `enfilade audit show` and `tail`, which print the entries of one log as a node sends them. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/log_reader.h"
 #include <inttypes.h>
@@ -24,12 +24,11 @@ static void put_builds(struct json *j, const struct msg_entry *e)
 
 static void print_build(const struct msg_document_version *b)
 {
-    char hash[17];
-    hex_encode(BYTES(b->hash.p, 8), hash);
+    const struct value_text hash = hex_text(BYTES(b->hash.p, 8));
     if (b->version > 0)
-        printf("  %.*s@%" PRIu64 " (%s)", PRINTF_BYTES(b->name), b->version, hash);
+        printf("  %.*s@%" PRIu64 " (%s)", PRINTF_BYTES(b->name), b->version, hash.text);
     else
-        printf("  pcr11 (%s)", hash);
+        printf("  pcr11 (%s)", hash.text);
 }
 
 static void put_entry(struct json *j, const struct msg_entry *e)
@@ -52,14 +51,13 @@ static void put_entry(struct json *j, const struct msg_entry *e)
 
 static void print_entry(const struct msg_entry *e)
 {
-    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1] = "-";
-    clock_text(e->time_ms, time);
+    char walk[2 * WALK_ID_LEN + 1] = "-";
     if (e->walk_id.len == WALK_ID_LEN)
         hex_encode(e->walk_id, walk);
     else if (e->type == ENTRY_REPAIR)
         (void)snprintf(walk, sizeof(walk), "batch of %" PRIu64, e->count);
 
-    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s", e->index, time, entry_type_name(e->type),
+    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s", e->index, time_text(e->time_ms).text, entry_type_name(e->type),
            e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "-", walk);
     for (size_t i = 0; i < e->builds.count; i++)
         print_build(&e->builds.at[i]);
@@ -126,12 +124,11 @@ static int find_node(const struct loader *shelf, const char *name, const struct 
                    name, name);
 }
 
-static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *, struct err *err)
 {
     const struct client_node *n = NULL;
     struct showing s = {.json = j, .left = 20, .needs_heads = j == NULL};
     size_t count = 1;
-    (void)ret_exit;
 
     TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->from != NULL)
@@ -142,11 +139,6 @@ static int show_work(const struct audit_given *g, struct loader *shelf, struct j
     while (s.left > 0 && count > 0)
         TRY(show_some(n, g->author != NULL ? g->author : n->node, &s, &count, err));
     return 0;
-}
-
-static int run_show(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, show_work, err);
 }
 
 static const struct command_option show_options[] = {
@@ -164,7 +156,8 @@ const struct command command_audit_show = {
     .description = "Prints entries of a running node's log as that node sends them. `audit verify` verifies them.",
     .notes = audit_notes,
     .example = "enfilade audit show n1 --from 100 --count 5",
-    .run = run_show,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = show_work},
+    .run = audit_run_command,
 };
 
 static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err)
@@ -176,15 +169,13 @@ static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err
     return 0;
 }
 
-static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
+static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *, int *, struct err *err)
 {
     const struct client_node *n = NULL;
     const struct timespec pause = {.tv_nsec = FOLLOW_NS};
     struct showing s = {.left = UINT64_MAX};
     uint64_t size = 0, last = 10;
     size_t count = 0;
-    (void)ret_exit;
-    (void)j;
 
     TRY(find_node(shelf, g->words.at[0], &n, err));
     if (g->count != NULL)
@@ -203,11 +194,6 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     }
 }
 
-static int run_tail(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, tail_work, err);
-}
-
 static const struct command_option tail_options[] = {
     OPTION_TEXT(struct audit_given, count, "count", "N", "Begin with the last N entries. Default: 10."),
     AUDIT_NODE_ROWS,
@@ -222,5 +208,6 @@ const struct command command_audit_tail = {
                    "use `audit show`, and for verified events `audit report --follow`.",
     .notes = audit_notes,
     .example = "enfilade audit tail n1",
-    .run = run_tail,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = tail_work},
+    .run = audit_run_command,
 };

@@ -1,7 +1,8 @@
 /* audit_status: enfilade audit status: who holds how much of whose log. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
+#include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/commands/audit/audit.h"
 #include "orchestrator/admin/ledger/node_access.h"
 #include <inttypes.h>
@@ -18,15 +19,12 @@ static bool is_wrong(const struct msg_audit_peer *p)
 
 static void print_peer(const struct msg_audit_peer *p, uint64_t signed_size)
 {
-    char seen[CLOCK_TEXT_LEN + 1] = "never";
-    if (p->seen_ms != 0)
-        clock_text(p->seen_ms, seen);
     uint64_t lag = p->size > p->held ? p->size - p->held : 0;
     uint64_t behind = signed_size > p->acked ? signed_size - p->acked : 0;
     printf("  %-14.*s %-10.*s held %8" PRIu64 "  lag %5" PRIu64 "  cosigned %8" PRIu64 "  has of ours %8" PRIu64
            "  behind %5" PRIu64 "  seen %s%s%.*s\n",
-           PRINTF_BYTES(p->node), PRINTF_BYTES(p->state), p->held, lag, p->cosigned, p->acked, behind, seen,
-           p->text.len > 0 ? "  " : "", PRINTF_BYTES(p->text));
+           PRINTF_BYTES(p->node), PRINTF_BYTES(p->state), p->held, lag, p->cosigned, p->acked, behind,
+           p->seen_ms != 0 ? time_text(p->seen_ms).text : "never", p->text.len > 0 ? "  " : "", PRINTF_BYTES(p->text));
 }
 
 static uint64_t count_times(const struct msg_audit_time *at, size_t count)
@@ -175,11 +173,11 @@ static void tell_node(const struct client_node *n, const struct msg_audit *said,
     CLEANUP_POINTER(message_free) struct message *held = node_access_get(n, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
     struct msg_audit a = *said;
     size_t held_count = held != NULL ? held->history.logs.count : 0;
-    struct msg_audit_peer *all = calloc(said->peers.count + held_count + 1, sizeof(*all));
-    for (size_t i = 0; all != NULL && i < said->peers.count; i++)
+    struct msg_audit_peer *all = alloc_zeroed(said->peers.count + held_count + 1, sizeof(*all));
+    for (size_t i = 0; i < said->peers.count; i++)
         all[i] = said->peers.at[i];
-    a.peers.at = all != NULL ? all : said->peers.at;
-    for (size_t i = 0; all != NULL && i < held_count; i++) {
+    a.peers.at = all;
+    for (size_t i = 0; i < held_count; i++) {
         const struct msg_held_log *log = &held->history.logs.at[i];
         if (!has_peer(said, log->node))
             all[a.peers.count++] = (struct msg_audit_peer){
@@ -228,11 +226,6 @@ static int status_work(const struct audit_given *g, struct loader *shelf, struct
                     : err_set(err, ERR_UNAVAILABLE, "no configured node holds a log: run this on an HSM node's host");
 }
 
-static int run(void *arguments, struct operands operands, struct err *err)
-{
-    return audit_run(arguments, operands, AUDIT_NEEDS_NODES, status_work, err);
-}
-
 static const struct command_option options[] = {
     OPTION_FLAG(struct audit_given, pairs, "pairs", "Also show how much of each log every node holds."),
     AUDIT_ROWS,
@@ -244,5 +237,6 @@ const struct command command_audit_status = {
         "Prints one line for each node: how much of its log is confirmed, and which peers are lost or frozen.",
     .notes = audit_notes,
     .example = "enfilade audit status --pairs",
-    .run = run,
+    .defaults = &(const struct audit_given){.needs = AUDIT_NEEDS_NODES, .work = status_work},
+    .run = audit_run_command,
 };

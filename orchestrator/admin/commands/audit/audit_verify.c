@@ -1,8 +1,8 @@
 /* audit_verify: `enfilade audit verify`, which recomputes exported logs, or the nodes' own logs and then their copies.
  */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -87,14 +87,12 @@ static void put_verdict(struct json *j, const char *node, const struct tiles_rep
 
 static void print_difference(FILE *out, const char *node, const struct tiles_report *r)
 {
-    char stored[2 * HASH_LEN + 1], recomputed[2 * HASH_LEN + 1];
     const struct tiles_difference *d = &r->difference;
-    hex_encode(BYTES_OF(d->stored), stored);
-    hex_encode(BYTES_OF(d->recomputed), recomputed);
 
     const char *part = d->level == 0 ? "entry" : "tree node";
     (void)fprintf(out, "%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
-                  d->is_root ? "root at size" : part, d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
+                  d->is_root ? "root at size" : part, d->is_root ? r->checkpoint.size : d->index,
+                  hex_text(BYTES_OF(d->stored)).text, hex_text(BYTES_OF(d->recomputed)).text);
 }
 
 static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
@@ -152,44 +150,37 @@ static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, c
 static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
 {
     const struct audit_log *log = NULL;
-    struct tiles_report *r = calloc(1, sizeof(*r));
+    struct tiles_report report = {0};
     CLEANUP(buf_done) struct buf note = {0};
     struct bytes network, node;
     struct err err = {0};
     char name[NOTE_NAME_MAX + 1];
     unsigned cosigned = 0;
-    if (r == NULL) {
-        verifying_worse(v, EXIT_INTERNAL);
-        return;
-    }
 
     int rc = log_owner(v, folder, &note, &log, &err);
     if (rc == 0)
-        rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
+        rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), &report, &err);
     if (rc == 0 && log->demanded)
         rc = quorum_verify(&log->quorum, buf_view(&note), &cosigned, &err);
-    if (rc != 0 && err.code == 0)
-        err_plain(&err, rc);
+    (void)err_complete(&err, rc);
 
     node = bytes_str(log != NULL ? log->log.name : "");
     (void)checkpoint_origin_split(node, &network, &node);
     (void)snprintf(name, sizeof(name), "%.*s", PRINTF_BYTES(node));
-    tell_verdict(v, log != NULL ? name : folder, r, &err);
+    tell_verdict(v, log != NULL ? name : folder, &report, &err);
 
     if (rc == 0)
-        coverage_mark_read(&v->coverage, name, r->checkpoint.size);
+        coverage_mark_read(&v->coverage, name, report.checkpoint.size);
     else if (rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG)
         verifying_worse(v, (int)err_exit(rc));
     else
         verifying_worse(v, EXIT_INTEGRITY);
-    free(r);
 }
 
 /* An export cannot be resumed, so a long log is read from its running node. Returns false if that is not possible or
  * finds a fault. The caller then exports the log, which shows the altered entry. */
 static bool verify_long(struct verifying *v, const struct client_node *n, const struct roster_node *author)
 {
-    const struct err none = {0};
     struct tiles_report report;
     if (author == NULL || !node_access_exists(n) || !verify_state_is_enabled(&v->verified) || v->verified.rereads_all)
         return false;
@@ -199,7 +190,7 @@ static bool verify_long(struct verifying *v, const struct client_node *n, const 
 
     if (!is_long || !verify_running(v, n, author, &report))
         return false;
-    tell_verdict(v, n->node, &report, &none);
+    tell_verdict(v, n->node, &report, &(struct err){0});
     return true;
 }
 
@@ -280,21 +271,18 @@ static int verify_nodes(struct verifying *v, struct history *h, const struct cli
 {
     char *lines = NULL;
     size_t len = 0;
-    v->silent = calloc(h->shelf->config->node_count + 1, sizeof(*v->silent));
     v->out = open_memstream(&lines, &len);
-    int rc = 0;
-    if (v->silent == NULL || v->out == NULL) {
-        rc = err_nomem(err);
-    } else {
-        coverage_init(&v->coverage, h, without);
-        verify_continuity_begin(v, h);
-        verify_logs(v, h->shelf->config);
-        verify_continuity_finish(v);
-        tell_gaps(v);
-    }
+    if (v->out == NULL)
+        return err_nomem(err);
 
-    if (v->out != NULL && fclose(v->out) != 0)
-        rc = err_nomem(err);
+    v->silent = alloc_zeroed(h->shelf->config->node_count + 1, sizeof(*v->silent));
+    coverage_init(&v->coverage, h, without);
+    verify_continuity_begin(v, h);
+    verify_logs(v, h->shelf->config);
+    verify_continuity_finish(v);
+    tell_gaps(v);
+
+    const int rc = fclose(v->out) == 0 ? 0 : err_nomem(err);
     if (rc == 0 && prints_summary(v, without))
         printf("ok: all %zu copies of the logs are intact%s.\n", v->intact_count,
                v->is_pruned ? ", apart from old entries that the nodes have pruned" : "");
@@ -310,14 +298,12 @@ static int verify_nodes(struct verifying *v, struct history *h, const struct cli
 
 static void tell_skipped(const struct verify_state *v)
 {
-    char since[CLOCK_TEXT_LEN + 1];
     if (v->skipped == 0)
         return;
-    clock_text(v->oldest_ms, since);
     printf("resumed: %" PRIu64 " entries were skipped because earlier runs have verified them, the first at %s.\n"
            "  The checkpoints are consistent with them, but later changes to their stored copies are not detected. Use "
            "--all to read everything.\n",
-           v->skipped, since);
+           v->skipped, time_text(v->oldest_ms).text);
 }
 
 /* `connect` writes no key `state`, and policy files need no client.yaml at all. */
@@ -340,14 +326,16 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
                        struct err *err)
 {
     struct verifying v = {.json = j, .out = stdout};
-    struct history history;
+    CLEANUP(history_done) struct history history = {0};
+    CLEANUP(audit_trust_done) struct audit_trust trust = {0};
     char state[PATH_MAX];
     if (g->policies.count > 0 && g->words.count == 0)
         return err_set(err, ERR_USAGE, "audit verify: --policy applies to exported directories; name one");
     if (g->without.count > 0 && g->words.count > 0)
         return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported directories");
 
-    TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
+    TRY(audit_trust_gather(g, shelf, &history, &trust, err));
+    v.trust = trust;
     v.roster = history.roster;
     verify_state_open(&v.verified, find_state(g, shelf->config, state), g->all);
 
@@ -359,8 +347,6 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
     if (j == NULL)
         tell_skipped(&v.verified);
 
-    audit_trust_done(&v.trust);
-    history_done(&history);
     *ret_exit = v.exit_code == EXIT_DONE && v.verified.is_unsaved ? EXIT_USAGE : v.exit_code;
     return rc;
 }

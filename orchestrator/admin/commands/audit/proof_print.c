@@ -1,7 +1,7 @@
 /* proof_print: prints the summary, the gaps and the walks of a verified proof. */
 #include "common/base/cleanup.h"
-#include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/audit/proof_commands.h"
 #include "orchestrator/admin/ledger/row_parts.h"
 #include <stdlib.h>
@@ -114,10 +114,7 @@ static void put_walk(const struct proof_walk *w, const struct msg_entry_details 
 
 static void write_walk(const struct proof_walk *w, const struct msg_entry_details *d, struct buf *out)
 {
-    char first[CLOCK_TEXT_LEN + 1], last[CLOCK_TEXT_LEN + 1];
-    clock_text(w->first_ms, first);
-    clock_text(w->time_ms, last);
-    buf_printf(out, "%s to %s  %-12s  ", first, last, outcome_name(w));
+    buf_printf(out, "%s to %s  %-12s  ", time_text(w->first_ms).text, time_text(w->time_ms).text, outcome_name(w));
     if (d->id.len == 0) {
         buf_str(out, "its secret and workload are not known");
     } else {
@@ -149,10 +146,8 @@ static int print_walk(const struct proof_walk *w, bool json, struct err *err)
     buf_init(&row, ROW_MAX);
     buf_init(&text, ROW_MAX);
 
-    struct json j;
     buf_str(&row, ",\n");
-    json_start(&j, &row);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&row);
     put_walk(w, &m->entry_details, &j);
     write_walk(w, &m->entry_details, &text);
 
@@ -189,10 +184,8 @@ static int by_time(const void *a, const void *b)
 
 static void put_gap(const struct proof_gap *gap, struct buf *out)
 {
-    struct json j;
     buf_str(out, ",\n");
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "type", "gap");
     json_text(&j, "gap", gap->kind);
     json_text(&j, "node", gap->node);

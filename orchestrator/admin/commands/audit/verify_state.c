@@ -122,17 +122,14 @@ void verify_state_read_last_run(const struct verify_state *v, const char *networ
 {
     char path[PATH_MAX];
     CLEANUP(buf_done) struct buf file = {0};
-    struct bytes hash = BYTES_NONE;
     *ret = (struct verify_last_run){.is_known = false};
     path_of(v, bytes_str(network), "run", path);
 
     if (verify_state_is_enabled(v) && file_read(path, RUN_LEN, &file, NULL) == 0) {
         struct cursor c = {buf_view(&file)};
-        ret->is_known = cursor_u64be(&c, &ret->root_version) == 0 && cursor_take(&c, HASH_LEN, &hash) == 0 &&
+        ret->is_known = cursor_u64be(&c, &ret->root_version) == 0 && cursor_copy(&c, ret->root_hash, HASH_LEN) == 0 &&
                         cursor_u64be(&c, &ret->time_ms) == 0;
     }
-    if (ret->is_known)
-        memcpy(ret->root_hash, hash.p, HASH_LEN);
 }
 
 void verify_state_write_last_run(struct verify_state *v, const char *network, const struct verify_last_run *run)
@@ -172,12 +169,12 @@ static void save_place(struct verify_resume *r, const struct tiles_place *p)
 static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_place *ret)
 {
     struct cursor c = {file};
-    struct bytes files, hashes;
+    struct bytes hashes;
     uint8_t version = 0, sum[HASH_LEN];
     TRY(cursor_u8(&c, &version));
     TRY(cursor_u64be(&c, ret_since_ms));
     TRY(cursor_u64be(&c, &ret->said));
-    TRY(cursor_take(&c, HASH_LEN, &files));
+    TRY(cursor_copy(&c, ret->files, HASH_LEN));
     TRY(cursor_u64be(&c, &ret->range.size));
     ret->range.count = (unsigned)__builtin_popcountll(ret->range.size);
     TRY(cursor_take(&c, (size_t)ret->range.count * HASH_LEN, &hashes));
@@ -187,7 +184,6 @@ static int parse_place(struct bytes file, uint64_t *ret_since_ms, struct tiles_p
         ret->range.size >= MERKLE_SIZE_MAX / 2)
         return ERR_FORMAT;
 
-    memcpy(ret->files, files.p, HASH_LEN);
     memcpy(ret->range.hash, hashes.p, hashes.len);
     return 0;
 }

@@ -2,10 +2,12 @@
 #include "orchestrator/admin/commands/secret/named.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/cli/warnings.h"
 #include <signal.h>
@@ -120,12 +122,9 @@ int named_absent(const char *name, const struct remote_secret *s, struct err *er
 
 struct description named_expiry(uint64_t expires_ms)
 {
-    struct description words = {""};
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(expires_ms, time);
-    if (expires_ms < LIFETIME_ENDLESS)
-        description_add(&words, "", "%s at %s", expires_ms > now_ms() ? "expires" : "expired", time);
-    return words;
+    if (expires_ms >= LIFETIME_ENDLESS)
+        return (struct description){""};
+    return printed_text("%s at %s", expires_ms > now_ms() ? "expires" : "expired", time_text(expires_ms).text);
 }
 
 int named_fail(const struct err *err, bool json, int exit_code, const char *key, const char *value)
@@ -136,20 +135,14 @@ int named_fail(const struct err *err, bool json, int exit_code, const char *key,
     }
 
     struct buf out;
-    struct json j;
     buf_init(&out, (size_t)8 * ERR_TEXT_MAX + WARNINGS_JSON_MAX);
-    json_start(&j, &out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(&out);
     json_text(&j, "error", err_name(err->code));
     json_text(&j, "text", err->text);
     json_number(&j, "exit_code", (uint64_t)exit_code);
     json_text(&j, key, value);
     warnings_take(&j);
-    json_close(&j, '}');
-
-    const char *text = buf_cstr(&out);
-    (void)fprintf(stderr, "%s\n", text != NULL ? text : "{}");
-    buf_done(&out);
+    json_end_on_stderr(&j);
     return exit_code;
 }
 

@@ -1,6 +1,9 @@
 /* put: `enfilade secret put`, which reads its options and the value, and reports what was stored. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
+#include "orchestrator/admin/commands/secret/show.h"
 #include "orchestrator/admin/commands/secret/sole_readers.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -99,50 +102,29 @@ static int store(struct put_command *c, struct err *err)
 
 static void write_json(const struct put *p, struct buf *out)
 {
-    char expires[CLOCK_TEXT_LEN + 1];
-    clock_text(p->envelope->expires_ms, expires);
-
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "name", p->name);
     json_number(&j, "version", p->version);
     json_flag(&j, "changed", true);
     json_hex(&j, "envelope", BYTES_OF(p->plan.secret.id));
     json_text(&j, "policy", p->plan.policy->name);
-    json_text(&j, "expires", expires);
+    json_text(&j, "expires", time_text(p->envelope->expires_ms).text);
     secret_tolerance_write_json(&p->tolerance, &j);
 
-    json_open(&j, "stages", '[');
-    for (const struct seal_stage *s = p->plan.stages; s < p->plan.stages + p->plan.stage_count; s++) {
-        json_open(&j, NULL, '{');
-        json_text(&j, "template", s->template);
-        json_text(&j, "name", s->name);
-        json_number(&j, "need", s->need);
-        json_open(&j, "members", '[');
-        for (size_t i = 0; i < s->count; i++)
-            json_text(&j, NULL, s->nodes[i]);
-        json_close(&j, ']');
-        json_close(&j, '}');
-    }
-    json_close(&j, ']');
+    show_write_stages(&p->envelope->envelope, &j);
 
     named_report_missing(p->remote, "the new version", &j);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static void write_rules(const struct put *p, struct buf *out)
 {
     const struct policy *policy = &p->plan.policy->policy;
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "policy", policy->name);
     json_text(&j, "operation", p->plan.operation);
     json_text(&j, "weakest", policy->templates[0].name[0] != '\0' ? p->plan.stages[0].template : "");
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 /* Returns why no workload can open the new version now, or NULL. */
@@ -185,14 +167,11 @@ static void write_kept(const struct put *p, bool is_json, struct buf *out)
         return;
     }
 
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "name", p->name);
     json_number(&j, "version", p->found);
     json_flag(&j, "changed", false);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 static int fail(const struct put *p, bool is_json, struct err *err)
@@ -291,7 +270,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
     struct put *p = &c->put;
     TRY(read_arguments(c, operands, err));
 
-    struct buf out;
+    CLEANUP(buf_done) struct buf out;
     buf_init(&out, OUTPUT_MAX);
     int rc = store(c, err);
     if (rc == 0 && c->is_dry_run) {
@@ -322,7 +301,6 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (rc == 0 && exit_code != EXIT_DONE && !c->is_dry_run) /* only the output has failed */
         exit_code = EXIT_STORED;
 
-    buf_done(&out);
     put_version_done(p);
     remote_close(p->remote);
     return exit_code;

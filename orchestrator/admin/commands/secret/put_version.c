@@ -100,12 +100,9 @@ static int reserve(struct put *p, struct err *err)
     if (p->condition == PUT_ALWAYS)
         return fence_retry_if_stale(remote_reserve(p->remote, &plain, &p->version, err), err);
 
-    struct remote_secret held = {.count = 0};
-    int rc = fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err);
-    if (rc == 0)
-        rc = check_condition(p, &held, err);
-    remote_secret_done(&held);
-    return rc;
+    CLEANUP(remote_secret_done) struct remote_secret held = {.count = 0};
+    TRY(fence_reserve(&p->fence, p->remote, n, plain.least, &p->version, &held, err));
+    return check_condition(p, &held, err);
 }
 
 int put_version_seal(struct put *p, struct err *err)
@@ -189,9 +186,8 @@ static void count_tolerance(struct put *p, const struct impact_node *surveyed)
 /* The version is stored, so a survey that fails only leaves the count of the nodes that took it. */
 static void ask_whether_it_opens(struct put *p)
 {
-    struct err ignored = {.code = 0};
     CLEANUP(closed_release_survey) struct survey survey = {.remote = p->remote};
-    if (survey_nodes_take_brief(&survey, &ignored) != 0)
+    if (survey_nodes_take_brief(&survey, &(struct err){0}) != 0)
         return;
 
     if (hash_equal(survey.roster->hash, p->plan.roster->hash))
@@ -243,7 +239,7 @@ int put_version_publish(struct put *p, const struct bytes *notes, size_t count, 
         p->unconfirmed = p->version;
     }
     if (rc != 0 && fence_was_hit(p->remote))
-        return fence_retry(err);
+        return err_recode(err, ERR_BUSY);
     TRY(rc);
 
     p->stored = PUT_STORED_YES;

@@ -231,9 +231,8 @@ static void write_text(const struct showing *s, bool is_full, struct buf *out)
 
 /* ---- JSON */
 
-static void write_members_json(const struct showing *s, struct json *j)
+void show_write_stages(const struct envelope *e, struct json *j)
 {
-    const struct envelope *e = &s->envelope->envelope;
     json_open(j, "stages", '[');
     for (size_t i = 0; i < e->stage_count; i++) {
         json_open(j, NULL, '{');
@@ -325,7 +324,7 @@ static void write_json(const struct showing *s, struct json *j)
     if (is_of_team(s))
         json_text(j, "within_team", ACCESS_WITHIN_TEAM);
 
-    write_members_json(s, j);
+    show_write_stages(&s->envelope->envelope, j);
     secret_tolerance_write_json(&s->tolerance, j);
     write_workloads_json(s, j);
     protection_write_json(s->survey, s->envelope, s->access.policy, j);
@@ -386,6 +385,7 @@ int show_write(struct remote *r, struct document *envelope, bool is_full, struct
     CLEANUP(access_history_done) struct access_history history;
     access_history_fetch(r, &history);
 
+    CLEANUP(access_network_close)
     struct access_network n = {.root = shelf_root(r->shelf),
                                .inventory = shelf_inventory(r->shelf),
                                .status = shelf_last_status(r->shelf),
@@ -399,6 +399,5 @@ int show_write(struct remote *r, struct document *envelope, bool is_full, struct
         write_text(&s, is_full, out);
 
     access_close(&s.access);
-    access_network_close(&n);
     return rc;
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/plan/change/late_signature.h"
 #include "common/base/cleanup.h"
 #include "common/documents/policy_owners.h"
+#include "common/documents/secret_name.h"
 #include "orchestrator/admin/analysis/policy_first.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
 #include "orchestrator/admin/remote/remote_publish.h"
@@ -17,7 +18,7 @@ static const struct document *find_policy(const struct shelf *live, const char *
     CLEANUP(prefix_policies_done) struct prefix_policies s;
     prefix_policies_open(&s, live);
 
-    const struct root_owner *o = prefix_policies_find_prefix(&s, prefix);
+    const struct root_owner *o = root_find_prefix(s.root, prefix);
     for (size_t i = 0; o != NULL && i < s.count; i++) {
         const struct document *policy = s.at[i].document;
         if (str_equal(s.at[i].claim.text, prefix) && awaits(policy, key) &&

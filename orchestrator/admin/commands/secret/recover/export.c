@@ -1,8 +1,10 @@
 /* export: `enfilade recover export` copies the current envelopes and their large values from the nodes. */
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/recovery.h"
+#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/secret/named.h"
 #include "orchestrator/admin/commands/secret/recover/request.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -35,16 +37,13 @@ static int fetch_chunks(struct remote *r, struct remote_node *node, const struct
     for (uint64_t offset = 0; offset < len; offset += PAYLOAD_TRANSFER_LEN) {
         const size_t wanted = len - offset < PAYLOAD_TRANSFER_LEN ? (size_t)(len - offset) : PAYLOAD_TRANSFER_LEN;
         const struct message get = {.type = MESSAGE_PAYLOAD_GET, .payload_get = {BYTES_OF(d->hash), offset, wanted}};
-        struct message *answer = NULL;
+        CLEANUP_POINTER(message_free) struct message *answer = NULL;
         TRY(remote_ask(r, node, &get, MESSAGE_PAYLOAD, &answer, err));
 
-        int rc = 0;
         if (answer->payload.data.len != wanted)
-            rc = err_set(err, ERR_PAYLOAD, "%s sent a piece of the wrong length", node->name);
-        else if (fwrite(answer->payload.data.p, 1, wanted, file) != wanted)
-            rc = err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
-        message_free(answer);
-        TRY(rc);
+            return err_set(err, ERR_PAYLOAD, "%s sent a piece of the wrong length", node->name);
+        if (fwrite(answer->payload.data.p, 1, wanted, file) != wanted)
+            return err_set(err, ERR_IO, "it cannot be written: %s", strerror(errno));
     }
 
     if (fflush(file) != 0 || fsync(fileno(file)) != 0)
@@ -91,16 +90,12 @@ static int save_payload(const struct exporting *x, const struct document *d, str
 
 static int save_note(const struct exporting *x, const struct document *d, struct err *err)
 {
-    char name[PAYLOAD_NAME_MAX + 32], hash[2 * HASH_PREFIX_LEN + 1];
-    hex_encode(BYTES(d->hash, HASH_PREFIX_LEN), hash);
-    (void)snprintf(name, sizeof(name), "%.32s-%" PRIu64 "-%s.note", d->name[0] != '\0' ? d->name : "root", d->version,
-                   hash);
-    const struct path path = path_in(x->directory, name);
+    const struct description name = printed_text("%.32s-%" PRIu64 "-%s.note", d->name[0] != '\0' ? d->name : "root",
+                                                 d->version, hex_text(BYTES(d->hash, HASH_PREFIX_LEN)).text);
+    const struct path path = path_in(x->directory, name.text);
 
-    struct buf old = {0};
-    const bool is_there = file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note);
-    buf_done(&old);
-    if (is_there)
+    CLEANUP(buf_done) struct buf old = {0};
+    if (file_read(path.text, NOTE_MAX, &old, NULL) == 0 && bytes_equal(buf_view(&old), d->note))
         return 0;
     return file_write(path.text, d->note, 0644, err);
 }
@@ -131,8 +126,10 @@ static void report(struct exporting *x, const struct document *d, const struct e
     json_close(&x->j, '}');
 }
 
-static int save(struct exporting *x, const struct document *d, struct err *err)
+static int save(void *exporting, const struct stored_version *v, struct err *err)
 {
+    struct exporting *x = exporting;
+    const struct document *d = v->envelope;
     const struct envelope *e = &d->envelope;
     struct err fault = {0};
     if (e->payload.len == 0)
@@ -144,11 +141,6 @@ static int save(struct exporting *x, const struct document *d, struct err *err)
     x->failed_count += fault.code != 0 && payload_is_on_nodes(e);
     report(x, d, &fault);
     return 0;
-}
-
-static int on_version(void *exporting, const struct stored_version *v, struct err *err)
-{
-    return save(exporting, v->envelope, err);
 }
 
 /* DIR keeps earlier versions, so without the records a removed or rolled back one would look current. */
@@ -186,7 +178,7 @@ static int copy_all(struct exporting *x, struct err *err)
     TRY(teams.rc);
     TRY(save_records(x, err));
 
-    return versions_each(&(struct versions_query){x->remote, .scope = VERSIONS_CURRENT, .arg = x}, on_version, err);
+    return versions_each(&(struct versions_query){x->remote, .scope = VERSIONS_CURRENT, .arg = x}, save, err);
 }
 
 static int run(void *arguments, struct operands operands, struct err *err)

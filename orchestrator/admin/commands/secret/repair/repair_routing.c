@@ -2,6 +2,7 @@
 #include "orchestrator/admin/commands/secret/repair/repair_routing.h"
 #include "common/admission/holders.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -141,9 +142,8 @@ static void note_refusal(struct progress *p, const struct repair_task *t, const 
     note_outcome(p, REPAIR_IMPOSSIBLE, t);
 }
 
-static int refuse_holder(void *name, size_t stage, const struct envelope_member *m)
+static int refuse_holder(void *name, [[maybe_unused]] size_t stage, const struct envelope_member *m)
 {
-    (void)stage;
     return str_equal(m->node, *(const char **)name) ? ERR_CHAIN : 0;
 }
 
@@ -326,12 +326,11 @@ static bool find_consent(struct repair_routing *r, const struct repair_task *t, 
             roster_find(t->world.roster, bytes_str(c->pair.successor)) != NULL)
             continue;
 
-        char earliest[CLOCK_TEXT_LEN + 1];
-        clock_text(c->given_ms + t->world.policy->policy.repair.wait_ms, earliest);
         (void)err_set(ret, ERR_TIME,
                       "the operator of %s has consented to give it to %s from %s on. If that is not intended, an owner "
                       "of the secret runs `enfilade policy object %s`, which stops it",
-                      c->node, c->pair.successor, earliest, t->world.policy->name);
+                      c->node, c->pair.successor, time_text(c->given_ms + t->world.policy->policy.repair.wait_ms).text,
+                      t->world.policy->name);
         return true;
     }
     return false;
@@ -425,12 +424,8 @@ int repair_routing_run(struct repair_routing *r, struct repair_task *tasks, size
 
 void repair_routing_done(struct repair_routing *r)
 {
-    if (r->plans != NULL)
-        repair_plans_done(r->plans);
+    remote_rosters_done(&r->plans->rosters);
     free(r->plans);
-    r->plans = NULL;
     remote_consents_done(&r->consents);
     free(r->verdicts);
-    r->verdicts = NULL;
-    r->verdict_count = 0;
 }
