@@ -195,11 +195,9 @@ static void on_listed(struct worker_job *job, bool cancelled)
     free(l);
 }
 
-int payloads_list(struct node *n, const struct caller *who, const struct message *m, caller_reply reply, void *arg)
+int payloads_list(struct node *n, const struct caller *, const struct message *, caller_reply reply, void *arg)
 {
     struct listing *l = malloc(sizeof(*l));
-    (void)who;
-    (void)m;
     if (l == NULL)
         return ERR_NOMEM;
 

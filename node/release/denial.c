@@ -109,10 +109,9 @@ static int pack_record(struct denial *d, uint64_t entry_index, struct buf *out, 
     return message_pack(&m, out, err);
 }
 
-static bool find_first(void *arg, struct bytes key, struct bytes value)
+static bool find_first(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct buf *first = arg;
-    (void)value;
     buf_put(first, key);
     return false;
 }
@@ -143,12 +142,11 @@ static int put_record(struct denial *d, struct store_txn *t, uint64_t entry_inde
     return rc;
 }
 
-static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                      struct err *err)
+static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index,
+                      [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct denial *d = a->arg;
     uint64_t count = 0;
-    (void)time_ms;
     if (d->refusal != NULL)
         TRY(salts_put_approvals(t, entry_index, d->refusal, 1, err));
     if (d->details.len > 0)
@@ -418,11 +416,10 @@ struct sweep {
     uint8_t id[SWEEP_MOST][DENIAL_ID_LEN];
 };
 
-static bool find_old(void *arg, struct bytes key, struct bytes value)
+static bool find_old(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct sweep *s = arg;
     uint64_t time_ms = 0;
-    (void)value;
     for (size_t i = 0; i < 6 && key.len == DENIAL_ID_LEN; i++)
         time_ms = time_ms << 8 | key.p[i];
     if (key.len != DENIAL_ID_LEN || time_ms >= s->before_ms)
@@ -447,10 +444,9 @@ static void sweep_run(struct worker_job *job)
         return;
 }
 
-static void sweep_done(struct worker_job *job, bool cancelled)
+static void sweep_done(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
     struct sweep *s = (struct sweep *)job;
-    (void)cancelled;
     s->owner->sweeping = false;
     free(s);
 }

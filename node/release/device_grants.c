@@ -64,10 +64,9 @@ struct ended {
     unsigned count;
 };
 
-static bool find_expired(void *arg, struct bytes key, struct bytes value)
+static bool find_expired(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct ended *e = arg;
-    (void)value;
     if (bytes_compare(key, BYTES_OF(e->before)) >= 0)
         return false;
     if (key.len == KEY_LEN)

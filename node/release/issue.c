@@ -361,11 +361,10 @@ int issue_grant(struct visit *v)
     return 0;
 }
 
-static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                        struct err *err)
+static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entry_index,
+                        [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct visit *v = a->arg;
-    (void)time_ms;
     TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
     return put_rows(v, t, entry_index, err);
 }

@@ -37,10 +37,8 @@ static void take_if_named(void *arg, struct document *d)
         wanted->envelope = d;
 }
 
-static void on_written(void *arg, struct bytes denial_id)
+static void on_written(void *, [[maybe_unused]] struct bytes denial_id)
 {
-    (void)arg;
-    (void)denial_id;
 }
 
 void revoked_request_log(struct visits *all, const struct visit_peer *peer, const struct message *request,

@@ -57,10 +57,9 @@ static void sweep_run(struct worker_job *job)
     s->quotas = quotas;
 }
 
-static void sweep_done(struct worker_job *job, bool cancelled)
+static void sweep_done(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
     struct sweep *s = sweep_of(job);
-    (void)cancelled;
     s->is_running = false;
     s->late_ticks = 0;
     s->disk = s->found;

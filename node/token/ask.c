@@ -339,10 +339,9 @@ static bool take_worker_fault(struct ask *a, const struct message *m)
     return is_fault;
 }
 
-static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *ret)
+static void on_alloc(uv_handle_t *h, [[maybe_unused]] size_t suggested, uv_buf_t *ret)
 {
     struct link *l = h->data;
-    (void)suggested;
     *ret = uv_buf_init(l->ask->buffer, READ_MAX);
 }
 

@@ -44,18 +44,16 @@ void handover_cancel(struct handover *h)
         uv_close((uv_handle_t *)&h->pipe, on_closed);
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
+static void on_alloc(uv_handle_t *handle, [[maybe_unused]] size_t suggested, uv_buf_t *ret)
 {
     struct handover *h = handle->data;
-    (void)suggested;
     *ret = uv_buf_init(h->answer + h->answer_len, (unsigned)(sizeof(h->answer) - h->answer_len));
 }
 
 /* An answer that is too long ends with UV_ENOBUFS. */
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
+static void on_read(uv_stream_t *stream, ssize_t n, [[maybe_unused]] const uv_buf_t *b)
 {
     struct handover *h = stream->data;
-    (void)b;
     if (n < 0)
         handover_cancel(h);
     else

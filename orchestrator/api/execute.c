@@ -488,11 +488,10 @@ static uint64_t plan_retry(const struct execution *t)
     return now + o->pause_ms;
 }
 
-static bool on_busy(void *arg, uint64_t ms, const char *name, const char *text)
+static bool on_busy(void *arg, uint64_t ms, [[maybe_unused]] const char *name, const char *text)
 {
     const struct execution *t = arg;
     struct err why = {0};
-    (void)name;
     err_set(&why, ERR_BUSY, "%s", text);
     notify_waiting(t, &why);
     if (request_now_ms() - t->r->began_ms + ms > t->r->busy_wait_ms)

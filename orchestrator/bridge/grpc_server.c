@@ -85,10 +85,9 @@ static int flush(struct connection *c)
     }
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested_len, uv_buf_t *ret)
+static void on_alloc(uv_handle_t *handle, [[maybe_unused]] size_t suggested_len, uv_buf_t *ret)
 {
     struct connection *c = handle->data;
-    (void)suggested_len;
     *ret = uv_buf_init(c->server->input, sizeof(c->server->input));
 }
 

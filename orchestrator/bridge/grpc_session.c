@@ -80,12 +80,11 @@ static int send_error(struct grpc_session *s, const struct call *c, const struct
 }
 
 static ssize_t on_room(nghttp2_session *http2, int32_t stream, uint8_t *room, size_t room_len, uint32_t *flags,
-                       nghttp2_data_source *source, void *arg)
+                       nghttp2_data_source *source, void *)
 {
     struct call *c = source->ptr;
     struct bytes piece;
     const nghttp2_nv trailer = header("grpc-status", "0");
-    (void)arg;
 
     if (cursor_take(&c->unsent, min_size(room_len, c->unsent.left.len), &piece) != 0)
         return NGHTTP2_ERR_CALLBACK_FAILURE;
@@ -175,11 +174,9 @@ static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, 
 }
 
 static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name, size_t name_len,
-                     const uint8_t *value, size_t value_len, uint8_t flags, void *arg)
+                     const uint8_t *value, size_t value_len, [[maybe_unused]] uint8_t flags, void *)
 {
     struct call *c = nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
-    (void)flags;
-    (void)arg;
     if (c != NULL && bytes_is(BYTES(name, name_len), ":path") && value_len <= METHOD_MAX) {
         memcpy(c->method, value, value_len);
         c->method[value_len] = '\0';
@@ -187,11 +184,10 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
     return 0;
 }
 
-static int on_data(nghttp2_session *http2, uint8_t flags, int32_t stream, const uint8_t *data, size_t len, void *arg)
+static int on_data(nghttp2_session *http2, [[maybe_unused]] uint8_t flags, int32_t stream, const uint8_t *data,
+                   size_t len, void *)
 {
     struct call *c = nghttp2_session_get_stream_user_data(http2, stream);
-    (void)flags;
-    (void)arg;
     if (c == NULL || len == 0)
         return 0;
 
@@ -209,10 +205,9 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *ar
     return 0;
 }
 
-static int on_stream_closed(nghttp2_session *http2, int32_t stream, uint32_t error, void *arg)
+static int on_stream_closed(nghttp2_session *http2, int32_t stream, [[maybe_unused]] uint32_t error, void *arg)
 {
     struct grpc_session *s = arg;
-    (void)error;
     (void)nghttp2_session_set_stream_user_data(http2, stream, NULL);
     for (size_t i = 0; i < GRPC_CALLS_MAX; i++)
         if (s->calls[i] != NULL && s->calls[i]->stream == stream) {
@@ -224,28 +219,24 @@ static int on_stream_closed(nghttp2_session *http2, int32_t stream, uint32_t err
 
 /* ---- memory, because the library's buffers hold plaintexts */
 
-static void *on_malloc(size_t len, void *arg)
+static void *on_malloc(size_t len, void *)
 {
-    (void)arg;
     return wiped_heap_alloc(len);
 }
 
-static void *on_calloc(size_t count, size_t len, void *arg)
+static void *on_calloc(size_t count, size_t len, void *)
 {
     size_t total;
-    (void)arg;
     return ckd_mul(&total, count, len) ? NULL : wiped_heap_alloc(total);
 }
 
-static void *on_realloc(void *p, size_t len, void *arg)
+static void *on_realloc(void *p, size_t len, void *)
 {
-    (void)arg;
     return wiped_heap_realloc(p, len);
 }
 
-static void on_free(void *p, void *arg)
+static void on_free(void *p, void *)
 {
-    (void)arg;
     wiped_heap_free(p);
 }
 

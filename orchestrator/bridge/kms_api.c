@@ -11,15 +11,13 @@
 
 /* ---- messages */
 
-static void *on_alloc(void *arg, size_t len)
+static void *on_alloc(void *, size_t len)
 {
-    (void)arg;
     return wiped_heap_alloc(len);
 }
 
-static void on_free(void *arg, void *p)
+static void on_free(void *, void *p)
 {
-    (void)arg;
     wiped_heap_free(p);
 }
 

@@ -10,11 +10,9 @@ struct polled_request {
     void *arg;
 };
 
-static void on_readable(uv_poll_t *poll, int status, int events)
+static void on_readable(uv_poll_t *poll, [[maybe_unused]] int status, [[maybe_unused]] int events)
 {
     struct polled_request *p = poll->data;
-    (void)status;
-    (void)events;
     if (enf_step(p->request) != ENF_PENDING)
         p->done(p->arg, p->request);
 }

@@ -83,9 +83,8 @@ static void label_secret(void *arg, const char *name, char ret_label[SECRET_NAME
     serve_options_label(&b->options, name, ret_label);
 }
 
-static void on_notice(void *arg, const struct enf_notice *notice)
+static void on_notice(void *, const struct enf_notice *notice)
 {
-    (void)arg;
     log_line(notice->severity == ENF_NOTE ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "%s", notice->text);
 }
 

@@ -59,10 +59,9 @@ int vault_system_health(struct vault_call *c, struct err *err)
     return 0;
 }
 
-int vault_system_seal_status(struct vault_call *c, struct err *err)
+int vault_system_seal_status(struct vault_call *c, struct err *)
 {
     bool is_sealed = true;
-    (void)err;
     TRY(find_seal(c->api, &is_sealed));
     begin_status(c, is_sealed);
     vault_call_printf(c, "\"type\":\"enfilade\",\"t\":0,\"n\":0,\"progress\":0,\"nonce\":\"\",\"migration\":false,"
@@ -70,16 +69,14 @@ int vault_system_seal_status(struct vault_call *c, struct err *err)
     return 0;
 }
 
-int vault_system_init(struct vault_call *c, struct err *err)
+int vault_system_init(struct vault_call *c, struct err *)
 {
-    (void)err;
     vault_call_printf(c, "{\"initialized\":true}");
     return 0;
 }
 
-int vault_system_leader(struct vault_call *c, struct err *err)
+int vault_system_leader(struct vault_call *c, struct err *)
 {
-    (void)err;
     vault_call_printf(c, "{\"ha_enabled\":false,\"is_self\":false,\"leader_address\":\"\","
                          "\"leader_cluster_address\":\"\",\"performance_standby\":false}");
     return 0;
@@ -119,9 +116,8 @@ int vault_system_renew_token(struct vault_call *c, struct err *err)
 }
 
 /* A child token promises a shorter life or fewer rights, and the bridge has only one token. */
-int vault_system_create_token(struct vault_call *c, struct err *err)
+int vault_system_create_token(struct vault_call *, struct err *err)
 {
-    (void)c;
     return err_set(err, ERR_USAGE,
                    "unsupported path: enfilade-bridge makes no tokens. In the Vault provider of OpenTofu or Terraform, "
                    "set `skip_child_token = true`");
@@ -139,9 +135,8 @@ static void put_mounts(struct vault_call *c)
 }
 
 /* The bridge serves every name of a mount, and lists the usual ones. */
-int vault_system_list_mounts(struct vault_call *c, struct err *err)
+int vault_system_list_mounts(struct vault_call *c, struct err *)
 {
-    (void)err;
     vault_call_printf(c, "{");
     put_mounts(c);
     vault_call_printf(c, "," VAULT_BEFORE_DATA "{");
@@ -150,9 +145,8 @@ int vault_system_list_mounts(struct vault_call *c, struct err *err)
     return 0;
 }
 
-int vault_system_list_ui_mounts(struct vault_call *c, struct err *err)
+int vault_system_list_ui_mounts(struct vault_call *c, struct err *)
 {
-    (void)err;
     vault_call_printf(c, "{" VAULT_BEFORE_DATA "{\"auth\":{},\"secret\":{");
     put_mounts(c);
     vault_call_printf(c, "}}}");

@@ -38,9 +38,8 @@ static int write_out(const char *text, size_t len, void *arg)
     return buf_ok(out) ? 0 : -1;
 }
 
-void json_close(struct json *j, char bracket)
+void json_close(struct json *j, [[maybe_unused]] char bracket)
 {
-    (void)bracket;
     assert(j->depth > 0);
     json_t *value = j->open[--j->depth];
     if (j->depth > 0)

@@ -23,9 +23,7 @@ void transfer_progress_print(uint64_t done_len, uint64_t len)
     (void)fprintf(stderr, "enfilade: transferred %" PRIu64 " of %" PRIu64 " MiB\n", done_len >> 20, len >> 20);
 }
 
-void transfer_progress_ignore(uint64_t done_len, uint64_t len)
+void transfer_progress_ignore([[maybe_unused]] uint64_t done_len, [[maybe_unused]] uint64_t len)
 {
-    (void)done_len;
-    (void)len;
     heap_expect_transfer();
 }

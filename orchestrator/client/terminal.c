@@ -142,9 +142,8 @@ bool terminal_declines(const char *question)
     return declines(STDIN_FILENO, question);
 }
 
-static void on_interrupt(int number)
+static void on_interrupt([[maybe_unused]] int number)
 {
-    (void)number;
 }
 
 /* SIGINT is blocked until the wait has begun, because it would be lost between the prompt and the wait. */

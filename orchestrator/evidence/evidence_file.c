@@ -171,10 +171,9 @@ int evidence_file_trust(struct evidence_file *x, struct err *err)
 }
 
 /* Returns the directory's collateral for any name. The verifier checks whether it matches. */
-static bool find_item(const void *arg, const char *name, struct piece *ret)
+static bool find_item(const void *arg, [[maybe_unused]] const char *name, struct piece *ret)
 {
     const struct evidence_file *x = arg;
-    (void)name;
     *ret = x->item;
     return x->item.count > 0;
 }

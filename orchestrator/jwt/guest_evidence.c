@@ -34,12 +34,11 @@ static bool put_array(const json_t *value, uint8_t *to, size_t len)
 }
 
 /* Only Turin's layout has an FMC. */
-static bool put_tcb(const json_t *value, uint8_t *to, size_t len)
+static bool put_tcb(const json_t *value, uint8_t *to, [[maybe_unused]] size_t len)
 {
     static const char *const names[SNP_COMPONENTS] = {"fmc", "bootloader", "tee", "snp", "microcode"};
     const bool has_fmc = json_is_integer(json_object_get(value, "fmc"));
     const int *at = snp_products[has_fmc ? SNP_TURIN : SNP_MILAN].tcb_at;
-    (void)len;
 
     bool ok = true;
     for (size_t i = 0; ok && i < SNP_COMPONENTS; i++)
@@ -48,9 +47,8 @@ static bool put_tcb(const json_t *value, uint8_t *to, size_t len)
     return ok;
 }
 
-static bool put_firmware(const json_t *value, uint8_t *to, size_t len)
+static bool put_firmware(const json_t *value, uint8_t *to, [[maybe_unused]] size_t len)
 {
-    (void)len;
     return put_number(json_object_get(value, "build"), to, 1) &&
            put_number(json_object_get(value, "minor"), to + 1, 1) &&
            put_number(json_object_get(value, "major"), to + 2, 1);

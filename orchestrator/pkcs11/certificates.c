@@ -10,12 +10,9 @@ struct parsed {
     size_t count;
 };
 
-static int no_passphrase(char *room, int size, int is_writing, void *arg) /* NOLINT(readability-non-const-parameter) */
+static int no_passphrase([[maybe_unused]] char *room, [[maybe_unused]] int size, [[maybe_unused]] int is_writing,
+                         void *) /* NOLINT(readability-non-const-parameter) */
 {
-    (void)room;
-    (void)size;
-    (void)is_writing;
-    (void)arg;
     return -1;
 }
 

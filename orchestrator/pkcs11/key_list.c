@@ -106,9 +106,8 @@ bool key_list_load(struct key_list *list, const void *name, size_t name_len)
 }
 
 /* Tells the user why the program waits. */
-static void on_notice(void *arg, const struct enf_notice *notice)
+static void on_notice(void *, const struct enf_notice *notice)
 {
-    (void)arg;
     if (str_equal(notice->what, "approvals"))
         key_list_print(notice->what, notice->text);
 }

@@ -93,9 +93,8 @@ static void end_all_sessions(void)
 /* The arguments are ignored. GnuTLS always sets CKF_LIBRARY_CANT_CREATE_OS_THREADS and gives up on a module that needs
  * threads. The library's threads block all signals and never call the program. POSIX mutexes protect as well as any
  * that the program could offer. */
-static CK_RV initialize(void *arguments)
+static CK_RV initialize(void *)
 {
-    (void)arguments;
     take_lock();
     if (module.is_initialized && !module.is_inherited)
         return leave(CKR_CRYPTOKI_ALREADY_INITIALIZED);
@@ -192,9 +191,8 @@ static CK_RV give_list(CK_SLOT_ID slot, const CK_ULONG *items, size_t item_count
     return rv;
 }
 
-static CK_RV get_slot_list(CK_BBOOL with_token, CK_SLOT_ID *ret, CK_ULONG *count)
+static CK_RV get_slot_list([[maybe_unused]] CK_BBOOL with_token, CK_SLOT_ID *ret, CK_ULONG *count)
 {
-    (void)with_token;
     return give_list(SLOT, &(CK_SLOT_ID){SLOT}, 1, ret, count);
 }
 
@@ -214,11 +212,10 @@ static CK_RV get_mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECH
 /* ---- sessions */
 
 /* OpenSSH opens only read-write sessions, although it writes nothing. */
-static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *arg, CK_NOTIFY notify, CK_SESSION_HANDLE *ret)
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *, [[maybe_unused]] CK_NOTIFY notify,
+                          CK_SESSION_HANDLE *ret)
 {
     CK_RV rv = check_slot(slot, ret);
-    (void)arg;
-    (void)notify;
     if (rv != CKR_OK)
         return rv;
     if ((flags & CKF_SERIAL_SESSION) == 0)
@@ -289,10 +286,9 @@ static CK_RV set_logged_in(CK_SESSION_HANDLE handle, bool is_logged_in)
 }
 
 /* Some programs log in even if the token needs no login. The PIN is ignored, because the nodes decide who may sign. */
-static CK_RV login(CK_SESSION_HANDLE handle, CK_USER_TYPE user, CK_UTF8CHAR *pin, CK_ULONG pin_len)
+static CK_RV login(CK_SESSION_HANDLE handle, CK_USER_TYPE user, [[maybe_unused]] CK_UTF8CHAR *pin,
+                   [[maybe_unused]] CK_ULONG pin_len)
 {
-    (void)pin;
-    (void)pin_len;
     return user == CKU_SO ? CKR_USER_TYPE_INVALID : set_logged_in(handle, true);
 }
 

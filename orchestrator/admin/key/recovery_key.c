@@ -20,9 +20,9 @@
 #define PBKDF2_ITERATIONS 600000
 
 #ifdef WITHOUT_TOKENS
-int recovery_key_open_uri(const char *uri, bool generates, struct opened_recovery_key *, struct err *err)
+int recovery_key_open_uri(const char *uri, [[maybe_unused]] bool generates, struct opened_recovery_key *,
+                          struct err *err)
 {
-    (void)generates;
     return user_key_open_uri(uri, NULL, err); /* it explains the lack */
 }
 #endif

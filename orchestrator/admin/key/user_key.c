@@ -16,9 +16,8 @@
 enum file_kind { FILE_PEM, FILE_SSH_PRIVATE, FILE_SSH_PUBLIC, FILE_URI };
 
 #ifdef WITHOUT_TOKENS
-int user_key_open_uri(const char *uri, struct user_key *, struct err *err)
+int user_key_open_uri([[maybe_unused]] const char *uri, struct user_key *, struct err *err)
 {
-    (void)uri;
     return err_set(err, ERR_USAGE, "this program was built without libp11-kit-dev, so it cannot use tokens");
 }
 

@@ -68,10 +68,9 @@ static int parse_workload(struct join_request *q, const char *network, struct er
 }
 
 /* Whether it is usable as a CA is checked with the root that lists it. */
-static int parse_ca(struct join_request *q, const char *network, struct err *err)
+static int parse_ca(struct join_request *q, [[maybe_unused]] const char *network, struct err *err)
 {
     uint64_t from_ms, to_ms;
-    (void)network;
     if (certificate_times(buf_view(&q->body), &from_ms, &to_ms) != 0)
         return err_set(err, ERR_FORMAT, "it is not a certificate");
     q->ca = (struct certificate){q->body.p, q->body.len};

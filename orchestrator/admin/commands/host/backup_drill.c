@@ -188,9 +188,8 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
     buf_done(&keys);
 }
 
-static int notice_key_backup(void *notices, const char *path, const char *name, struct err *)
+static int notice_key_backup(void *notices, const char *path, [[maybe_unused]] const char *name, struct err *)
 {
-    (void)name;
     if (is_key_backup(path))
         buf_printf(notices, "%s is a key backup, and was not checked: give that directory to --check\n", path);
     return 0;

@@ -218,10 +218,9 @@ static int write_payload(void *arg, struct err *err)
 }
 
 /* Another backup may have an undamaged copy. */
-static int try_backup(void *arg, const char *backup, const char *name, struct err *err)
+static int try_backup(void *arg, const char *backup, [[maybe_unused]] const char *name, struct err *err)
 {
     struct payload_search *s = arg;
-    (void)name;
     if (s->is_stored || !backup_directory_has_payload(backup, s->envelope))
         return 0;
 
@@ -397,10 +396,9 @@ static int import_note(void *arg, const char *path, const char *name, struct err
 /* ---- collateral */
 
 /* Items that have expired or were replaced are refused, which is no loss. */
-static int import_collateral(void *arg, const char *path, const char *name, struct err *err)
+static int import_collateral(void *arg, const char *path, [[maybe_unused]] const char *name, struct err *err)
 {
     const struct importing *m = arg;
-    (void)name;
     if (m->foreign_floor != UINT64_MAX) {
         skip(m, path, bytes_str("it may come from a restore that this network has not been through"));
         return 0;
@@ -425,10 +423,9 @@ static int import_collateral(void *arg, const char *path, const char *name, stru
 
 /* ---- all backups */
 
-static int import_subdirectory(void *arg, const char *backup, const char *name, struct err *err)
+static int import_subdirectory(void *arg, const char *backup, [[maybe_unused]] const char *name, struct err *err)
 {
     struct importing *m = arg;
-    (void)name;
     m->foreign_floor = UINT64_MAX;
     TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
 

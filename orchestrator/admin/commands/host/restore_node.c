@@ -198,9 +198,8 @@ struct key_history {
     uint64_t listed_version, token_version; /* of the backup's newest roster with those keys, or 0 */
 };
 
-static int read_key_history(void *arg, const char *path, const char *name, struct err *)
+static int read_key_history(void *arg, const char *path, [[maybe_unused]] const char *name, struct err *)
 {
-    (void)name;
     struct key_history *k = arg;
     CLEANUP(buf_done) struct buf note = {0};
     struct document *d = NULL;

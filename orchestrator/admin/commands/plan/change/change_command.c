@@ -153,10 +153,9 @@ static int list(struct change_session *s, bool lists_all, struct err *err)
     return print_list(s, lists_all, buf_view(&notes));
 }
 
-static int run_list(void *arguments, struct operands operands, struct err *err)
+static int run_list(void *arguments, struct operands, struct err *err)
 {
     struct arguments *a = arguments;
-    (void)operands;
     return change_session_finish(&a->session, list(&a->session, a->lists_all, err));
 }
 
@@ -381,9 +380,8 @@ static int post_signatures(struct change_session *s, const struct change_signatu
     return 0;
 }
 
-static int add_request(void *fingerprints, const struct device *before, const struct device *next)
+static int add_request(void *fingerprints, const struct device *, const struct device *next)
 {
-    (void)before;
     if (next != NULL)
         buf_hex(fingerprints, BYTES(next->key_hash, JOIN_FINGERPRINT_LEN / 2));
     return 0;

@@ -107,11 +107,10 @@ static bool has_records(const struct change_session *s)
     return s->loader.remote != NULL && shelf_last_status(s->loader.shelf) != NULL;
 }
 
-static int list_one(void *arg, struct change_record *c, struct err *err)
+static int list_one(void *arg, struct change_record *c, struct err *)
 {
     const struct request *q = arg;
     struct diagnostics_output *o = q->output;
-    (void)err;
     if (c->state != CHANGE_WAITING && !q->lists_all)
         return 0;
     if (o->json == NULL) {
