@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "node/documents/lazy_load.h"
 #include <dirent.h>
 #include <errno.h>
@@ -69,12 +70,9 @@ static struct path directory_of(const struct payload_files *f)
 static struct path path_of(const struct payload_files *f, const struct payload_id *id, const char *suffix)
 {
     struct path p;
-    char owner[HEX_LEN + 1], hash[HEX_LEN + 1];
 
-    hex_encode(BYTES_OF(id->owner), owner);
-    hex_encode(BYTES_OF(id->hash), hash);
-    (void)snprintf(p.text, sizeof(p.text), "%s/payloads/%s-%s-%" PRIu64 "%s", f->node->config->state, owner, hash,
-                   id->len, suffix);
+    (void)snprintf(p.text, sizeof(p.text), "%s/payloads/%s-%s-%" PRIu64 "%s", f->node->config->state,
+                   hex_text(BYTES_OF(id->owner)).text, hex_text(BYTES_OF(id->hash)).text, id->len, suffix);
     return p;
 }
 

@@ -1,5 +1,6 @@
 /* issue: finds an existing grant or makes a new one, with its request to the token and its log entries. */
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "node/ledger/lost.h"
 #include "node/release/device_grants.h"
 #include "node/release/visit_inside.h"
@@ -47,11 +48,9 @@ static void explain_quota(struct visit *v)
             continue;
         }
 
-        char end[CLOCK_TEXT_LEN + 1];
-        clock_text(v->quota_used.end_ms, end);
         leaf->met = false;
         leaf->code = ERR_QUOTA;
-        (void)snprintf(leaf->actual, sizeof(leaf->actual), "used up until %s", end);
+        (void)snprintf(leaf->actual, sizeof(leaf->actual), "used up until %s", time_text(v->quota_used.end_ms).text);
         return;
     }
 }

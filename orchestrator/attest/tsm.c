@@ -6,6 +6,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
 #include "common/base/rng.h"
+#include "common/base/value_text.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/attest/sev_guest.h"
 #include "orchestrator/attest/temporary.h"
@@ -72,10 +73,8 @@ static int entry_open(const char *folder, struct entry *e, struct err *err)
 {
     struct rng rng = rng_system();
     uint8_t id[8];
-    char name[2 * sizeof(id) + 1];
     TRY(rng.fill(rng.arg, id, sizeof(id)));
-    hex_encode(BYTES_OF(id), name);
-    if (snprintf(e->path, sizeof(e->path), "%s/enfilade-%s", folder, name) >= PATH_MAX)
+    if (snprintf(e->path, sizeof(e->path), "%s/enfilade-%s", folder, hex_text(BYTES_OF(id)).text) >= PATH_MAX)
         return err_set(err, ERR_CONFIG, "tsm: the path is too long");
 
     if (mkdir(e->path, 0700) != 0)
@@ -222,10 +221,8 @@ static struct bytes find_certificate(struct bytes table, const char *guid)
     struct cursor c = {table};
     struct bytes row;
     while (cursor_take(&c, GUID_LEN + 8, &row) == 0 && !bytes_is_zero(row)) {
-        char hex[2 * GUID_LEN + 1];
         size_t at = u32le(row.p + GUID_LEN), len = u32le(row.p + GUID_LEN + 4);
-        hex_encode(BYTES(row.p, GUID_LEN), hex);
-        if (str_equal(hex, guid) && at <= table.len && len <= table.len - at)
+        if (str_equal(hex_text(BYTES(row.p, GUID_LEN)).text, guid) && at <= table.len && len <= table.len - at)
             return BYTES(table.p + at, len);
     }
     return BYTES_NONE;

@@ -1,6 +1,7 @@
 /* vault_kv: copies a secret that is a JSON object into the answer as it is, so that its numbers keep their digits. */
 #include "orchestrator/bridge/vault_kv.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "orchestrator/fields/fields.h"
 #include "orchestrator/fields/scan.h"
 #include <inttypes.h>
@@ -72,9 +73,7 @@ static int open_version(const struct vault_call *c, const struct path_secrets *s
 
 static void put_time(struct vault_call *c, const char *member, int64_t time_s)
 {
-    char text[CLOCK_TEXT_LEN + 1];
-    clock_text((uint64_t)time_s * 1000, text);
-    vault_call_printf(c, "\"%s\":\"%s\",", member, text);
+    vault_call_printf(c, "\"%s\":\"%s\",", member, time_text((uint64_t)time_s * 1000).text);
 }
 
 static void put_version_members(struct vault_call *c, int64_t issued_s)

@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/folder.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
@@ -744,17 +745,14 @@ const struct certificate_summary *depot_device(const struct depot *d)
 
 int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err)
 {
-    char now[CLOCK_TEXT_LEN + 1], then[CLOCK_TEXT_LEN + 1];
     if (d->signed_ms <= at_ms + CLOCK_SKEW_MS)
         return 0;
 
-    clock_text(at_ms, now);
-    clock_text(d->signed_ms, then);
     return err_set(
         err, ERR_CLOCK,
         "this host's clock is behind, or a signer's was ahead: it says %s here, but the %s was signed at %s; "
         "set the clock, or if it is right, run `enfilade network status`",
-        now, d->signed_name, then);
+        time_text(at_ms).text, d->signed_name, time_text(d->signed_ms).text);
 }
 
 struct bytes depot_envelope(const struct depot *d)

@@ -2,6 +2,7 @@
 #include "orchestrator/documents/rosters.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/folder.h"
 #include <errno.h>
@@ -14,14 +15,14 @@
 
 static int write_kept(const char *folder, struct bytes note, struct err *err)
 {
-    char path[PATH_MAX], name[64], hex[2 * HASH_LEN + 1];
+    char path[PATH_MAX], name[64];
     struct document_claim claim;
     uint8_t hash[HASH_LEN];
     TRY(document_peek(note, &claim, err));
     TRY(note_hash(note, hash, err));
 
-    hex_encode(BYTES_OF(hash), hex);
-    (void)snprintf(name, sizeof(name), "%llu-%.*s.note", (unsigned long long)claim.version, HASH_DIGITS, hex);
+    (void)snprintf(name, sizeof(name), "%llu-%.*s.note", (unsigned long long)claim.version, HASH_DIGITS,
+                   hex_text(BYTES_OF(hash)).text);
 
     TRY(file_join(folder, name, path, sizeof(path), err));
     if (access(path, F_OK) == 0)

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/option_repeats.h"
 #include "common/base/subprocess.h"
+#include "common/base/value_text.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include "orchestrator/evidence/nvattest_output.h"
 #include <limits.h>
@@ -60,7 +61,7 @@ static int attest(struct verification *q, const char *program, bool with_switche
 {
     struct nvattest_devices devices = {.count = 0};
     uint8_t bind[BIND_LEN], hash[HASH_LEN];
-    char nonce[2 * HASH_LEN + 1], number[24], path[PATH_MAX];
+    char nonce[2 * HASH_LEN + 1], path[PATH_MAX];
     size_t len = 0;
     if (io_read_full(STDIN_FILENO, bind, sizeof(bind), &len) != 0 || len != sizeof(bind))
         return err_set(q->err, ERR_USAGE, "standard input must have the %d bytes to bind", BIND_LEN);
@@ -73,8 +74,7 @@ static int attest(struct verification *q, const char *program, bool with_switche
         TRY(collect(q, program, "nvswitch", nonce, &devices));
 
     for (size_t i = 0; i < devices.count; i++) {
-        (void)snprintf(number, sizeof(number), "%zu", i);
-        TRY(file_join(folder, number, path, sizeof(path), q->err));
+        TRY(file_join(folder, number_text(i).text, path, sizeof(path), q->err));
         TRY(evidence_file_write(&devices.at[i], path, q->err));
     }
     return 0;

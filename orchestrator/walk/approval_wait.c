@@ -12,6 +12,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "common/documents/approval_check.h"
 #include "common/documents/devices.h"
 #include <stdio.h>
@@ -280,15 +281,13 @@ static bool has_begun(const struct approval_wait *p)
 
 static void notify_progress(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
 {
-    char until[CLOCK_TEXT_LEN + 1];
     CLEANUP(buf_done) struct buf text = {0};
     if (p->order.approval_options.notices == NULL)
         return;
 
-    clock_text(p->until_ms, until);
     buf_init(&text, (size_t)8 * ERR_TEXT_MAX);
     buf_printf(&text, "request %s %s for %s until %s%s: ", id, p->round % 2 == 1 ? "waits" : "still waits",
-               p->c.terms->of, until, p->ends_with_chain ? ", when its chain expires" : "");
+               p->c.terms->of, time_text(p->until_ms).text, p->ends_with_chain ? ", when its chain expires" : "");
     write_count(p, tally, &text);
 
     const struct enf_notice notice = {

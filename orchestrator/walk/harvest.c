@@ -5,6 +5,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/ledger/entry.h"
 #include "common/walk/key_result.h"
 #include <stdio.h>
@@ -241,7 +242,6 @@ static int keep_link(const struct harvest_order *o, const struct msg_link *link,
 static int explain_clock_skew(const struct links_expect *x, const struct msg_link *link, int rc, struct err *err)
 {
     CLEANUP_POINTER(message_free) struct message *m = NULL;
-    char theirs[CLOCK_TEXT_LEN + 1], ours[CLOCK_TEXT_LEN + 1];
     if (rc != ERR_LINK || link_parse(link->body, &m, NULL) != 0)
         return rc;
 
@@ -249,9 +249,8 @@ static int explain_clock_skew(const struct links_expect *x, const struct msg_lin
     if (at <= x->now_ms + x->skew_ms && until + x->skew_ms >= x->now_ms)
         return rc;
 
-    clock_text(at, theirs);
-    clock_text(x->now_ms, ours);
-    return err_set(err, ERR_CLOCK, "its clock says %s, this host's %s: correct the one that is wrong", theirs, ours);
+    return err_set(err, ERR_CLOCK, "its clock says %s, this host's %s: correct the one that is wrong",
+                   time_text(at).text, time_text(x->now_ms).text);
 }
 
 static int check_link(const struct harvest_order *o, const struct msg_link *link, struct bytes answer,

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/documents/lifetime.h"
 #include "common/factors/time.h"
@@ -130,16 +131,13 @@ static int compare_zone(const struct policy_location *at, const struct zone *sta
                         struct err *err)
 {
     for (uint64_t at_ms = real->offsets[0].since_ms; at_ms < real->until_ms;) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(at_ms, time);
-
         int stated_minutes, real_minutes;
         bool is_known = zone_offset(stated, at_ms, &stated_minutes) && zone_offset(real, at_ms, &real_minutes);
         if (!is_known || stated_minutes != real_minutes)
             return policy_location_fail(at, "time.zone", err,
                                         "at %s, `zones` and this host's tzdata disagree about %s: update tzdata, or "
                                         "sign the unsigned text again",
-                                        time, real->name);
+                                        time_text(at_ms).text, real->name);
 
         at_ms = min_u64(zone_next_change(stated, at_ms), zone_next_change(real, at_ms));
     }

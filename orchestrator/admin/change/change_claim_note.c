@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/split.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/change/change_claim.h"
 #include <inttypes.h>
 #include <string.h>
@@ -10,12 +11,11 @@
 
 static void write_text(const struct change *c, const struct change_claim *claim, struct buf *ret)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(claim->time_ms, time);
     buf_init(ret, CHANGE_CLAIM_MAX);
     buf_printf(ret, "enfilade: change-claim/v1\nnetwork: %s\nchange: ", c->network);
     buf_hex(ret, BYTES_OF(c->hash));
-    buf_printf(ret, "\nstep: %" PRIu64 "\nstatus: %" PRIu64 "\ntime: %s\n", claim->phase, claim->status_version, time);
+    buf_printf(ret, "\nstep: %" PRIu64 "\nstatus: %" PRIu64 "\ntime: %s\n", claim->phase, claim->status_version,
+               time_text(claim->time_ms).text);
 }
 
 int change_claim_sign(const struct change *c, const struct change_claim *claim, const struct ed25519_signer *key,

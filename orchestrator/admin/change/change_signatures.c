@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/succession.h"
@@ -357,9 +358,8 @@ static bool must_sign(const struct change_signatures *s, const uint8_t key[ED255
 /* `kind` is "approval" or "cancellation". Returns a view into `ret`. */
 static struct bytes statement(const struct change *c, const char *kind, char ret[STATEMENT_MAX])
 {
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(c->hash), hex);
-    (void)snprintf(ret, STATEMENT_MAX, "enfilade: change-%s/v1\nnetwork: %s\nchange: %s\n", kind, c->network, hex);
+    (void)snprintf(ret, STATEMENT_MAX, "enfilade: change-%s/v1\nnetwork: %s\nchange: %s\n", kind, c->network,
+                   hex_text(BYTES_OF(c->hash)).text);
     return bytes_str(ret);
 }
 

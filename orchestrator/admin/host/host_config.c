@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml_typed.h"
 #include "common/net/address.h"
 #include "orchestrator/admin/host/host_dev.h"
@@ -294,10 +295,8 @@ static void set_listen(const struct host *h, bool is_from_backup, struct buf *te
 
 static void set_trust(const struct host *h, struct buf *text)
 {
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(h->root_hash), hash);
     set_path(h, text, "root", h->root);
-    config_edit_set(text, "root_hash", "%s", hash);
+    config_edit_set(text, "root_hash", "%s", hex_text(BYTES_OF(h->root_hash)).text);
     set_path(h, text, "documents", h->documents);
 }
 

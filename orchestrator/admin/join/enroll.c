@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
@@ -21,13 +22,12 @@
 static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t *ret_ms, struct err *err)
 {
     uint64_t from, to;
-    char time[CLOCK_TEXT_LEN + 1];
     if (certificate_times(ca, &from, &to) != 0)
         return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
 
-    clock_text(to, time);
     if (to <= now)
-        return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one", time);
+        return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one",
+                       time_text(to).text);
     *ret_ms = min_u64(to, now + span_ms);
     return 0;
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/loader/active_versions.h"
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/folder.h"
 #include "orchestrator/client/remote/remote_policies.h"
 #include <dirent.h>
@@ -18,9 +19,7 @@ struct status_entry *active_versions_entry(const struct status *s, enum document
 
 static bool copy_path(const char *documents, const uint8_t hash[HASH_LEN], char ret[PATH_MAX])
 {
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES(hash, HASH_LEN), hex);
-    return snprintf(ret, PATH_MAX, "%s/" COPIES "/%s", documents, hex) < PATH_MAX;
+    return snprintf(ret, PATH_MAX, "%s/" COPIES "/%s", documents, hex_text(BYTES(hash, HASH_LEN)).text) < PATH_MAX;
 }
 
 /* ---- finding */

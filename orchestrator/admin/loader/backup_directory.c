@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/crypto/openssl_cleanup.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -175,10 +176,8 @@ bool backup_directory_file_has_hash(const char *path, const uint8_t hash[HASH_LE
 struct path backup_directory_payload(const struct envelope *e)
 {
     struct path path;
-    char owner[2 * ED25519_PUBLIC_LEN + 1], hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(e->owner), owner);
-    hex_encode(BYTES_OF(e->payload_hash), hash);
-    (void)snprintf(path.text, sizeof(path.text), BACKUP_PAYLOADS "/%s-%s-%" PRIu64, owner, hash, e->payload_len);
+    (void)snprintf(path.text, sizeof(path.text), BACKUP_PAYLOADS "/%s-%s-%" PRIu64, hex_text(BYTES_OF(e->owner)).text,
+                   hex_text(BYTES_OF(e->payload_hash)).text, e->payload_len);
     return path;
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/split.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/secret_name.h"
 #include <inttypes.h>
@@ -77,17 +78,13 @@ void backup_entry_write(const struct backup_entry *e, struct buf *out)
 static void write_sum_line(struct bytes text, char ret[SUM_LINE_LEN + 1])
 {
     uint8_t hash[HASH_LEN];
-    char hex[2 * HASH_LEN + 1];
     sha256(text, hash);
-    hex_encode(BYTES_OF(hash), hex);
-    (void)snprintf(ret, SUM_LINE_LEN + 1, SUM_KEY "%s\n", hex);
+    (void)snprintf(ret, SUM_LINE_LEN + 1, SUM_KEY "%s\n", hex_text(BYTES_OF(hash)).text);
 }
 
 void backup_list_write(const struct backup_list *list, struct buf *out)
 {
-    char saved[CLOCK_TEXT_LEN + 1];
-    clock_text(list->saved_ms, saved);
-    buf_printf(out, HEAD "%s\n%s\n", saved, list->has_caught_up ? CAUGHT_UP : NOT_CAUGHT_UP);
+    buf_printf(out, HEAD "%s\n%s\n", time_text(list->saved_ms).text, list->has_caught_up ? CAUGHT_UP : NOT_CAUGHT_UP);
     buf_put(out, list->entries.left);
 
     char sum[SUM_LINE_LEN + 1];

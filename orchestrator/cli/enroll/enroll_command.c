@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/enroll/enrollee.h"
@@ -191,9 +192,7 @@ static struct description text_of(const struct enrolment *e, const char *state, 
 
 static int print_request(const struct enrolment *e, struct err *err)
 {
-    char key[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(e->me.row.key_hash), key);
-
+    const struct value_text key = hex_text(BYTES_OF(e->me.row.key_hash));
     const char *next =
         e->wait_ms > 0
             ? "send the line below to those who sign, who give it to `enfilade add`; this command waits for that change"
@@ -204,7 +203,7 @@ static int print_request(const struct enrolment *e, struct err *err)
     const char *const rows[][2] = {{"workload", e->me.row.id},
                                    {"state", "pending"},
                                    {"fingerprint", e->fingerprint},
-                                   {"key", key},
+                                   {"key", key.text},
                                    {"next", next}};
     const char *state = e->me.workload.keys.ak.len > 0 ? "pending" : "pending, without a TPM";
     return print_rows(e, rows, COUNT_OF(rows), text_of(e, state, next, true).text, err);
@@ -530,12 +529,11 @@ static int print_configmap(struct enrolment *e, struct err *err)
 
 static int configure_image(struct enrolment *e, struct err *err)
 {
-    char hash[2 * HASH_LEN + 1];
     TRY(fetch_for_image(e, err));
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
 
-    hex_encode(BYTES_OF(newest_root(e)->hash), hash);
-    const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
+    const struct value_text hash = hex_text(BYTES_OF(newest_root(e)->hash));
+    const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash.text}};
     return print_rows(e, rows, COUNT_OF(rows), NULL, err);
 }
 

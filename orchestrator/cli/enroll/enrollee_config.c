@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/dial/want_hints.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
@@ -25,9 +26,8 @@
 /* Each root has its own file, so an existing client.yaml stays valid until it is replaced. */
 static int save_root(const struct enrollee *e, const struct document *root, struct path *ret, struct err *err)
 {
-    char name[64], mark[9];
-    hex_encode(BYTES(root->hash, 4), mark);
-    (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, mark);
+    char name[64];
+    (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, hex_text(BYTES(root->hash, 4)).text);
     *ret = path_in(e->documents.text, name);
     TRY(file_make_folder(e->documents.text, 0755, err));
 
@@ -262,11 +262,9 @@ static void set_servers(const struct roster *roster, struct buf *text)
 static void set_pins(const struct shelf *s, const char *root_path, struct buf *text)
 {
     const struct document *root = shelf_root(s);
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(root->hash), hash);
 
     config_edit_set(text, "root", "\"%s\"", root_path);
-    config_edit_set(text, "root_hash", "%s", hash);
+    config_edit_set(text, "root_hash", "%s", hex_text(BYTES_OF(root->hash)).text);
     set_owners(&root->root, text);
     set_servers(&shelf_roster(s)->roster, text);
 }

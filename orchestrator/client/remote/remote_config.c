@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/client/config_edit.h"
 #include "orchestrator/client/path.h"
@@ -29,18 +30,15 @@ static struct path directory_of(const char *file)
 
 static int write_root(const char *config, const struct document *root, char ret_name[ROOT_NAME_MAX], struct err *err)
 {
-    char hex[9];
-    hex_encode(BYTES(root->hash, 4), hex);
-    (void)snprintf(ret_name, ROOT_NAME_MAX, "root-%" PRIu64 "-%s.note", root->version, hex);
+    (void)snprintf(ret_name, ROOT_NAME_MAX, "root-%" PRIu64 "-%s.note", root->version,
+                   hex_text(BYTES(root->hash, 4)).text);
     return file_write(path_in(directory_of(config).text, ret_name).text, root->note, 0644, err);
 }
 
 static void set_pin(const char *root_name, const struct document *root, struct buf *text)
 {
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(root->hash), hash);
     config_edit_set(text, "root", "%s", root_name);
-    config_edit_set(text, "root_hash", "\"%s\"", hash);
+    config_edit_set(text, "root_hash", "\"%s\"", hex_text(BYTES_OF(root->hash)).text);
 }
 
 static int set_quoted(const char *key, const char *value, struct buf *text, struct err *err)
@@ -119,14 +117,12 @@ bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN])
 int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN], struct err *err)
 {
     uint8_t kept[HASH_LEN];
-    char hex[2 * HASH_LEN + 1];
     struct buf text;
     if (remote_config_first_root(path, kept))
         return 0;
 
     TRY(config_edit_read(path, &text, err));
-    hex_encode(BYTES(hash, HASH_LEN), hex);
-    config_edit_set(&text, FIRST_ROOT_KEY, "%s", hex);
+    config_edit_set(&text, FIRST_ROOT_KEY, "%s", hex_text(BYTES(hash, HASH_LEN)).text);
     return config_edit_write(path, &text, err);
 }
 

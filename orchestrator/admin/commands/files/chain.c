@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/loader/loader.h"
@@ -26,10 +27,8 @@ static int load_chain(const char *path, struct document **ret, struct err *err)
 static void print_chain(const struct document *d)
 {
     const struct chain *c = &d->chain;
-    char hex[2 * HASH_LEN + 1], until[CLOCK_TEXT_LEN + 1];
-    hex_encode(BYTES_OF(d->hash), hex);
-    clock_text(d->expires_ms, until);
-    printf("chain for %s in %s, until %s\nhash %s\n", c->operation, d->network, until, hex);
+    printf("chain for %s in %s, until %s\nhash %s\n", c->operation, d->network, time_text(d->expires_ms).text,
+           hex_text(BYTES_OF(d->hash)).text);
 
     if (c->template[0] != '\0')
         printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);

@@ -2,6 +2,7 @@
  * network. */
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/repair_record.h"
 #include "orchestrator/admin/base/network_precheck.h"
 #include "orchestrator/admin/change/own_removal.h"
@@ -29,10 +30,9 @@ struct arguments {
 
 static void print_renewed(const struct document *d, const char *path)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(d->expires_ms, time);
     fprintf(stderr, "enfilade: %s%s%s: %s %llu, until %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
-            d->name, d->type == DOCUMENT_ENVELOPE ? "generation" : "version", (unsigned long long)d->version, time);
+            d->name, d->type == DOCUMENT_ENVELOPE ? "generation" : "version", (unsigned long long)d->version,
+            time_text(d->expires_ms).text);
     fprintf(stderr, "enfilade: written to %s\n", path);
 }
 

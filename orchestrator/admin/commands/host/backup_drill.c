@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/backup_keys.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/commands/host/backup_marks.h"
@@ -340,11 +341,8 @@ static void write_json(const struct backup_check *c, const char *state, struct b
 static void write_text(const struct backup_check *c, const char *state, struct buf *out)
 {
     buf_printf(out, "%s: %zu of %zu secrets would come back", state, c->secret_count, c->secret_count + c->lost_count);
-    if (c->damage.saved_ms > 0) {
-        char saved[CLOCK_TEXT_LEN + 1];
-        clock_text(c->damage.saved_ms, saved);
-        buf_printf(out, ", as they were at %s", saved);
-    }
+    if (c->damage.saved_ms > 0)
+        buf_printf(out, ", as they were at %s", time_text(c->damage.saved_ms).text);
     buf_str(out, "\n");
 }
 

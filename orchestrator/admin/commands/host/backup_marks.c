@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/documents/backup_keys.h"
 #include "common/documents/data_export.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
@@ -25,9 +26,7 @@ static void write_mark(const struct host *h, const char *file, struct bytes text
 
 static void write_number(const struct host *h, const char *file, uint64_t number)
 {
-    char digits[24];
-    (void)snprintf(digits, sizeof(digits), "%" PRIu64, number);
-    write_mark(h, file, bytes_str(digits));
+    write_mark(h, file, bytes_str(number_text(number).text));
 }
 
 static void write_keys(const struct host *h, struct bytes text)

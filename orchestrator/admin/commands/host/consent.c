@@ -1,5 +1,6 @@
 /* consent: `node consent` runs `enfilade-tokend consent` as tokend's user. */
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/roster_keys.h"
 #include "common/walk/repair_context.h"
 #include "orchestrator/admin/commands/host/host_command.h"
@@ -29,12 +30,10 @@ static int show_listed(const struct host *h, const char *name, struct err *err)
     }
 
     uint8_t hash[HASH_LEN], fingerprint[PARTY_FINGERPRINT_LEN];
-    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     sha256(n->mlkem, hash);
     context_party(bytes_str(h->network), bytes_str(name), roster_keys_newest_seal(n),
                   n->mlkem.len > 0 ? BYTES_OF(hash) : BYTES_NONE, fingerprint);
-    hex_encode(BYTES_OF(fingerprint), hex);
-    node_command_progress(h->command, "according to the roster: %s=%s", name, hex);
+    node_command_progress(h->command, "according to the roster: %s=%s", name, hex_text(BYTES_OF(fingerprint)).text);
     return 0;
 }
 

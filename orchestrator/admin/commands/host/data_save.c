@@ -12,6 +12,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/data_export.h"
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
@@ -89,10 +90,8 @@ static void save_file(struct saving *s, const char *prefix, const char *suffix, 
                       struct bytes data)
 {
     uint8_t hash[HASH_LEN];
-    char hex[HEX_LEN + 1];
     sha256(data, hash);
-    hex_encode(BYTES_OF(hash), hex);
-    (void)snprintf(entry.path, sizeof(entry.path), "%s%s%s", prefix, hex, suffix);
+    (void)snprintf(entry.path, sizeof(entry.path), "%s%s%s", prefix, hex_text(BYTES_OF(hash)).text, suffix);
     mark_current(s, &entry);
 
     const struct path path = path_in(s->to, entry.path);
@@ -508,10 +507,9 @@ static int delete_old_files(struct saving *s, struct err *err)
 static bool has_pinned_root(const struct saving *s)
 {
     uint8_t hash[HASH_LEN];
-    char hex[HEX_LEN + 1], name[HEX_LEN + 8];
+    char name[HEX_LEN + 8];
     sha256(s->host->loaded.pinned_root->note, hash);
-    hex_encode(BYTES_OF(hash), hex);
-    (void)snprintf(name, sizeof(name), "%s.note", hex);
+    (void)snprintf(name, sizeof(name), "%s.note", hex_text(BYTES_OF(hash)).text);
     return path_exists(s->to, name);
 }
 
@@ -531,9 +529,7 @@ static int claim_directory(const struct saving *s, struct err *err)
     if (is_ours || s->host->loaded.pinned_root->root.is_founding) /* the first change replaces that root */
         return 0;
 
-    char hex[HEX_LEN + 1];
-    hex_encode(BYTES_OF(s->host->root_hash), hex);
-    return backup_directory_write(path.text, bytes_str(hex), err);
+    return backup_directory_write(path.text, bytes_str(hex_text(BYTES_OF(s->host->root_hash)).text), err);
 }
 
 static int prepare(const struct saving *s, struct err *err)

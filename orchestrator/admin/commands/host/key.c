@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/io.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/crypto/key_type.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
@@ -45,10 +46,10 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
                       struct buf *ret_public, struct err *err)
 {
     const struct path config = path_in(h->etc.text, "tokend.yaml");
-    char program[CLI_PROGRAM_MAX], id_hex[2 * ENVELOPE_ID_LEN + 1];
+    char program[CLI_PROGRAM_MAX];
     uint8_t id[ENVELOPE_ID_LEN];
     secret_name_id(h->network, owner->public, o->host.word, id);
-    hex_encode(BYTES_OF(id), id_hex);
+    const struct value_text id_hex = hex_text(BYTES_OF(id));
 
     CLEANUP(buf_done) struct buf owner_text;
     buf_init(&owner_text, OUTPUT_MAX);
@@ -59,7 +60,7 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
     user_command_add_flag(&c, "--import", o->import != NULL);
     user_command_add_option(&c, "--config", config.text);
     user_command_add_option(&c, "--owner", buf_cstr(&owner_text));
-    user_command_add_option(&c, "--id", id_hex);
+    user_command_add_option(&c, "--id", id_hex.text);
     user_command_add_option(&c, "--policy", o->policy);
     user_command_add_option(&c, "--use", o->use);
     user_command_add_option(&c, "--type", o->type);
@@ -105,15 +106,13 @@ static void warn_of_former_owners(const struct host *h, const struct key_command
 
         uint8_t id[ENVELOPE_ID_LEN];
         secret_name_id(h->network, later->public, o->host.word, id);
-        char hex[2 * ENVELOPE_ID_LEN + 1];
-        hex_encode(BYTES_OF(id), hex);
         json_auto_t *whole = policy_body_key(later);
         (void)fprintf(stderr,
                       "enfilade: warning: if the former owner %s had a key of this name here, it still exists. To "
                       "destroy it, run this as tokend's user: enfilade-tokend key --remove --config %s/tokend.yaml "
                       "--policy %s --use %s --owner %s --id %s\n",
                       later->name, shell_word(h->etc.text).text, o->policy, o->use,
-                      shell_word(whole != NULL ? json_string_value(whole) : "KEY").text, hex);
+                      shell_word(whole != NULL ? json_string_value(whole) : "KEY").text, hex_text(BYTES_OF(id)).text);
     }
 }
 

@@ -1,6 +1,7 @@
 /* key_dependents: asks the guard about the current roster without one seal key. */
 #include "orchestrator/admin/commands/host/key_dependents.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -158,11 +159,8 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
 
 static void print_one(const struct key_dependent *d)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1], owner[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(d->id), id);
-    hex_encode(BYTES_OF(d->owner), owner);
-    printf("envelope %s (%s, version %" PRIu64 ", owner %.16s) ", id, d->name[0] != '\0' ? d->name : d->operation,
-           d->generation, owner);
+    printf("envelope %s (%s, version %" PRIu64 ", owner %.16s) ", hex_text(BYTES_OF(d->id)).text,
+           d->name[0] != '\0' ? d->name : d->operation, d->generation, hex_text(BYTES_OF(d->owner)).text);
 
     if (d->is_removed)
         printf("is removed, and could no longer be restored\n");

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_file.h"
@@ -201,10 +202,9 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
     TRY(await(r, check_serving, err));
     restore_host_finish(h, r->backups.text);
 
-    char since[CLOCK_TEXT_LEN + 1];
-    clock_text(r->change->restore_since_ms, since);
     TRY(node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
-                            "repeat all revocations and removals since %s", since));
+                            "repeat all revocations and removals since %s",
+                            time_text(r->change->restore_since_ms).text));
     return host_tpm_check_test(h, err);
 }
 

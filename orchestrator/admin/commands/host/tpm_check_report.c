@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/walk/approval_rule.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/host/host_tokens.h"
@@ -102,9 +103,8 @@ static void write_approvals(const struct facts *f, struct buf *out)
 
 static void write_root(const struct document *root, struct buf *out)
 {
-    char date[CLOCK_TEXT_LEN + 1];
-    clock_text(root->issued_ms, date);
-    buf_printf(out, "root            version %llu of %s\nits hash        ", (unsigned long long)root->version, date);
+    buf_printf(out, "root            version %llu of %s\nits hash        ", (unsigned long long)root->version,
+               time_text(root->issued_ms).text);
     buf_hex(out, BYTES_OF(root->hash));
 
     const struct role_keys *role = &root->root.role[ROLE_ROOT];
@@ -121,11 +121,9 @@ static void write_state(const struct facts *f, struct buf *out)
 {
     buf_printf(out, "%s %s.\n", f->node, host_tpm_check_describe(f->check->host));
 
-    char date[CLOCK_TEXT_LEN + 1];
-    clock_text(f->stored.list.made_ms, date);
     if (f->list_code == 0)
-        buf_printf(out, "list            made at %s, from version %llu of the status\n", date,
-                   (unsigned long long)f->stored.list.status_version);
+        buf_printf(out, "list            made at %s, from version %llu of the status\n",
+                   time_text(f->stored.list.made_ms).text, (unsigned long long)f->stored.list.status_version);
     else
         buf_printf(out, "list            %s\n", list_state(f));
     write_root(f->root, out);

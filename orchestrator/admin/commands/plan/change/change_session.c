@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/succession.h"
@@ -512,18 +513,16 @@ static void write_signers_json(const struct change_signatures *s, struct json *j
 
 void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j)
 {
-    char created[CLOCK_TEXT_LEN + 1];
     CLEANUP(buf_done) struct buf summary;
     buf_init(&summary, LINE_MAX_LEN);
     change_pending_write_summary(p, &summary);
-    clock_text(p->change->created_ms, created);
 
     /* For scripts, a cancelled change becomes "outdated" once its signatures can no longer be used. */
     const enum change_ending ending = change_pending_ending(p);
     json_text(j, "id", p->change->id);
     json_text(j, "state", change_state_name(ending == ENDING_APPLIED ? CHANGE_APPLIED : p->progress.state));
     json_text(j, "ending", change_ending_name(p->progress.state == CHANGE_CANCELLED ? ENDING_CANCELLED : ending));
-    json_text(j, "created", created);
+    json_text(j, "created", time_text(p->change->created_ms).text);
     json_bytes(j, "summary", buf_view(&summary));
     json_number(j, "steps", p->change->phase_count);
     const bool is_outdated = p->progress.state == CHANGE_OUTDATED && ending != ENDING_APPLIED;

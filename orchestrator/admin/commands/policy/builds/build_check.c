@@ -1,5 +1,6 @@
 /* build_check: `enfilade build check`, which says before a reboot whether the policies admit an image. */
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -52,9 +53,8 @@ static bool lists_image(const struct matches *m, const struct build_statement *b
             continue;
 
         for (size_t i = 0; i < c->image.count; i++) {
-            char hex[2 * HASH512_LEN + 1];
-            hex_encode(BYTES(c->image.at[i].value, c->image.digest_len), hex);
-            if (c->image.at[i].index == wanted->index && !build_statement_lists(b, wanted->key, hex))
+            if (c->image.at[i].index == wanted->index &&
+                !build_statement_lists(b, wanted->key, hex_text(BYTES(c->image.at[i].value, c->image.digest_len)).text))
                 return false;
         }
     }
@@ -143,9 +143,8 @@ static uint32_t check_pins(const struct checking *c, const struct reference *wan
             lacking = find_unpinned(&c->image, pin, true);
 
         if (lacking != NULL) {
-            char hex[2 * HASH512_LEN + 1];
-            hex_encode(BYTES(lacking->value, c->image.digest_len), hex);
-            buf_printf(faults, "; it lists other values for PCR %u. Add %s", pin->index, hex);
+            buf_printf(faults, "; it lists other values for PCR %u. Add %s", pin->index,
+                       hex_text(BYTES(lacking->value, c->image.digest_len)).text);
         }
         if (!is_predicted(&c->image, pin->index))
             unchecked |= UINT32_C(1) << pin->index;

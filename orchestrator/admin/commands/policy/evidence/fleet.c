@@ -4,6 +4,7 @@
  * Source for the PCRs: the Linux TPM PCR Registry, and Google's "Confidential VM measurement register contents". */
 #include "orchestrator/admin/commands/policy/evidence/fleet.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/boot_phases.h"
 #include "common/evidence/suggest.h"
@@ -168,9 +169,7 @@ static bool add_phases(const struct fleet *f, size_t sample, const char *own, js
         return false;
 
     for (size_t i = 0; i < values.count; i++) {
-        char hex[2 * HASH512_LEN + 1];
-        hex_encode(BYTES(values.at[i].value, values.digest_len), hex);
-        json_auto_t *value = json_string(hex);
+        json_auto_t *value = json_string(hex_text(BYTES(values.at[i].value, values.digest_len)).text);
         policy_body_list_add_once(to, value);
     }
     return true;

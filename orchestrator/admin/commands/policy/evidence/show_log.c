@@ -1,6 +1,7 @@
 /* show_log: replays each register, and compares the result with the evidence. */
 #include "orchestrator/admin/commands/policy/evidence/show_log.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "orchestrator/client/boot_log.h"
 #include "orchestrator/client/path.h"
 #include <jansson.h>
@@ -11,13 +12,12 @@ static json_t *events_of(const struct event_log *log, unsigned index)
     json_t *events = json_array();
     for (size_t i = 0; i < log->count; i++) {
         const struct log_event *e = &log->events[i];
-        char name[EVENT_LOG_TEXT_MAX], digest[2 * HASH512_LEN + 1];
+        char name[EVENT_LOG_TEXT_MAX];
         if (e->index != index)
             continue;
         event_log_name(e, name);
-        hex_encode(e->digest, digest);
-        (void)json_array_append_new(
-            events, json_pack("{sIssss}", "type", (json_int_t)e->type, "component", name, "digest", digest));
+        (void)json_array_append_new(events, json_pack("{sIssss}", "type", (json_int_t)e->type, "component", name,
+                                                      "digest", hex_text(e->digest).text));
     }
     return events;
 }
