@@ -118,9 +118,8 @@ static bool find_first(void *arg, struct bytes key, [[maybe_unused]] struct byte
 
 static int make_room(struct store_txn *t, struct err *err)
 {
-    struct buf first;
     uint64_t count = 0;
-    buf_init(&first, DENIAL_ID_LEN);
+    struct buf first = {.max = DENIAL_ID_LEN};
     int rc = store_count(t, STORE_DENIALS, &count);
     if (rc == 0 && count >= DENIALS_MAX)
         rc = store_scan(t, STORE_DENIALS, BYTES_NONE, find_first, &first);
@@ -132,9 +131,8 @@ static int make_room(struct store_txn *t, struct err *err)
 
 static int put_record(struct denial *d, struct store_txn *t, uint64_t entry_index, struct err *err)
 {
-    struct buf record;
     TRY(make_room(t, err));
-    buf_init(&record, RECORD_MAX);
+    struct buf record = {.max = RECORD_MAX};
     int rc = pack_record(d, entry_index, &record, err);
     if (rc == 0)
         rc = store_put(t, STORE_DENIALS, BYTES_OF(d->id), buf_view(&record), true, err);
@@ -361,8 +359,7 @@ void denial_of_request(void *arg, const struct request_denial *r)
 {
     struct denials *d = arg;
     struct msg_approver approvers[APPROVALS_COUNT_MAX];
-    CLEANUP(buf_done) struct buf notes;
-    buf_init(&notes, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
+    CLEANUP(buf_done) struct buf notes = {.max = (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX};
     for (size_t i = 0; i < r->answers.count; i++) {
         approvers[i] = approval_in_entry(r->answers.yes[i]);
         approval_note(r->answers.yes[i], &notes);

@@ -136,8 +136,7 @@ static int put_claim(struct buf *line, const struct shown_claim *shown, const st
     if (text != NULL && strlen(text) > PREFIX && text[strspn(text, "0")] == '\0')
         return 0; /* an unused register, or a chip's id that the host has masked */
 
-    CLEANUP(buf_done) struct buf value;
-    buf_init(&value, 2 * (size_t)WHOLE);
+    CLEANUP(buf_done) struct buf value = {.max = 2 * (size_t)WHOLE};
     put_value(&value, claim, shown->max_len);
     if (value.len > 0)
         buf_printf(line, " %s=%.*s%s", shown->key, (int)min_size(value.len, shown->max_len), (const char *)value.p,
@@ -166,8 +165,7 @@ int evidence_summary_write(const struct appraise_evidence *all, size_t count, si
         if (all[i].code != 0)
             continue;
 
-        CLEANUP(buf_done) struct buf line;
-        buf_init(&line, COUNT_OF(shown_claims) * 2 * WHOLE);
+        CLEANUP(buf_done) struct buf line = {.max = COUNT_OF(shown_claims) * 2 * WHOLE};
         const size_t later_lines = min_size(--left, EVIDENCE_SUMMARY_LINES_MAX - 1 - ret->count);
         if (later_lines == 0 && left > 0)
             buf_printf(&line, "%zu more pieces", left + 1);

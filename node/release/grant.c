@@ -46,8 +46,7 @@ static int write_record(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], c
                                          .reissues = g->reissues,
                                          .link_body = g->link_body,
                                          .answer = g->answer}};
-    struct buf record;
-    buf_init(&record, GRANT_RECORD_MAX);
+    struct buf record = {.max = GRANT_RECORD_MAX};
     int rc = message_pack(&m, &record, err);
     if (rc == 0)
         rc = store_put(t, STORE_GRANTS, BYTES(key, GRANT_KEY_LEN), buf_view(&record), only_new, err);
@@ -88,8 +87,7 @@ int grant_keep_input(struct store_txn *t, const struct grant *g, const struct ms
                                             .device_key = BYTES(device_key, HASH_LEN),
                                             .client_nonce = begin->client_nonce,
                                             .chain = begin->chain}};
-    struct buf record;
-    buf_init(&record, message_max(MESSAGE_KEY_INPUT));
+    struct buf record = {.max = message_max(MESSAGE_KEY_INPUT)};
     int rc = message_pack(&m, &record, err);
     if (rc == 0)
         rc = salts_put_input(t, g->entry_index, buf_view(&record), err);

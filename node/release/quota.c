@@ -106,8 +106,7 @@ static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_m
 
 static int put(struct store_txn *t, const uint8_t key[HASH_LEN], const struct counter *c, struct err *err)
 {
-    CLEANUP(buf_done) struct buf record;
-    buf_init(&record, RECORD_LEN);
+    CLEANUP(buf_done) struct buf record = {.max = RECORD_LEN};
     buf_u64be(&record, c->end_ms);
     buf_u64be(&record, c->count);
     if (!buf_ok(&record))

@@ -81,8 +81,7 @@ static void put_rule(const struct document *status, const char *policy, const st
                      struct buf *out)
 {
     const struct approvals_terms *terms = tpm_policy_approvals(t);
-    CLEANUP(buf_done) struct buf approvers;
-    buf_init(&approvers, TPM_LIST_FILE_MAX);
+    CLEANUP(buf_done) struct buf approvers = {.max = TPM_LIST_FILE_MAX};
     for (const struct approver *who = terms->set->people; who < terms->set->people + terms->set->count; who++)
         if (!status_revokes(status, REVOKED_APPROVER, BYTES_OF(who->key.public)) || mutant("TPM_LIST_APPROVER"))
             put_approver(terms->set, who, &approvers);
@@ -130,8 +129,7 @@ static uint32_t put_policies(const struct shelf *s, const char *node, uint64_t n
 
 static int write_list(const struct shelf *s, const char *node, uint64_t now_ms, struct buf *out, struct err *err)
 {
-    struct keys k = {.status = shelf_status(s)};
-    buf_init(&k.rows, TPM_LIST_FILE_MAX);
+    struct keys k = {.status = shelf_status(s), .rows.max = TPM_LIST_FILE_MAX};
     const int rc = devices_each(shelf_inventory(s), add_key, &k, err);
     CLEANUP(buf_done) struct buf keys = k.rows;
     TRY(rc);
@@ -140,9 +138,8 @@ static int write_list(const struct shelf *s, const char *node, uint64_t now_ms, 
     if (l.key_count > 0)
         qsort(keys.p, l.key_count, TPM_LIST_KEY_LEN, compare_keys);
 
-    CLEANUP(buf_done) struct buf policies = {0}, rules = {0};
-    buf_init(&policies, TPM_LIST_FILE_MAX);
-    buf_init(&rules, TPM_LIST_FILE_MAX);
+    CLEANUP(buf_done) struct buf policies = {.max = TPM_LIST_FILE_MAX};
+    CLEANUP(buf_done) struct buf rules = {.max = TPM_LIST_FILE_MAX};
     const uint32_t policy_count = put_policies(s, node, now_ms, &l, &policies, &rules);
     if (!buf_ok(&keys) || !buf_ok(&policies) || !buf_ok(&rules))
         return err_nomem(err);
@@ -169,12 +166,10 @@ static void put_section(struct bytes section, struct buf *out)
 
 int list_write(const struct shelf *s, const char *node, uint64_t now_ms, struct buf *out, struct err *err)
 {
-    CLEANUP(buf_done) struct buf list;
-    buf_init(&list, TPM_LIST_FILE_MAX);
+    CLEANUP(buf_done) struct buf list = {.max = TPM_LIST_FILE_MAX};
     TRY(write_list(s, node, now_ms, &list, err));
 
-    CLEANUP(buf_done) struct buf documents;
-    buf_init(&documents, SHELF_BUNDLE_MAX);
+    CLEANUP(buf_done) struct buf documents = {.max = SHELF_BUNDLE_MAX};
     shelf_bundle_write(s, true, &documents);
 
     buf_str(out, TPM_LIST_MAGIC);

@@ -89,8 +89,7 @@ static int check_kind(const char *const *settings, struct err *err)
     if (is_auto(settings) || attester_find(name) != NULL)
         return 0;
 
-    CLEANUP(buf_done) struct buf known;
-    buf_init(&known, LIST_MAX);
+    CLEANUP(buf_done) struct buf known = {.max = LIST_MAX};
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
         buf_printf(&known, ", %s", (*k)->name);
     return err_set(err, ERR_CONFIG, "attester: kind: '%s' is not supported by this build, which has auto%.*s", name,
@@ -193,8 +192,7 @@ static int add_piece(const char *format, const struct msg_piece *m, struct buf *
     struct piece piece;
     TRY(piece_view(m, &piece, err));
 
-    CLEANUP(buf_done) struct buf one;
-    buf_init(&one, EVIDENCE_MAX);
+    CLEANUP(buf_done) struct buf one = {.max = EVIDENCE_MAX};
     TRY(piece_pack(&piece, &one, err));
 
     if (batch->len + one.len > EVIDENCE_MAX) {
@@ -213,8 +211,7 @@ static int keep_split(const char *format, struct bytes data, struct attest_resul
     CLEANUP_POINTER(message_free) struct message *m = NULL;
     TRY(message_unpack(MESSAGE_PIECES, data, &m, err));
 
-    CLEANUP(buf_done) struct buf batch;
-    buf_init(&batch, EVIDENCE_MAX);
+    CLEANUP(buf_done) struct buf batch = {.max = EVIDENCE_MAX};
     for (size_t i = 0; i < m->pieces.pieces.count; i++)
         TRY(add_piece(format, &m->pieces.pieces.at[i], &batch, out, err));
     return keep(format, &batch, out, err);
@@ -232,8 +229,7 @@ static int ask(struct member *m, const struct attest_job *job, struct attest_res
     if (job->bind == NULL)
         return 0;
 
-    CLEANUP(buf_done) struct buf data;
-    buf_init(&data, ATTEST_BYTES_MAX);
+    CLEANUP(buf_done) struct buf data = {.max = ATTEST_BYTES_MAX};
     TRY(m->kind->make(m->attester, job, &data, err));
 
     if (data.len == 0)

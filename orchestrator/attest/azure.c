@@ -105,8 +105,7 @@ static int ask(const struct azure *a, const char *path, const char *question, st
     if (a->service.name == NULL)
         return err_set(err, ERR_CONFIG, "service: TDX needs the metadata service to sign its report");
 
-    CLEANUP(buf_done) struct buf body;
-    buf_init(&body, METADATA_ANSWER_MAX);
+    CLEANUP(buf_done) struct buf body = {.max = METADATA_ANSWER_MAX};
     TRY(metadata_request(&a->service, path, question, &limit, &body, err));
     *ret = json_loadb((const char *)body.p, body.len, 0, NULL);
     return 0;
@@ -120,8 +119,7 @@ static struct bytes text_of(const json_t *object, const char *key)
 /* Unlike base64url_decode, this also accepts padding and plain base64. */
 static bool decode(struct bytes base64url, struct buf *out)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, METADATA_ANSWER_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = METADATA_ANSWER_MAX};
     buf_put(&text, base64url);
     buf_put(&text, BYTES("===", (4 - text.len % 4) % 4));
     for (size_t i = 0; i < text.len; i++) {
@@ -140,8 +138,7 @@ static bool decode(struct bytes base64url, struct buf *out)
 
 static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *err)
 {
-    CLEANUP(buf_done) struct buf question;
-    buf_init(&question, (size_t)2 * TD_REPORT_LEN);
+    CLEANUP(buf_done) struct buf question = {.max = (size_t)2 * TD_REPORT_LEN};
     buf_str(&question, "{\"report\":\"");
     base64url_encode(BYTES(a->cached[REPORT].p + HARDWARE_AT, TD_REPORT_LEN), &question);
     buf_str(&question, "\"}");

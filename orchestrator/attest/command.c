@@ -55,8 +55,7 @@ static int collect(const char *folder, const char *format, struct buf *out, stru
 static int check_size(const char *folder, const char *format, struct err *err)
 {
     struct err why = {0};
-    CLEANUP(buf_done) struct buf so_far;
-    buf_init(&so_far, ATTEST_BYTES_MAX);
+    CLEANUP(buf_done) struct buf so_far = {.max = ATTEST_BYTES_MAX};
     int rc = evidence_dir_read(folder, format, &so_far, &why);
     if (rc == ERR_TOO_LONG)
         return err_set(err, ERR_CONFIG, "its output: %s", why.text);

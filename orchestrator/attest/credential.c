@@ -96,8 +96,7 @@ static bool share_by_ecc(struct making *m)
 /* KDFa, one block, into scratch: HMAC(seed, u32be 1 ‖ use NUL ‖ context ‖ u32be bits). */
 static bool kdfa(struct making *m, const char *use, struct bytes context, size_t bits)
 {
-    CLEANUP(buf_done) struct buf in;
-    buf_init(&in, 128);
+    CLEANUP(buf_done) struct buf in = {.max = 128};
     buf_u32be(&in, 1);
     buf_put(&in, BYTES(use, strlen(use) + 1));
     buf_put(&in, context);

@@ -30,8 +30,7 @@ static int add_nonce(struct tpm *t, const struct tpm_ek_kind *kind, TPMT_PUBLIC 
 {
     bool rsa = template->type == TPM2_ALG_RSA;
     TPMU_PUBLIC_ID unique = tpm_key_ek_template(kind).unique;
-    struct buf nonce;
-    buf_init(&nonce, rsa ? unique.rsa.size : unique.ecc.x.size);
+    struct buf nonce = {.max = rsa ? unique.rsa.size : unique.ecc.x.size};
     int rc = tpm_nv_get(t, kind->nonce, &nonce, err);
     if (rc == 0) {
         memcpy(rsa ? unique.rsa.buffer : unique.ecc.x.buffer, nonce.p, nonce.len);
@@ -81,8 +80,7 @@ static bool is_tpm_failure(int rc)
 /* ERR_NOT_FOUND only if the TPM has nothing at `first`. */
 static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct cert_bundle *b, struct err *err)
 {
-    CLEANUP(buf_done) struct buf data;
-    buf_init(&data, ENROL_CERTIFICATES_MAX / 2);
+    CLEANUP(buf_done) struct buf data = {.max = ENROL_CERTIFICATES_MAX / 2};
     TRY(tpm_nv_get(t, first, &data, err));
 
     int rc = 0;

@@ -85,8 +85,7 @@ static int fetch_one(const char *url, const struct metadata *mirror, const struc
     else
         TRY(resolve(&server, err));
 
-    CLEANUP(buf_done) struct buf body;
-    buf_init(&body, METADATA_ANSWER_MAX);
+    CLEANUP(buf_done) struct buf body = {.max = METADATA_ANSWER_MAX};
     TRY(metadata_request(&server, path, NULL, limit, &body, err));
     if (cert_bundle_add(chain, buf_view(&body), NULL) != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s%s holds no certificate", host, path);

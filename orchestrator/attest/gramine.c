@@ -27,8 +27,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 /* `auto` skips an enclave without DCAP, because the error is ERR_NOT_FOUND. */
 static int check_type(int folder, const char *path, struct err *err)
 {
-    CLEANUP(buf_done) struct buf type;
-    buf_init(&type, TYPE_MAX);
+    CLEANUP(buf_done) struct buf type = {.max = TYPE_MAX};
     int error = evidence_dir_read_file(folder, "attestation_type", &type);
     bool is_dcap = bytes_is(buf_view(&type), "dcap");
 
@@ -94,8 +93,7 @@ static int gramine_make(void *attester, const struct attest_job *job, struct buf
 {
     for (unsigned tries = 0; tries < TRIES; tries++) {
         struct piece p = {.format = bytes_str("sgx")};
-        CLEANUP(buf_done) struct buf quote;
-        buf_init(&quote, EVIDENCE_MAX / 2);
+        CLEANUP(buf_done) struct buf quote = {.max = EVIDENCE_MAX / 2};
 
         pthread_mutex_lock(&lock);
         int rc = ask(attester, job->bind, &quote, err);

@@ -72,8 +72,7 @@ static TSS2_RC send_nsm_request(struct tpm *t)
 {
     uint8_t response[TPM2_MAX_RESPONSE_SIZE];
     size_t len = sizeof(response);
-    CLEANUP(buf_done) struct buf command;
-    buf_init(&command, 64);
+    CLEANUP(buf_done) struct buf command = {.max = 64};
     buf_u16be(&command, TPM2_ST_SESSIONS);
     buf_u32be(&command, HEADER_LEN + 3 * 4 + PASSWORD_SESSION_LEN);
     buf_u32be(&command, COMMAND_NSM_REQUEST);

@@ -44,9 +44,8 @@ static void tpm2_close(void *attester)
 /* The first is the key's, the others are its issuers'. */
 static int keep_certificates(struct tpm2 *a, const struct cert_bundle *b, struct err *err)
 {
-    CLEANUP(buf_done) struct buf area;
     TPMT_PUBLIC key;
-    buf_init(&area, TPM_AREA_MAX);
+    CLEANUP(buf_done) struct buf area = {.max = TPM_AREA_MAX};
     TRY(tpm_ak(a->tpm, &area, err));
     TRY(tpm_key_read(buf_view(&area), &key, err));
 
@@ -64,8 +63,7 @@ static int keep_certificates(struct tpm2 *a, const struct cert_bundle *b, struct
 
 static int read_certificate(struct tpm *tpm, uint32_t index, struct cert_bundle *b, struct err *err)
 {
-    CLEANUP(buf_done) struct buf data;
-    buf_init(&data, TPM_NV_MAX);
+    CLEANUP(buf_done) struct buf data = {.max = TPM_NV_MAX};
     TRY(tpm_nv_read(tpm, index, &data, err));
     return cert_bundle_add(b, buf_view(&data), err);
 }

@@ -231,8 +231,7 @@ static int read_use(struct tpm *t, size_t bank, enum bank_use *ret, struct err *
 {
     const uint32_t boot_pcrs = 1u << 4 | 1u << 7;
     uint32_t got = 0;
-    CLEANUP(buf_done) struct buf values;
-    buf_init(&values, TPM_VALUES_MAX);
+    CLEANUP(buf_done) struct buf values = {.max = TPM_VALUES_MAX};
     TRY(read_some(t, bank, boot_pcrs, &values, &got, err));
 
     if (got != boot_pcrs)

@@ -124,8 +124,7 @@ static int put(const struct entry *e, const char *name, struct bytes data, struc
 
 static int get_word(const struct entry *e, const char *name, char ret[WORD_MAX], struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, WORD_MAX - 1);
+    CLEANUP(buf_done) struct buf text = {.max = WORD_MAX - 1};
     int error = evidence_dir_read_file(e->fd, name, &text);
 
     memset(ret, 0, WORD_MAX);
@@ -281,10 +280,8 @@ static int make_by_folder(const struct tsm *t, const uint8_t *bind, struct buf *
 
 static int make_by_device(struct tsm *t, const uint8_t *bind, struct buf *out, struct err *err)
 {
-    CLEANUP(buf_done) struct buf report;
-    CLEANUP(buf_done) struct buf table;
-    buf_init(&report, EVIDENCE_MAX);
-    buf_init(&table, EVIDENCE_MAX);
+    CLEANUP(buf_done) struct buf report = {.max = EVIDENCE_MAX};
+    CLEANUP(buf_done) struct buf table = {.max = EVIDENCE_MAX};
 
     TRY(sev_guest_report(t->sev_guest, bind, t->may_rise, &t->privlevel, &report, &table, err));
     return pack(t->provider, buf_view(&report), buf_view(&table), out, err);

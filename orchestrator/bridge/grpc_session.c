@@ -64,8 +64,7 @@ static bool needs_escape(const uint8_t *p)
 
 static int send_error(struct grpc_session *s, const struct call *c, const struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, (size_t)3 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = (size_t)3 * ERR_TEXT_MAX};
     for (const uint8_t *p = (const uint8_t *)err->text; *p != '\0'; p++)
         if (needs_escape(p))
             buf_printf(&text, "%%%02X", *p);

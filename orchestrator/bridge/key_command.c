@@ -78,8 +78,7 @@ static int run(const struct command *c, struct words w, struct bytes input, stru
 /* *ret stays NULL if the output is no JSON. */
 static int run_for_json(const struct command *c, struct words w, json_t **ret, struct err *err)
 {
-    CLEANUP(buf_done) struct buf output;
-    buf_init(&output, OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf output = {.max = OUTPUT_MAX};
     TRY(run(c, w, BYTES_NONE, &output, err));
     if (output.len > 0)
         *ret = json_loadb((const char *)output.p, output.len, 0, NULL);
@@ -178,8 +177,7 @@ static int examine(struct command *c, struct err *err)
 
 static int put(const struct command *c, const char *name, struct err *err)
 {
-    CLEANUP(buf_done) struct buf output;
-    buf_init(&output, OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf output = {.max = OUTPUT_MAX};
     int rc = run(c, put_words(c, name), secret_borrow(c->value), &output, err);
     if (rc == 0 && !c->json && output.len > 0)
         (void)fwrite(output.p, 1, output.len, stdout);

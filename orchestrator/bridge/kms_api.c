@@ -67,8 +67,7 @@ static int status(struct kms_api *api, struct grpc_response *ret, struct err *er
     if (rc == SECRET_PENDING && api->key_id[0] == '\0')
         return rc;
 
-    CLEANUP(buf_done) struct buf health;
-    buf_init(&health, (size_t)4 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf health = {.max = (size_t)4 * ERR_TEXT_MAX};
     buf_printable(&health, bytes_str(rc < 0 ? err->text : "ok")); /* Go refuses a string that is not UTF-8 */
 
     Kms__StatusResponse response = KMS__STATUS_RESPONSE__INIT;

@@ -62,8 +62,7 @@ static bool has_word(int argc, char **argv, const char *word)
 
 static void print_error(const struct err *err, bool json)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, (size_t)4 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = (size_t)4 * ERR_TEXT_MAX};
     buf_printable(&text, bytes_str(err->text));
     const char *printable = buf_cstr(&text);
     json_auto_t *object = json_pack("{s:s,s:s,s:i}", "error", err_name(err->code), "text", printable, "exit_code",

@@ -75,8 +75,7 @@ static int set_failure(struct entry *n, int code, const char *text, bool has_env
     else
         o->label(o->arg, n->name, n->label);
 
-    CLEANUP(buf_done) struct buf shown;
-    buf_init(&shown, (size_t)4 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf shown = {.max = (size_t)4 * ERR_TEXT_MAX};
     put_with_label(n, text, &shown);
     const char *labelled = buf_cstr(&shown);
     (void)err_set(&n->failure, code, "%s", labelled != NULL ? labelled : err_name(code));

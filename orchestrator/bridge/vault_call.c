@@ -138,8 +138,7 @@ void vault_call_string(struct vault_call *c, struct bytes utf8)
 
 void vault_call_error(struct vault_call *c, const struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, (size_t)4 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = (size_t)4 * ERR_TEXT_MAX};
     buf_printable(&text, bytes_str(err->text));
     vault_call_string(c, buf_view(&text));
 }

@@ -161,8 +161,7 @@ int vault_system_describe_mount(struct vault_call *c, struct err *err)
     if (mount.len > VAULT_SHOWN_MAX || !fields_is_utf8(mount))
         return err_set(err, ERR_USAGE, "the name of a mount must be UTF-8, and have up to %d bytes", VAULT_SHOWN_MAX);
 
-    CLEANUP(buf_done) struct buf path;
-    buf_init(&path, VAULT_SHOWN_MAX + 1);
+    CLEANUP(buf_done) struct buf path = {.max = VAULT_SHOWN_MAX + 1};
     buf_put(&path, mount);
     buf_str(&path, "/");
 

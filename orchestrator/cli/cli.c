@@ -40,8 +40,7 @@ int cli_fail_with(int code, const char *message, bool json)
         fprintf(stderr, "enfilade: %s\n", message);
         return (int)err_exit(code);
     }
-    struct buf b;
-    buf_init(&b, 8192 + 6 * strlen(message) + WARNINGS_JSON_MAX);
+    struct buf b = {.max = 8192 + 6 * strlen(message) + WARNINGS_JSON_MAX};
 
     struct json j = json_begin(&b);
     json_text(&j, "error", err_name(code));

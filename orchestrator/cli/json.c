@@ -72,13 +72,12 @@ void json_end_on_stderr(struct json *j)
 
 void json_text(struct json *j, const char *key, const char *text)
 {
-    struct buf printable;
     if (text == NULL) {
         add(j, key, json_null());
         return;
     }
     json_t *value = json_string(text);
-    buf_init(&printable, 4 * strlen(text));
+    struct buf printable = {.max = 4 * strlen(text)};
     if (value == NULL) {
         buf_printable(&printable, bytes_str(text));
         value = json_stringn(buf_ok(&printable) ? (const char *)printable.p : NULL, printable.len);
@@ -94,8 +93,7 @@ void json_bytes(struct json *j, const char *key, struct bytes text)
 
 void json_hex(struct json *j, const char *key, struct bytes data)
 {
-    struct buf hex;
-    buf_init(&hex, 2 * data.len);
+    struct buf hex = {.max = 2 * data.len};
     buf_hex(&hex, data);
     json_bytes(j, key, buf_ok(&hex) ? buf_view(&hex) : BYTES("\xff", 1)); /* not UTF-8: fails the output */
     buf_done(&hex);

@@ -81,8 +81,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
         diagnostics_write_json(&r, l->json);
         json_close(l->json, '}');
     } else {
-        struct buf out;
-        buf_init(&out, DIAGNOSTICS_OUTPUT_MAX);
+        struct buf out = {.max = DIAGNOSTICS_OUTPUT_MAX};
         buf_printf(&out, "%-8s  %s", states[state], config_secret_name(op));
         if (p.policy != NULL)
             buf_printf(&out, " (operation %s, policy %s)", operation, p.policy->name);

@@ -172,8 +172,7 @@ static int put_jwk(struct bytes spki, enum key_use use, struct buf *out)
 
 static int write_public(struct work *w, struct bytes spki)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, 1024);
+    CLEANUP(buf_done) struct buf text = {.max = 1024};
     if (w->as_jwk)
         TRY(put_jwk(spki, w->call.key_operation.use, &text));
     else

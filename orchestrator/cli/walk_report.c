@@ -191,8 +191,7 @@ void walk_report_pass(const struct walk_report *r, bool json)
 {
     if (!json || (r->e->notices.count == 0 && r->explanation.len == 0))
         return;
-    struct buf b;
-    buf_init(&b, REPORT_MAX);
+    struct buf b = {.max = REPORT_MAX};
 
     struct json j = json_begin(&b);
     put_explanation(&j, r);
@@ -218,8 +217,7 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
 {
     if (!json)
         return fail_in_text(r, err);
-    struct buf b;
-    buf_init(&b, REPORT_MAX);
+    struct buf b = {.max = REPORT_MAX};
 
     struct json j = json_begin(&b);
     json_text(&j, "error", err_name(err->code));
@@ -236,8 +234,7 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
 int walk_report_write(const struct walk_report *r, const struct enf *e, const char *operation, const struct err *result,
                       const char *path, struct err *err)
 {
-    CLEANUP(buf_done) struct buf b = {0};
-    buf_init(&b, REPORT_MAX);
+    CLEANUP(buf_done) struct buf b = {.max = REPORT_MAX};
     struct json j = json_begin(&b);
     json_number(&j, "version", 1);
     json_text(&j, "network", e->config->network);

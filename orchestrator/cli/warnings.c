@@ -55,8 +55,7 @@ void warnings_flush(void)
     if (held_count == 0)
         return;
 
-    struct buf out;
-    buf_init(&out, WARNINGS_JSON_MAX);
+    struct buf out = {.max = WARNINGS_JSON_MAX};
 
     struct json j = json_begin(&out);
     warnings_take(&j);

@@ -27,10 +27,9 @@ int config_edit_read(const char *path, struct buf *ret, struct err *err)
 static void replace(struct buf *text, const char *key, const char *lines)
 {
     struct cursor c = {buf_view(text)};
-    struct buf kept;
     size_t len = strlen(key);
     bool is_inside = false;
-    buf_init(&kept, CONFIG_EDIT_MAX);
+    struct buf kept = {.max = CONFIG_EDIT_MAX};
     kept.failed = text->failed;
 
     while (c.left.len > 0) {

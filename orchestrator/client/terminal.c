@@ -181,14 +181,13 @@ static ssize_t read_unseen(int fd, const struct termios *before, struct bytes pr
 
 int terminal_secret(const char *question, const char *subject, struct secret **ret)
 {
-    struct buf prompt;
     struct termios before;
     struct secret *line = NULL;
     ssize_t len = -1;
     if (secret_new(SECRET_LINE_MAX, &line) != 0)
         return ERR_NOMEM;
 
-    buf_init(&prompt, 8 * PATH_MAX);
+    struct buf prompt = {.max = 8 * PATH_MAX};
     buf_str(&prompt, question);
     buf_printable(&prompt, bytes_str(subject));
     buf_str(&prompt, ": ");

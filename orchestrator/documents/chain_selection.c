@@ -240,8 +240,7 @@ bool chain_selection_retry(const struct gather_request *s, struct gather_result 
     if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
         return false;
 
-    CLEANUP(buf_done) struct buf lines;
-    buf_init(&lines, CHAIN_MAX);
+    CLEANUP(buf_done) struct buf lines = {.max = CHAIN_MAX};
     wish.only_up = true;
     wish.spread = s->spread;
     wish.explanation = &lines;

@@ -442,7 +442,6 @@ static int load_documents(struct depot *d, struct err *err)
 static int load_all(struct depot *d, bool device, struct err *err)
 {
     const struct client_config *c = d->config;
-    struct buf root;
     if (device && c->device_key != NULL) /* its remedy also opens the other files */
         TRY(workload_files_check_access(c->device_key, err));
     if (c->state != NULL)
@@ -450,7 +449,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
     if (c->documents != NULL && c->host == NULL)
         TRY(check_folder("documents", c->documents, err));
 
-    buf_init(&root, NOTE_MAX);
+    struct buf root = {.max = NOTE_MAX};
     const bool has_state = c->state != NULL && !workload_files_is_roots_state(c);
     d->keeps = has_state && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
     if (has_state && !d->keeps)

@@ -39,9 +39,8 @@ static int run_program(const char *const *argv, struct buf *out, int *ret_status
 static int collect(struct verification *q, const char *program, const char *device, const char *nonce,
                    struct nvattest_devices *to)
 {
-    CLEANUP(buf_done) struct buf out;
     int status = 0;
-    buf_init(&out, NVATTEST_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf out = {.max = NVATTEST_OUTPUT_MAX};
     int rc = run_program(LIST_OF(program, "collect-evidence", "--device", device, "--nonce", nonce, "--format", "json"),
                          &out, &status, q->err);
     if (rc == 0)

@@ -86,8 +86,7 @@ static bool is_refusal_cut_off(CURL *curl, CURLcode code)
 
 int http_client_send(struct verification *q, const struct http_client_request *r, struct http_client_answer *ret)
 {
-    CLEANUP(buf_done) struct buf body;
-    buf_init(&body, r->body_max);
+    CLEANUP(buf_done) struct buf body = {.max = r->body_max};
     CURL *curl = curl_easy_init();
     CURLcode code = CURLE_FAILED_INIT;
     if (curl != NULL && set_options(q, curl, r, &body))

@@ -34,8 +34,7 @@ static int read_manifests(struct verification *q, char **paths)
 
 static int print(const json_t *values)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, SUGGEST_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = SUGGEST_MAX};
     suggest_write(evidence_find(bytes_str("nvidia")), values, &text);
     buf_str(&text, "  # manifest_signers needs the collateral that enfilade-collateral fetches for these files\n");
 

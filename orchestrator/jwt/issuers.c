@@ -68,8 +68,7 @@ static int report_status(struct verification *q, const struct remedies *remedies
     if (has_advice)
         advice = status == 401 ? remedies->unauthorized : remedies->forbidden;
 
-    struct buf text;
-    buf_init(&text, 1024);
+    struct buf text = {.max = 1024};
     buf_printable(&text, BYTES(reason.p, min_size(reason.len, 100)));
     struct bytes shown = verification_take_buf(q, &text);
     return err_set(q->err, ERR_UNAVAILABLE, "status %ld: %.*s%s%s", status, PRINTF_BYTES(shown), has_advice ? "; " : "",
@@ -219,8 +218,7 @@ static int ask_github(struct verification *q, const struct issuer_options *o, co
 
 int issuer_ask_guest(struct verification *q, const struct issuer_options *o, struct bytes bind, struct bytes *ret_json)
 {
-    struct buf text;
-    buf_init(&text, TEXT_MAX);
+    struct buf text = {.max = TEXT_MAX};
     base64url_encode(bind, &text);
     const struct bytes encoded = verification_take_buf(q, &text);
 

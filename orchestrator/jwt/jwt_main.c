@@ -38,8 +38,7 @@ static const char help[] =
 
 static int read_bind(uint8_t ret[JWT_BIND_LEN], struct err *err)
 {
-    CLEANUP(buf_done) struct buf bind;
-    buf_init(&bind, 2 * JWT_BIND_LEN);
+    CLEANUP(buf_done) struct buf bind = {.max = 2 * JWT_BIND_LEN};
     if (io_read_all(STDIN_FILENO, &bind) != 0 || bind.len != JWT_BIND_LEN)
         return err_set(err, ERR_USAGE, "expected exactly %d bytes on stdin", JWT_BIND_LEN);
 

@@ -162,8 +162,7 @@ int jwe_read(struct bytes text, struct jwe *ret, struct err *err)
     struct bytes part[PART_COUNT] = {{NULL, 0}};
     TRY(split(text, part, err));
 
-    struct jwe j = {.header = part[HEADER]};
-    buf_init(&j.info, HEADER_MAX);
+    struct jwe j = {.header = part[HEADER], .info.max = HEADER_MAX};
     int rc = read_parts(part, &j, err);
     if (rc != 0)
         jwe_done(&j);

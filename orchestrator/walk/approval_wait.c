@@ -281,11 +281,10 @@ static bool has_begun(const struct approval_wait *p)
 
 static void notify_progress(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
 {
-    CLEANUP(buf_done) struct buf text = {0};
     if (p->order.approval_options.notices == NULL)
         return;
 
-    buf_init(&text, (size_t)8 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = (size_t)8 * ERR_TEXT_MAX};
     buf_printf(&text, "request %s %s for %s until %s%s: ", id, p->round % 2 == 1 ? "waits" : "still waits",
                p->c.terms->of, time_text(p->until_ms).text, p->ends_with_chain ? ", when its chain expires" : "");
     write_count(p, tally, &text);
@@ -304,8 +303,7 @@ static void set_timeout_error(const struct approval_wait *p, const struct approv
     for (size_t i = 0; i < p->note_count; i++)
         approval_tally_add(&p->c, status_of(p), p->notes[i].issued_ms, &p->notes[i], &given);
 
-    CLEANUP(buf_done) struct buf count;
-    buf_init(&count, (size_t)8 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf count = {.max = (size_t)8 * ERR_TEXT_MAX};
     write_count(p, &given, &count);
     err_set(ret, tally->count < p->c.terms->count ? ERR_APPROVALS : ERR_UNAVAILABLE,
             "stage %s: request %s to %s had %.*s when %s", p->stage->name, id, p->c.terms->of, PRINTF_BYTES(count),

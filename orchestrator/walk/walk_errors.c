@@ -87,8 +87,7 @@ void walk_errors_add_suspects(const struct walk *w, const struct route_set *susp
 {
     const struct chain *c = &w->in.chain->chain;
     size_t used = strlen(why->text);
-    CLEANUP(buf_done) struct buf names;
-    buf_init(&names, ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf names = {.max = ERR_TEXT_MAX};
 
     for (unsigned stage = 0; stage + 1 < w->stage; stage++)
         for (unsigned i = 0; i < c->stages[stage].count; i++)

@@ -35,8 +35,7 @@ void access_findings_add(struct access_findings *f, const struct access_finding 
 static void add(struct access_findings *f, const char *who, const struct access_way *way, const struct access *a)
 {
     struct access_finding added = {.way = way, .fix = access_ways_fix(way, a->is_old), .policy_count = 1};
-    CLEANUP(buf_done) struct buf printable;
-    buf_init(&printable, 4 * sizeof(added.who));
+    CLEANUP(buf_done) struct buf printable = {.max = 4 * sizeof(added.who)};
     buf_printable(&printable, bytes_str(who));
     const char *text = buf_cstr(&printable);
     WORDS_COPY(added.who, text != NULL ? text : "?");

@@ -10,8 +10,7 @@ static int as_renewed(const struct document *was, const char *path, const struct
                       struct err *err)
 {
     struct span when = time_zones_span(now);
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     buf_put(&text, was->text);
     if (!buf_ok(&text))
         return err_nomem(err);
@@ -30,8 +29,7 @@ int diff_each(const struct document *was, const struct document *now, bool is_br
     diff_rules(renewed, now, &r, is_brief ? &skipped : &r);
     *ret_is_weaker = r.warning_count + skipped.warning_count > 0;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DIAGNOSTICS_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DIAGNOSTICS_OUTPUT_MAX};
     diagnostics_write(&r, &text);
     if (!buf_ok(&text))
         return err_nomem(err);

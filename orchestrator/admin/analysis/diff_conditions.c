@@ -126,8 +126,7 @@ static bool admits_callers(const void *, const char *key, const char *text)
 /* `value` and `old` may be NULL. */
 static void say(const struct place *p, const char *verb, const json_t *value, const json_t *old)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, LINES_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = LINES_MAX};
     buf_printf(&text, "%s%s %s", p->stage.text[0] != '\0' ? ": " : "", p->path.text, verb);
     write_value(" ", value, "", &text);
     write_value(" (was ", old, ")", &text);

@@ -44,9 +44,8 @@ void policy_body_write(struct bytes text, struct buf *out)
 
 bool policy_body_is_same(struct bytes a, struct bytes b)
 {
-    CLEANUP(buf_done) struct buf first, second;
-    buf_init(&first, a.len);
-    buf_init(&second, b.len);
+    CLEANUP(buf_done) struct buf first = {.max = a.len};
+    CLEANUP(buf_done) struct buf second = {.max = b.len};
     policy_body_write(a, &first);
     policy_body_write(b, &second);
     return buf_ok(&first) && buf_ok(&second) && bytes_equal(buf_view(&first), buf_view(&second));
@@ -128,8 +127,7 @@ void policy_body_dump(const json_t *value, size_t flags, struct buf *out)
 
 json_t *policy_body_key(const struct note_key *key)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, NOTE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = NOTE_MAX};
     note_key_text(key, &text);
     return json_string(buf_cstr(&text));
 }

@@ -47,8 +47,7 @@ static int add_placeholder_keys(struct filling *d, const char *text, const char 
         words_copy_bytes(key.name, sizeof(name_text), BYTES(name, strcspn(name, "@\n")));
         sha256(whole, key.public);
 
-        CLEANUP(buf_done) struct buf vkey;
-        buf_init(&vkey, 1024);
+        CLEANUP(buf_done) struct buf vkey = {.max = 1024};
         note_key_text(&key, &vkey);
         if (!buf_ok(&vkey))
             return err_nomem(err);
@@ -206,8 +205,7 @@ static bool is_wanted(const struct policy_context *s, const char *network)
 
 static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
 {
-    CLEANUP(buf_done) struct buf words;
-    buf_init(&words, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf words = {.max = DOCUMENT_MAX};
     buf_printf(&words, "%s %d%d%d ", e->operation, e->is_hybrid, e->was_classical, (int)e->key.use);
     buf_put(&words, BYTES_OF(e->owner));
     buf_put(&words, BYTES_OF(e->policy_hash));

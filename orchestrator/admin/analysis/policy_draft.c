@@ -178,16 +178,14 @@ void policy_draft_write(const struct document *policy, struct buf *out)
 
 json_t *policy_draft_tree(const struct document *policy)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     policy_draft_write(policy, &text);
     return buf_ok(&text) ? policy_body_tree(buf_view(&text)) : NULL;
 }
 
 int policy_draft_from_tree(const json_t *rules, const char *source, struct policy_draft *ret, struct err *err)
 {
-    CLEANUP(buf_done) struct buf json;
-    buf_init(&json, NOTE_MAX);
+    CLEANUP(buf_done) struct buf json = {.max = NOTE_MAX};
     policy_body_dump(rules, JSON_INDENT(2), &json);
     buf_str(&json, "\n");
 

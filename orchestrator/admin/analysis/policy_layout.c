@@ -32,10 +32,8 @@ static const char *join_names(const char *text, struct buf *names)
 
 void policy_layout_write(const struct document *policy, struct buf *out)
 {
-    CLEANUP(buf_done) struct buf draft;
-    CLEANUP(buf_done) struct buf names;
-    buf_init(&draft, DOCUMENT_MAX);
-    buf_init(&names, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf draft = {.max = DOCUMENT_MAX};
+    CLEANUP(buf_done) struct buf names = {.max = DOCUMENT_MAX};
     policy_draft_write(policy, &draft);
 
     const char *text = buf_cstr(&draft);

@@ -145,8 +145,7 @@ void policy_shape_write_stage(const struct policy_shape *shape, size_t stage, st
 
 bool policy_shape_apply(const struct policy_shape *shape, json_t *first, json_t *last, json_t *rules)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     policy_shape_write_head(shape, &text);
     for (size_t i = 0; i < shape->stage_count; i++)
         policy_shape_write_stage(shape, i, &text);

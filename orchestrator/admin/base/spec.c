@@ -132,9 +132,8 @@ static int convert(const char *path, const struct raw *raw, struct spec *s, stru
 
 int spec_load(const char *path, struct spec *ret, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
     void *raw = NULL;
-    buf_init(&text, SPEC_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = SPEC_MAX};
     memset(ret, 0, sizeof(*ret));
     words_copy(ret->owners[0], sizeof(ret->owners[0]), "owner");
     ret->owner_count = 1;

@@ -196,12 +196,11 @@ static struct bytes find_block(struct bytes text)
 int time_zones_write(struct buf *text, const char *source, const struct span *when, struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    struct buf out;
     TRY(document_parse(buf_view(text), source, &d, err));
 
     struct bytes block = find_block(d->text);
     size_t before = (size_t)(block.p - d->text.p);
-    buf_init(&out, DOCUMENT_MAX);
+    struct buf out = {.max = DOCUMENT_MAX};
     buf_put(&out, BYTES(d->text.p, before));
     struct zone_scan scan = {.when = when != NULL ? *when : time_zones_span(d), .out = &out};
     int rc = policy_location_each_leaf(d, source, on_leaf, &scan, err);

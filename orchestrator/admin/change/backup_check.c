@@ -286,8 +286,7 @@ static void print_lines(const char *lead, const struct buf *lines)
 {
     struct cursor rest = {buf_view(lines)};
     for (struct bytes line; cursor_line(&rest, &line) == 0;) {
-        CLEANUP(buf_done) struct buf text;
-        buf_init(&text, 4 * line.len + 1);
+        CLEANUP(buf_done) struct buf text = {.max = 4 * line.len + 1};
         buf_printable(&text, line);
         (void)fprintf(stderr, "enfilade: %s%.*s\n", lead, (int)text.len, text.len > 0 ? (const char *)text.p : "");
     }
@@ -345,8 +344,7 @@ int backup_check_require(const char *directory, enum backup_use use, bool is_all
     CLEANUP(backup_damage_done) struct backup_damage damage = {0};
     TRY(backup_damage_find(directory, NULL, &damage, err));
 
-    CLEANUP(buf_done) struct buf report;
-    buf_init(&report, BACKUP_LIST_MAX);
+    CLEANUP(buf_done) struct buf report = {.max = BACKUP_LIST_MAX};
     TRY(print_damage(directory, &damage, &report, err));
 
     if (!is_allowed && !is_acceptable(directory, &damage, use))

@@ -216,8 +216,7 @@ static void publish_kept_baseline(const struct applying *a, struct buf *note, st
 static int add_part_text(const struct parts *p, const uint8_t hash[HASH_LEN], struct arena *memory, struct bytes *ret,
                          struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     if (!parts_write_text(p, hash, &text) || !buf_ok(&text))
         return err_nomem(err);
 

@@ -40,8 +40,7 @@ static void write_note(void *out, struct document *d)
 
 static void write_part(const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     if (!parts_write_text(p, hash, &text))
         return;
 

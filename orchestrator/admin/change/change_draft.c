@@ -135,8 +135,7 @@ void change_draft_attestation(struct change_draft *d, struct bytes text)
 
 static void write_part(const char *key, const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CHANGE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CHANGE_MAX};
     out->failed |= !parts_write_text(p, hash, &text) || !buf_ok(&text);
     change_lines_write_block(key, buf_view(&text), out);
 }

@@ -131,8 +131,7 @@ int change_guard_list_attach(const struct change *c, struct buf *list, struct ch
     const struct bytes lines = buf_ok(list) ? buf_view(list) : bytes_str(EARLIER);
     qsort(list->p, list->len / LINE_LEN, LINE_LEN, compare_lines);
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CHANGE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CHANGE_MAX};
     buf_put(&text, BYTES(c->text.p, c->text.len - strlen(LAST_LINE)));
     change_lines_write_block("may-close", lines, &text);
     buf_str(&text, LAST_LINE);

@@ -99,8 +99,7 @@ int change_lifting_parts(const struct document *status, const struct change_edit
         return 0;
     }
 
-    struct keeping k = {.lifts = lifts, .count = count};
-    buf_init(&k.rows, PARTS_PACKED_MAX);
+    struct keeping k = {.lifts = lifts, .count = count, .rows.max = PARTS_PACKED_MAX};
     int rc = revoked_each_in_parts(status, NULL, &(struct revoked_visits){keep_device, keep_withdrawal, &k}, err);
     if (rc == 0 && !buf_ok(&k.rows))
         rc = err_nomem(err);

@@ -37,8 +37,7 @@ static struct lost_change summarize(const struct pending_change *p)
 
     /* A lift or a renewal has no names. The signer service proposes an unsigned renewal again by itself. */
     if (lost.names[0] == '\0' && (lost.signers[0] != '\0' || change_lifts_halts(p->change))) {
-        CLEANUP(buf_done) struct buf summary;
-        buf_init(&summary, CHANGE_MAX);
+        CLEANUP(buf_done) struct buf summary = {.max = CHANGE_MAX};
         change_pending_write_summary(p, &summary);
         WORDS_COPY_BYTES(lost.names, buf_view(&summary));
     }

@@ -68,8 +68,7 @@ static void set_result(struct pending_change *p, struct bytes body)
     if (label_len > 0)
         body = BYTES(body.p + label_len, body.len - label_len);
 
-    CLEANUP(buf_done) struct buf line;
-    buf_init(&line, 8 * sizeof(p->result));
+    CLEANUP(buf_done) struct buf line = {.max = 8 * sizeof(p->result)};
     buf_printable(&line, BYTES(body.p, body.len < sizeof(p->result) ? body.len : sizeof(p->result)));
     const char *text = buf_cstr(&line);
     WORDS_COPY(p->result, text != NULL ? text : "");
@@ -650,8 +649,7 @@ int change_pending_post_requests(struct remote *r, const struct change *c, struc
 int change_pending_cancel(struct remote *r, const struct change_signatures *s, const struct ed25519_signer *key,
                           struct err *err)
 {
-    CLEANUP(buf_done) struct buf body;
-    buf_init(&body, 512);
+    CLEANUP(buf_done) struct buf body = {.max = 512};
     TRY(change_signatures_cancel(s, key, &body, err));
     if (!buf_ok(&body))
         return err_nomem(err);

@@ -63,8 +63,7 @@ static bool add_signature(struct merging *m, const struct note_key *key, struct 
     if (signature.len == 0)
         return false;
 
-    struct buf longer;
-    buf_init(&longer, OWNER_RECORD_APPROVED_MAX);
+    struct buf longer = {.max = OWNER_RECORD_APPROVED_MAX};
     if (note_add(buf_view(&m->note), key, signature, &longer, NULL) != 0) {
         buf_done(&longer);
         return false;
@@ -246,8 +245,7 @@ int change_record_check(struct remote *r, struct change_record *c, struct err *e
 
 int change_record_sign(struct remote *r, struct change_record *c, struct err *err)
 {
-    CLEANUP(buf_done) struct buf note;
-    buf_init(&note, OWNER_RECORD_APPROVED_MAX);
+    CLEANUP(buf_done) struct buf note = {.max = OWNER_RECORD_APPROVED_MAX};
     TRY(note_sign_by(c->record->note, own_role_key(r, c)->name, &r->key->signer, &note, err));
 
     /* Of two holders who sign at the same time, at least one then sees both signatures. */
@@ -297,8 +295,7 @@ static int delete_if_obsolete(void *arg, struct change_record *c, struct err *er
 
 static int ask_for_signatures(const struct change_record *c, struct err *err)
 {
-    CLEANUP(buf_done) struct buf missing;
-    buf_init(&missing, ERR_TEXT_MAX / 2);
+    CLEANUP(buf_done) struct buf missing = {.max = ERR_TEXT_MAX / 2};
     change_record_write_missing(c, &missing);
 
     const char *who = buf_cstr(&missing);

@@ -492,8 +492,7 @@ void change_repair_describe(const struct change_repairs *r, struct change_words 
 
     for (size_t i = 0; !w->is_short && i < r->consents.count; i++) {
         const struct wanted_consent *c = r->consents.at[i];
-        CLEANUP(buf_done) struct buf command;
-        buf_init(&command, (size_t)CONSENT_ARGUMENTS_MAX * CONSENT_WORD_MAX);
+        CLEANUP(buf_done) struct buf command = {.max = (size_t)CONSENT_ARGUMENTS_MAX * CONSENT_WORD_MAX};
         consent_list_write_command(c, &command);
         change_words_add(w, WORDS_REPAIR, "Operator %s compares the key hashes, and consents on the host of %s: `%s`",
                          c->operator_, c->node, buf_cstr(&command) != NULL ? buf_cstr(&command) : "");

@@ -45,8 +45,7 @@ static int write_if_own(void *arg, const struct part_row *row)
 
 static int write_side(const char *key, struct parts *own, struct parts *other, struct buf *out, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     part_write_head(PART_DEVICES, 0, 1, &text);
     TRY(parts_each(own, other, write_if_own, &(struct writing){.other = other, .text = &text, .err = err}, err));
 

@@ -488,8 +488,7 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
     if (change_signatures_find(s, key->public) == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need this key", s->change->id);
 
-    CLEANUP(buf_done) struct buf record;
-    buf_init(&record, RECORD_MAX);
+    CLEANUP(buf_done) struct buf record = {.max = RECORD_MAX};
     hardware_key_follow(change_last_root(s->change));
     hardware_key_announce(key, "this change", count_texts(s, key->public));
     const int rc = write_record(s, key, &record, err);
@@ -700,8 +699,7 @@ bool change_signatures_is_cancellation(const struct change_signatures *s, struct
 
 static int add_to_note(struct buf *note, const struct note_key *key, const struct signature *signature, struct err *err)
 {
-    struct buf longer;
-    buf_init(&longer, NOTE_MAX);
+    struct buf longer = {.max = NOTE_MAX};
     int rc = note_add(buf_view(note), key, signature_view(signature), &longer, err);
     buf_done(note);
     *note = longer;

@@ -80,8 +80,7 @@ void change_words_add(struct change_words *w, enum words_section section, const 
 
 json_t *change_words_list(json_t *names, const char *last_separator)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, SECTION_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = SECTION_MAX};
     size_t left_count = json_object_size(names);
     for (EACH_MEMBER(i, names)) {
         buf_str(&text, json_object_iter_key(i));
@@ -105,8 +104,7 @@ static struct bytes find_prefix(struct bytes line)
 static bool add_to_group(json_t *groups, struct bytes line)
 {
     const struct bytes prefix = find_prefix(line);
-    CLEANUP(buf_done) struct buf pattern;
-    buf_init(&pattern, SECTION_MAX);
+    CLEANUP(buf_done) struct buf pattern = {.max = SECTION_MAX};
     for (size_t i = 0; i < line.len;) {
         const bool is_prefix = prefix.len > 0 && line.p + i >= prefix.p && prefix.len <= line.len - i &&
                                memcmp(line.p + i, prefix.p, prefix.len) == 0;

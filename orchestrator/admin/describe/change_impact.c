@@ -198,8 +198,7 @@ static void describe_effect(const char *effect, json_t *secrets, struct change_w
         return;
     }
 
-    CLEANUP(buf_done) struct buf list;
-    buf_init(&list, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf list = {.max = DOCUMENT_MAX};
     for (EACH_MEMBER(i, secrets))
         buf_printf(&list, "%s%s (%s)", list.len > 0 ? ", " : "", json_object_iter_key(i),
                    list_versions(json_object_iter_value(i)).text);

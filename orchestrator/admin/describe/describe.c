@@ -37,8 +37,7 @@ static int add_node(const char *verb, const struct document *roster, const struc
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     TRY(join_request_node_fingerprint(n, roster->network, fingerprint, err));
 
-    CLEANUP(buf_done) struct buf addresses;
-    buf_init(&addresses, 1024);
+    CLEANUP(buf_done) struct buf addresses = {.max = 1024};
     for (size_t i = 0; i < n->address_count; i++)
         buf_printf(&addresses, " %s", n->addresses[i]);
 

@@ -185,8 +185,7 @@ void describe_certificates(const struct change *c, const struct access_network *
     if (a->admits_enrolled_keys == b->admits_enrolled_keys && !removes_ca(a, b, NULL))
         return;
 
-    struct comparison k = {.change = c, .before = before, .after = after};
-    buf_init(&k.grants, GRANTS_MAX);
+    struct comparison k = {.change = c, .before = before, .after = after, .grants.max = GRANTS_MAX};
     for (enum group group = 0; group < GROUPS; group++)
         buf_init(&k.names[group], 2 * NAMES_MAX * sizeof(name_text));
     if (r != NULL && !a->is_founding)

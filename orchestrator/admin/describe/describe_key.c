@@ -6,8 +6,7 @@
 struct key_words describe_key(const struct document *root, const struct note_key *key)
 {
     struct key_words ret = {""};
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, sizeof(ret.text));
+    CLEANUP(buf_done) struct buf text = {.max = sizeof(ret.text)};
     buf_printf(&text, "%s (", change_key_name(root->network, key));
     note_key_text(key, &text);
     buf_str(&text, ")");

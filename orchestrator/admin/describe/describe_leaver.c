@@ -133,8 +133,7 @@ static struct description undo_of(const struct work *k, enum leaver_deed deed)
 
 static void describe_versions(const struct work *k, enum leaver_deed deed, const char *verb)
 {
-    CLEANUP(buf_done) struct buf numbers;
-    buf_init(&numbers, NUMBERS_MAX);
+    CLEANUP(buf_done) struct buf numbers = {.max = NUMBERS_MAX};
     size_t count = 0;
     uint64_t last = 0;
     for (size_t i = k->count; i-- > 0;) {

@@ -192,8 +192,7 @@ static struct description take_stages(const struct warnings *k, const struct dia
 
 static void say_other(const struct warnings *k, const struct diagnostic *m)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     if (!k->words->is_brief || m->topic != TOPIC_WEAKEST)
         buf_printf(&text, "%s: ", diagnostics_heading(m->topic));
     diagnostics_write_one(m, k->words->is_brief ? take_stages(k, m).text : m->stage, &text);

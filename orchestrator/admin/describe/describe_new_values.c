@@ -49,10 +49,8 @@ static void describe_group(json_t *group, struct change_words *w)
     json_t *prefixes = NULL;
     (void)json_unpack(group, "[iibo]", &before, &after, &fits, &prefixes);
 
-    CLEANUP(buf_done) struct buf list;
-    CLEANUP(buf_done) struct buf option;
-    buf_init(&list, CHANGE_MAX);
-    buf_init(&option, CHANGE_MAX);
+    CLEANUP(buf_done) struct buf list = {.max = CHANGE_MAX};
+    CLEANUP(buf_done) struct buf option = {.max = CHANGE_MAX};
     for (size_t i = 0; i < json_array_size(prefixes); i++) {
         const char *prefix = json_string_value(json_array_get(prefixes, i));
         buf_printf(&list, "%s%s", i > 0 ? ", " : "", prefix[0] != '\0' ? prefix : "all other names");

@@ -55,8 +55,7 @@ static void write_names(json_t *names, struct buf *out)
 
 static void add_group(const char *group, json_t *verbs, struct change_words *w)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CHANGE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CHANGE_MAX};
     for (EACH_MEMBER(verb, verbs)) {
         buf_printf(&text, "%s%s ", text.len > 0 ? "; " : "", json_object_iter_key(verb));
         write_names(json_object_iter_value(verb), &text);

@@ -181,12 +181,11 @@ static void check_quorums(struct checking *k, size_t phases)
     const struct impact_state *after = &k->during[phases];
     const struct roster *r = &after->roster->roster;
     unsigned levels = 0;
-    CLEANUP(buf_done) struct buf silent = {0};
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL)
             levels |= audit_levels_of_policy(p->versions[phases]);
 
-    buf_init(&silent, ERR_TEXT_MAX / 4);
+    CLEANUP(buf_done) struct buf silent = {.max = ERR_TEXT_MAX / 4};
     for (size_t i = 0; i < r->count; i++)
         if ((r->nodes[i].roles & NODE_MIRROR) != 0 && !after->nodes[i].serves)
             buf_printf(&silent, "%s %s", silent.len == 0 ? "; not serving:" : "", r->nodes[i].name);

@@ -171,11 +171,10 @@ static int write_dev_softhsm_conf(const struct host *h, struct err *err)
 
 int host_config_create_token(const struct host *h, const struct host_new_token *t, struct err *err)
 {
-    struct buf text;
     if (host_dev_is_used(h))
         TRY(write_dev_softhsm_conf(h, err));
 
-    buf_init(&text, CONFIG_EDIT_MAX);
+    struct buf text = {.max = CONFIG_EDIT_MAX};
     buf_printf(&text, HEADING "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n", "enfilade-tokend of", h->name, h->network,
                h->name);
     if (t->settings.len > 0) {
@@ -302,8 +301,7 @@ static void set_trust(const struct host *h, struct buf *text)
 
 static int write_operator(const struct host *h, struct err *err)
 {
-    struct buf text;
-    buf_init(&text, CONFIG_EDIT_MAX);
+    struct buf text = {.max = CONFIG_EDIT_MAX};
     buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", h->network);
     set_trust(h, &text);
     config_edit_set(&text, "nodes", "[{node: %s, control: %s/control, config: node.yaml}]", h->name,

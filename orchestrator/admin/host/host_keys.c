@@ -248,8 +248,7 @@ int host_keys_rotate(const struct host *h, struct host_key_sets *ret, struct err
 
 int host_keys_destroy_older(const struct host *h, const uint8_t kept_seal[EC_POINT_LEN], struct err *err)
 {
-    CLEANUP(buf_done) struct buf keep;
-    buf_init(&keep, VALUE_MAX);
+    CLEANUP(buf_done) struct buf keep = {.max = VALUE_MAX};
     buf_base64(&keep, BYTES(kept_seal, EC_POINT_LEN));
     const char *text = buf_cstr(&keep);
     if (!buf_ok(&keep))

@@ -101,8 +101,7 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     TRY(identity_cert_load(certificate, &old, err));
 
     char id[CERTIFICATE_NAME_MAX + 1];
-    CLEANUP(buf_done) struct buf spki;
-    buf_init(&spki, PEM_MAX);
+    CLEANUP(buf_done) struct buf spki = {.max = PEM_MAX};
     if (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0)
         return err_set(err, ERR_CONFIG, "%s: not a workload's certificate", certificate);
 
@@ -115,8 +114,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
                    const char *out_key, uint8_t ret_key_hash[HASH_LEN], struct err *err)
 {
     void *key = NULL;
-    CLEANUP(buf_done) struct buf spki;
-    buf_init(&spki, 1024);
+    CLEANUP(buf_done) struct buf spki = {.max = 1024};
     int rc = identity_key_new(&key);
     if (rc == 0)
         rc = identity_spki(key, &spki);

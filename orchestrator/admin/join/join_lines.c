@@ -68,8 +68,7 @@ int join_lines_parse(struct bytes text, json_t *lines, struct err *err)
     if (normalize_text(text, &plain, NULL, err) != 0)
         return err_wrap(err, ERR_USAGE, "the lines");
 
-    CLEANUP(buf_done) struct buf kept;
-    buf_init(&kept, plain.len + 1);
+    CLEANUP(buf_done) struct buf kept = {.max = plain.len + 1};
     for (size_t i = 0; i < plain.len; i++)
         if (isalnum(plain.p[i]) || memchr(PUNCTUATION, plain.p[i], strlen(PUNCTUATION)) != NULL)
             buf_u8(&kept, plain.p[i]);

@@ -51,8 +51,7 @@ int node_command_finish(const struct node_command *o, struct node_command_result
                                    {"status_key", result.status_key},
                                    {"next", next}};
 
-    struct buf out;
-    buf_init(&out, RESULT_MAX);
+    struct buf out = {.max = RESULT_MAX};
 
     if (o->json) {
         struct json j = json_begin(&out);

@@ -92,8 +92,7 @@ static void say_what(enum hardware_kind kind, struct bytes text)
 {
     const struct text_type *type = type_of(text);
     const struct bytes name = name_in(text, type);
-    CLEANUP(buf_done) struct buf what;
-    buf_init(&what, 8 * SHOWN_MAX);
+    CLEANUP(buf_done) struct buf what = {.max = 8 * SHOWN_MAX};
     buf_printf(&what, "%s%s", type->words, name.len > 0 ? " " : "");
     buf_printable(&what, name);
 
@@ -290,8 +289,7 @@ int hardware_key_check(const struct ed25519_signer *key, struct err *err)
 
 int hardware_key_try_plain(const struct ed25519_signer *key, size_t len, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, NOTE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = NOTE_MAX};
     buf_str(&text, TRIAL_HEAD);
     while (buf_ok(&text) && text.len < len)
         buf_u8(&text, '\n');

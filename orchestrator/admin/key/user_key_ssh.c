@@ -94,8 +94,7 @@ static bool read_signature(const struct agent *a, struct bytes blob, struct sign
  * of `type`. */
 static int ask(struct agent *a, struct bytes question, uint8_t type, struct cursor *ret)
 {
-    CLEANUP(buf_done) struct buf frame;
-    buf_init(&frame, 4 + REQUEST_MAX);
+    CLEANUP(buf_done) struct buf frame = {.max = 4 + REQUEST_MAX};
     put_string(&frame, question);
     bool is_sent = buf_ok(&frame) && send(a->socket, frame.p, frame.len, MSG_NOSIGNAL) == (ssize_t)frame.len;
     if (!is_sent)
@@ -117,11 +116,10 @@ static int ask(struct agent *a, struct bytes question, uint8_t type, struct curs
 static int agent_sign(void *holder, struct bytes text, struct signature *ret, struct err *err)
 {
     struct agent *a = holder;
-    CLEANUP(buf_done) struct buf question;
     struct cursor answer;
     struct bytes signature;
 
-    buf_init(&question, REQUEST_MAX);
+    CLEANUP(buf_done) struct buf question = {.max = REQUEST_MAX};
     buf_u8(&question, SIGN_REQUEST);
     put_string(&question, BYTES(a->blob, a->blob_len));
     put_string(&question, text);

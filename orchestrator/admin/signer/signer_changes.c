@@ -45,8 +45,7 @@ static bool is_mine(const struct remote *r, bool is_active, const struct change 
 
 static void log_phase(const struct pending_change *p, size_t phase)
 {
-    CLEANUP(buf_done) struct buf summary;
-    buf_init(&summary, LOG_LINE_MAX);
+    CLEANUP(buf_done) struct buf summary = {.max = LOG_LINE_MAX};
     change_pending_write_summary(p, &summary);
     log_info("applied step %zu of %zu of change %s: %.*s", phase + 1, p->change->phase_count, p->change->id,
              PRINTF_BYTES(summary));

@@ -113,8 +113,7 @@ void agent_io_log_for_unit(const char *unit, const char *text)
     if (getenv("JOURNAL_STREAM") == NULL || strpbrk(unit, "*?[") != NULL)
         return;
 
-    CLEANUP(buf_done) struct buf entry;
-    buf_init(&entry, (size_t)4 * LOG_LINE_MAX);
+    CLEANUP(buf_done) struct buf entry = {.max = (size_t)4 * LOG_LINE_MAX};
     buf_str(&entry, "PRIORITY=3\nSYSLOG_IDENTIFIER=enfilade\nOBJECT_SYSTEMD_UNIT=");
 
     /* The name ends at a control character, because a newline in it would begin another field of the entry. */

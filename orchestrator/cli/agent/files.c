@@ -197,8 +197,7 @@ static int run(void *arguments, struct operands, struct err *err)
     if (a->config != NULL && a->agent != NULL)
         return cli_usage("agent files: give either --config or --agent");
 
-    CLEANUP(buf_done) struct buf out;
-    buf_init(&out, LIST_MAX);
+    CLEANUP(buf_done) struct buf out = {.max = LIST_MAX};
     if (a->agent != NULL)
         TRY(list_for_agent(&out, a->agent, err));
     else

@@ -376,8 +376,7 @@ static void read_fleet_root(const char *path, struct report *r)
         return;
 
     for (int i = 0; cert_bundle_at(&bundle, i) != NULL; i++) {
-        CLEANUP(buf_done) struct buf der;
-        buf_init(&der, CERT_BUNDLE_FILE_MAX);
+        CLEANUP(buf_done) struct buf der = {.max = CERT_BUNDLE_FILE_MAX};
         cert_bundle_put_der(cert_bundle_at(&bundle, i), &der);
         sha256(buf_view(&der), r->fleet_root);
     }

@@ -270,8 +270,7 @@ static int run(void *arguments, struct operands, struct err *err)
     struct attest_order order;
     TRY(device_evidence_order(g, &order, err));
 
-    CLEANUP(buf_done) struct buf out;
-    buf_init(&out, REPORT_MAX);
+    CLEANUP(buf_done) struct buf out = {.max = REPORT_MAX};
     CLEANUP(attest_result_done) struct attest_result result = {.count = 0};
     TRY(gather(g, &order, &result, err));
     TRY(report(g, BYTES_OF(order.bind), &result, &out, err));

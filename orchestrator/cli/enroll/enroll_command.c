@@ -88,8 +88,7 @@ static struct description line_of(const struct enrolment *e)
 static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *text,
                       struct err *err)
 {
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX);
+    struct buf out = {.max = OUTPUT_MAX};
 
     if (e->json) {
         struct json j = json_begin(&out);
@@ -521,8 +520,7 @@ static int print_configmap(struct enrolment *e, struct err *err)
         return err_set(err, ERR_USAGE, "--configmap takes only an INVITATION");
     TRY(fetch_for_image(e, err));
 
-    struct buf out;
-    buf_init(&out, CONFIGMAP_MAX);
+    struct buf out = {.max = CONFIGMAP_MAX};
     TRY(enrollee_write_configmap(e->link.remote->shelf, e->link.remote->network, &out, err));
     return cli_print(&out);
 }

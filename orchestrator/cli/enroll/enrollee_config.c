@@ -190,8 +190,7 @@ static bool report_owner(const struct client_config *c, const struct root *root,
     if (was != NULL && is != NULL && memcmp(was->key.public, is->key.public, ED25519_PUBLIC_LEN) == 0)
         return false;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONFIG_EDIT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONFIG_EDIT_MAX};
     const struct root_owner *both[] = {was, is};
     for (size_t i = 0; i < COUNT_OF(both); i++) {
         buf_str(&text, i == 0 ? "from " : " to ");
@@ -370,8 +369,7 @@ static void put_block(const char *key, struct bytes text, struct buf *out)
 
 int enrollee_write_configmap(const struct shelf *s, const char *network, struct buf *out, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONFIG_EDIT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONFIG_EDIT_MAX};
     buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", network);
     buf_str(&text, "attester: {kind: command, command: [enfilade-jwt, kubernetes]}\n");
     set_pins(s, "root.note", &text);

@@ -165,7 +165,6 @@ static bool is_empty_variable(const struct field *line)
 static int read_line(const struct context *c, const struct field *line, const char *path)
 {
     struct binding *b = NULL;
-    CLEANUP(buf_done) struct buf text = {0};
     variable_name variable;
     if (!parse_name(c, bytes_str(line->key), variable))
         return err_set(c->err, ERR_USAGE, "%s", c->only_writes ? VARIABLE_NAME_FILE_RULE : VARIABLE_NAME_RULE);
@@ -175,7 +174,7 @@ static int read_line(const struct context *c, const struct field *line, const ch
         return add(c, kind, "--env-file", variable, &b);
 
     struct secret_template_piece reference;
-    buf_init(&text, (size_t)SECRET_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = (size_t)SECRET_MAX};
     bool is_valid = field_write(line, append, &text, NULL) == 0 && buf_ok(&text) &&
                     secret_template_reference(buf_view(&text), &reference, NULL) == 0;
     if (!is_valid)

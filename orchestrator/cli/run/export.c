@@ -73,8 +73,7 @@ static int put_value(struct exporter *x, const struct item *item, const struct e
     if (enf_secret_generation(value) != item->version || enf_secret_len(value) != item->len)
         return err_set(err, ERR_USAGE, "%s has changed since it was listed: export again, with a new list", item->name);
 
-    CLEANUP(buf_done) struct buf encoded;
-    buf_init(&encoded, base64_len((size_t)item->len));
+    CLEANUP(buf_done) struct buf encoded = {.max = base64_len((size_t)item->len)};
     buf_base64(&encoded, BYTES(enf_secret_data(value), enf_secret_len(value)));
     if (!buf_ok(&encoded))
         return err_nomem(err);
@@ -132,8 +131,7 @@ static int parse_list(struct exporter *x, struct bytes text, struct err *err)
 
 static int read_list(struct exporter *x, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, (size_t)EXPORT_COUNT_MAX * LIST_LINE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = (size_t)EXPORT_COUNT_MAX * LIST_LINE_MAX};
     const int rc = isatty(STDIN_FILENO) == 1 ? 0 : io_read_all(STDIN_FILENO, &text);
     if (rc == ERR_TOO_LONG)
         return refuse_size(err);

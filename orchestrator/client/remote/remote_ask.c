@@ -132,8 +132,7 @@ static int decisive_code(const struct remote *r)
 
 int remote_explain(const struct remote *r, const char *what, struct err *err)
 {
-    CLEANUP(buf_done) struct buf reasons;
-    buf_init(&reasons, 4 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf reasons = {.max = 4 * ERR_TEXT_MAX};
     for (size_t i = 0; i < r->count && buf_ok(&reasons); i++)
         if (has_failed(r->nodes[i]))
             list_reason(r, i, &reasons);

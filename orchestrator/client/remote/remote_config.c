@@ -181,8 +181,7 @@ int remote_config_write(const struct remote_config *c, struct err *err)
     if (c->existing != NULL)
         return update(c, root, err);
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONFIG_FILE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONFIG_FILE_MAX};
     TRY(compose(c, root, &text, err));
     return config_edit_write(c->path, &text, err);
 }

@@ -60,13 +60,12 @@ int remote_code(uint64_t wire_code)
 int remote_connection_set_error(struct remote_node *n, const struct msg_posted *posted)
 {
     int code = remote_code(posted->code);
-    CLEANUP(buf_done) struct buf text = {0};
     if (code == 0)
         return 0;
     if (bytes_contain(posted->text, STATUS_TOO_OLD))
         return err_set(&n->err, code, RENEW_STATUS);
 
-    buf_init(&text, 4 * NODE_TEXT_MAX + 1);
+    CLEANUP(buf_done) struct buf text = {.max = 4 * NODE_TEXT_MAX + 1};
     buf_printable(&text, BYTES(posted->text.p, posted->text.len < NODE_TEXT_MAX ? posted->text.len : NODE_TEXT_MAX));
     const char *words = text.len > 0 ? buf_cstr(&text) : NULL;
     (void)err_set(&n->err, code, "%s", words != NULL ? words : err_advice_text(code));
@@ -486,8 +485,7 @@ static void end_round(struct remote *r, bool is_early)
 static void print_progress(const struct remote *r)
 {
     static char printed[ERR_TEXT_MAX / 4 + 1];
-    CLEANUP(buf_done) struct buf names;
-    buf_init(&names, ERR_TEXT_MAX / 4);
+    CLEANUP(buf_done) struct buf names = {.max = ERR_TEXT_MAX / 4};
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->connection->question != NULL)
             buf_printf(&names, "%s %s", names.len > 0 ? "," : "", r->nodes[i]->name);

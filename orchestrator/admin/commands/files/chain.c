@@ -312,11 +312,10 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
 static int chain_make(void *arguments, struct operands, struct err *err)
 {
     struct request *r = arguments;
-    struct buf text;
     if (r->operation == NULL)
         return cli_usage("chain generate: --operation is needed");
 
-    buf_init(&text, CHAIN_MAX);
+    struct buf text = {.max = CHAIN_MAX};
     buf_init(&r->explanation, CHAIN_MAX);
 
     /* A customised chain comes from the local documents if they are enough, so that it needs no server. */

@@ -221,8 +221,7 @@ static int start_network(const char *directory, int *ret_lock, struct path *ret_
 static int print_settings(const char *directory, bool json)
 {
     const struct path config = path_in(directory, DEV_FILES_CLIENT);
-    struct buf out;
-    buf_init(&out, (size_t)16 * PATH_MAX);
+    struct buf out = {.max = (size_t)16 * PATH_MAX};
     if (json) {
         struct json j = json_begin(&out);
         json_text(&j, "directory", directory);

@@ -141,8 +141,7 @@ static int write_client(const struct shelf *shelf, struct err *err)
     if (root->owner_count == 0)
         return err_set(err, ERR_CONFIG, "the root names no owner, so " DEV_FILES_CLIENT " cannot be written");
 
-    CLEANUP(buf_done) struct buf more;
-    buf_init(&more, CONFIG_FILE_MAX);
+    CLEANUP(buf_done) struct buf more = {.max = CONFIG_FILE_MAX};
     buf_str(&more, "state: state\nowners:\n  - owner: ");
     note_key_text(&root->owners[0].key, &more);
     buf_str(&more, "\ndevice:\n  certificate: " DEVICE ".pem\n  key: " DEVICE ".key\n");

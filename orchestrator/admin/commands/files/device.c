@@ -65,8 +65,7 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
 static int enrol_one(const struct given *g, struct ceremony *c, const struct document *old, const struct device *d,
                      const char *out, struct err *err)
 {
-    CLEANUP(buf_done) struct buf row;
-    buf_init(&row, 2 * sizeof(*d));
+    CLEANUP(buf_done) struct buf row = {.max = 2 * sizeof(*d)};
     device_pack(d, &row);
     if (!buf_ok(&row))
         return err_nomem(err);

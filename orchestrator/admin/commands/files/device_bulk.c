@@ -242,14 +242,12 @@ static int list(void *arguments, struct operands, struct err *err)
     if (s.status != NULL)
         TRY(parts_load_all(s.status->parts, err));
 
-    CLEANUP(buf_done) struct buf rows;
-    buf_init(&rows, PARTS_PACKED_MAX);
+    CLEANUP(buf_done) struct buf rows = {.max = PARTS_PACKED_MAX};
     TRY(devices_each(s.inventory, pack, &rows, err));
     if (!buf_ok(&rows))
         return err_nomem(err);
 
-    struct buf out;
-    buf_init(&out, 2 * PARTS_PACKED_MAX);
+    struct buf out = {.max = 2 * PARTS_PACKED_MAX};
     put_sorted(buf_view(&rows), s.status, g->json, &out);
     return cli_print(&out);
 }

@@ -80,8 +80,7 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
 
 static void print_signer(void *, struct bytes name)
 {
-    struct buf printable;
-    buf_init(&printable, 4 * name.len);
+    struct buf printable = {.max = 4 * name.len};
     buf_printable(&printable, name);
     printf("# signed by %.*s (not verified)\n", PRINTF_BYTES(printable));
     buf_done(&printable);
@@ -117,9 +116,8 @@ static void put_signer(void *arg, struct bytes name)
 
 static int show_json(const struct document *d, struct bytes file)
 {
-    struct buf b;
     char time[CLOCK_TEXT_LEN + 1];
-    buf_init(&b, 4 * 1024 * 1024);
+    struct buf b = {.max = 4 * 1024 * 1024};
     struct json j = json_begin(&b);
 
     json_text(&j, "type", document_type_name(d->type));
@@ -239,8 +237,7 @@ static int make_vkey(const struct ed25519_signer *key, const char *name, struct 
 /* Returns the exit code. */
 static int print_vkey(const struct note_key *vkey)
 {
-    struct buf b;
-    buf_init(&b, 1024);
+    struct buf b = {.max = 1024};
     note_key_text(vkey, &b);
     buf_str(&b, "\n");
     return cli_print(&b);

@@ -134,8 +134,7 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
                           const struct note_key *owner, const char *device, const struct tpm_proof_options *tpm,
                           struct err *err)
 {
-    CLEANUP(buf_done) struct buf b;
-    buf_init(&b, FILE_MAX);
+    CLEANUP(buf_done) struct buf b = {.max = FILE_MAX};
     buf_printf(&b,
                "# Client configuration of this workload; deploy/manual/reference/configuration.md explains every "
                "line.\nenfilade: client/v1\nnetwork: %s\nroot: documents/root.note\nroot_hash: ",

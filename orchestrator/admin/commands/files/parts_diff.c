@@ -30,8 +30,7 @@ static int print_if_changed(void *arg, const struct part_row *row)
     if (c->count > c->max)
         return 0;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, ROW_TEXT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = ROW_TEXT_MAX};
     part_write_row(c->list, row, &text);
     if (!buf_ok(&text))
         return err_nomem(c->err);

@@ -135,8 +135,7 @@ static int sign_record(struct job *j, struct operands paths, struct err *err)
 
 static int print_result(const struct job *j)
 {
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX + ERR_TEXT_MAX);
+    struct buf out = {.max = OUTPUT_MAX + ERR_TEXT_MAX};
     if (j->json) {
         struct json json = json_begin(&out);
         json_number(&json, "number", j->next.version);

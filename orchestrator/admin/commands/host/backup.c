@@ -95,8 +95,7 @@ static int save_softhsm_conf(const struct host *h, const char *path, const char 
     ret_tokens->text[0] = '\0';
     TRY(user_read(&h->token_user, path, &text, err));
 
-    CLEANUP(buf_done) struct buf rest;
-    buf_init(&rest, text.len + 1);
+    CLEANUP(buf_done) struct buf rest = {.max = text.len + 1};
     for (char *left = buf_cstr(&text); left != NULL;) {
         const char *line = strsep(&left, "\r\n");
         const bool names_tokens = sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) == 1;
@@ -165,8 +164,7 @@ static int save_public_keys(struct host *h, const char *to, struct err *err)
         return 0;
     host_keys_add_next(h);
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, BACKUP_KEYS_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = BACKUP_KEYS_MAX};
     backup_keys_write(&h->me.node, &text);
     return file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
 }

@@ -351,8 +351,7 @@ static int report(const struct backup_check *c, bool as_json)
     const bool is_complete = has_passed(c);
     const char *state = is_complete ? "ok" : "incomplete";
 
-    struct buf out;
-    buf_init(&out, BACKUP_LIST_MAX);
+    struct buf out = {.max = BACKUP_LIST_MAX};
     if (as_json) {
         write_json(c, state, &out);
     } else {

@@ -556,8 +556,7 @@ static int write_list(const struct saving *s, struct err *err)
         return 0;
 
     const struct backup_list list = {data_save_time_ms(s->host), s->doubt.code == 0, {buf_view(&s->entries)}};
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, BACKUP_LIST_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = BACKUP_LIST_MAX};
     backup_list_write(&list, &text);
     if (!buf_ok(&text))
         return err_nomem(err);

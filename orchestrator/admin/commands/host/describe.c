@@ -25,8 +25,7 @@ static int read_key(const char *path, struct device *to, struct err *err)
 static int read_ak(const struct given *g, struct device *to, struct err *err)
 {
     struct tpm *tpm = NULL;
-    struct buf ak;
-    buf_init(&ak, ROW_MAX);
+    struct buf ak = {.max = ROW_MAX};
 
     int rc = tpm_open(g->tcti, g->ak, &tpm, err);
     if (rc == 0)
@@ -70,8 +69,7 @@ static int run(void *arguments, struct operands, struct err *err)
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our errors include the TPM's message */
     TRY(gather(g, &d, err));
 
-    struct buf out;
-    buf_init(&out, ROW_MAX);
+    struct buf out = {.max = ROW_MAX};
     buf_str(&out, d.id);
     write_cell(BYTES_OF(d.key_hash), &out);
     write_cell(BYTES_OF(d.ak_hash), &out);

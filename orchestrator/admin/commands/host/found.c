@@ -36,8 +36,7 @@ static int sign_and_save(const struct founding *f, enum document_type type, stru
 {
     bool is_status = type == DOCUMENT_STATUS;
     const struct note_key *signer = type == DOCUMENT_ROOT ? &f->root_key : &f->keys[is_status];
-    CLEANUP(buf_done) struct buf note;
-    buf_init(&note, NOTE_MAX);
+    CLEANUP(buf_done) struct buf note = {.max = NOTE_MAX};
     TRY(note_sign(text, signer->name, is_status ? f->status_key : f->key, &note, err));
 
     char name[32];

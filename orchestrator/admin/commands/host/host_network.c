@@ -250,8 +250,7 @@ int host_network_print_lines(const struct host *h, struct node_command_result re
     char fingerprint[JOIN_FINGERPRINT_LEN + 1];
     TRY(join_request_node_fingerprint(&h->me.node, h->network, fingerprint, err));
 
-    CLEANUP(buf_done) struct buf key_text;
-    buf_init(&key_text, KEY_TEXT_MAX);
+    CLEANUP(buf_done) struct buf key_text = {.max = KEY_TEXT_MAX};
     if (has_key) {
         note_key_text(&key, &key_text);
         result.status_key = buf_cstr(&key_text);

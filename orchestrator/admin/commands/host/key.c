@@ -51,8 +51,7 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
     secret_name_id(h->network, owner->public, o->host.word, id);
     const struct value_text id_hex = hex_text(BYTES_OF(id));
 
-    CLEANUP(buf_done) struct buf owner_text;
-    buf_init(&owner_text, OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf owner_text = {.max = OUTPUT_MAX};
     note_key_text(owner, &owner_text);
 
     /* Only tokend's process reads the private key. It gets the file open, because its user may have no access. */
@@ -74,8 +73,7 @@ static int run_tokend(const struct host *h, const struct key_command *o, const s
 /* secret/token_key.h describes the reference. */
 static int print_result(const struct host *h, const struct key_command *o, const char *reference)
 {
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX);
+    struct buf out = {.max = OUTPUT_MAX};
 
     if (o->host.json) {
         struct json j = json_begin(&out);
@@ -154,8 +152,7 @@ static int key_run(struct host *h, struct err *err)
         TRY(key_policy_check(h, &(struct key_policy){o->policy, o->weakest, owner}, err));
 
     TRY(host_keys_prepare(h, err));
-    CLEANUP(buf_done) struct buf reference;
-    buf_init(&reference, OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf reference = {.max = OUTPUT_MAX};
     buf_printf(&reference, "%s:%s:%s:%s:", o->host.word, o->policy, o->use, h->name);
     TRY(run_tokend_and_note_key(h, o, &owner->key, &reference, err));
     if (o->remove)

@@ -99,8 +99,7 @@ static int list_dependents(const struct host *h, struct dependents *d, struct er
 
 static void describe_shares(const struct host *h, struct buf *out)
 {
-    CLEANUP(buf_done) struct buf names;
-    buf_init(&names, ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf names = {.max = ERR_TEXT_MAX};
     struct dependents d = {.node = h->name, .names = &names};
     if (list_dependents(h, &d, &(struct err){0}) != 0) {
         buf_str(out, ". This command cannot tell which secrets need it, so they may close for good without its shares. "
@@ -170,8 +169,7 @@ static int confirm(struct host *h, struct err *err)
     if (standing == STANDING_NEVER_ADMITTED)
         return 0;
 
-    CLEANUP(buf_done) struct buf loss;
-    buf_init(&loss, 2 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf loss = {.max = 2 * ERR_TEXT_MAX};
     describe_loss(h, standing, &loss);
     if (confirmed == NULL)
         return err_set(err, ERR_USAGE, "nothing was deleted. %.*s. To confirm the reset, run `enfilade node reset %s`",
@@ -299,8 +297,7 @@ static int reset_run(struct host *h, struct err *err)
         return err_set(err, ERR_USAGE, "%s is a backup: name the node's own directory", h->etc.text);
 
     struct node_command_result result = {.state = "empty", .change = NODE_UNCHANGED};
-    CLEANUP(buf_done) struct buf remains;
-    buf_init(&remains, KEY_PLACES_MAX);
+    CLEANUP(buf_done) struct buf remains = {.max = KEY_PLACES_MAX};
     buf_str(&remains, "run `enfilade node join` or `enfilade network found`");
     if (has_node(h)) {
         buf_str(&remains, ". Tell the signers that this host's earlier lines are void. If a roster still has this "

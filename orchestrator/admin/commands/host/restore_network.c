@@ -77,8 +77,7 @@ static int read_change(struct restoring *r, struct err *err)
     if (change_signatures_are_complete(&r->signatures))
         return 0;
 
-    CLEANUP(buf_done) struct buf missing;
-    buf_init(&missing, ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf missing = {.max = ERR_TEXT_MAX};
     change_signatures_write_missing(&r->signatures, &missing);
     return err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", PRINTF_BYTES(missing));
 }

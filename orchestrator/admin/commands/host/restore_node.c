@@ -176,8 +176,7 @@ static int put_softhsm(const struct host *h, const char *from, const char *conf,
     CLEANUP(buf_done) struct buf rest = {0};
     TRY(user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err));
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONF_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONF_MAX};
     buf_printf(&text, "directories.tokendir = %s\n", host_dev_to_config(h, tokens).text);
     buf_put(&text, buf_view(&rest));
     if (!buf_ok(&text))

@@ -240,8 +240,7 @@ int tpm_check_report_print(const struct host_tpm_check *c, enum node_change chan
     f.root = f.list_code == 0 ? f.stored.root : shelf_root(h->loaded.shelf);
     host_tokens_successors(h, &f.successors);
 
-    struct buf out;
-    buf_init(&out, REPORT_MAX);
+    struct buf out = {.max = REPORT_MAX};
     if (h->command->json)
         write_json(&f, change, &out);
     else

@@ -26,8 +26,7 @@ static int write_voucher(const struct signing *s, const struct device *d, struct
     if (snprintf(path, sizeof(path), "%s/%s.voucher", s->out, d->id) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, VOUCHERS_LEN_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = VOUCHERS_LEN_MAX};
     voucher_text(s->network, d, s->expires_ms, &text);
     if (!buf_ok(&text))
         return err_nomem(err);
@@ -35,8 +34,7 @@ static int write_voucher(const struct signing *s, const struct device *d, struct
     struct signature signature;
     TRY(user_key_sign(&s->user_key, buf_view(&text), &signature, err));
 
-    CLEANUP(buf_done) struct buf note;
-    buf_init(&note, VOUCHERS_LEN_MAX);
+    CLEANUP(buf_done) struct buf note = {.max = VOUCHERS_LEN_MAX};
     TRY(note_add(buf_view(&text), &s->signer, signature_view(&signature), &note, err));
     TRY(file_write(path, buf_view(&note), 0644, err));
 

@@ -262,8 +262,7 @@ static int check_absent(const char *path, const char *directory, struct err *err
 
 static int save_policy(const struct document *policy, const char *directory, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     policy_draft_write(policy, &text);
     if (!buf_ok(&text))
         return err_nomem(err);

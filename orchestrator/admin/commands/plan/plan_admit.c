@@ -276,8 +276,7 @@ static void add_to_set(struct admission *a, const char *workload, json_t *by_pol
     if (json_object_size(set) == 0)
         return;
 
-    CLEANUP(buf_done) struct buf values;
-    buf_init(&values, NOTE_MAX);
+    CLEANUP(buf_done) struct buf values = {.max = NOTE_MAX};
     remove_individual_values(pinned);
     policy_body_dump(pinned, JSON_SORT_KEYS, &values);
     merge(a, a->sets, json_pack("{sO}", buf_cstr(&values), set));

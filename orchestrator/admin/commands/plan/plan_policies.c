@@ -320,9 +320,8 @@ static int copy_current_policies(struct planning *p, struct err *err)
             return err_set(err, ERR_DOCUMENTS, "the nodes did not send policy %s; try again", e->name);
 
         char label[NAME_MAX_LEN + 8];
-        CLEANUP(buf_done) struct buf text;
         (void)snprintf(label, sizeof(label), "policy %s", policy->name);
-        buf_init(&text, DOCUMENT_MAX);
+        CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
         policy_draft_write(policy, &text);
         if (!buf_ok(&text))
             return err_nomem(err);

@@ -126,8 +126,7 @@ static void write_teams(const struct root *root, struct buf *out)
 
 static struct entry entry_of(struct record *r, const struct document *d)
 {
-    CLEANUP(buf_done) struct buf body;
-    buf_init(&body, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf body = {.max = DOCUMENT_MAX};
     if (d->type == DOCUMENT_POLICY) {
         policy_draft_write(d, &body);
     } else {

@@ -200,8 +200,7 @@ int plan_check_removals(const struct planning *p, struct err *err)
     if (p->options->allows_removals)
         return 0;
 
-    CLEANUP(buf_done) struct buf items;
-    buf_init(&items, NETWORK_FILE_MAX);
+    CLEANUP(buf_done) struct buf items = {.max = NETWORK_FILE_MAX};
     add_all(&(struct missing){p, &items});
 
     if (!buf_ok(&items))

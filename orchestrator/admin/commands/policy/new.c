@@ -421,8 +421,7 @@ static int take_workloads(struct answers *a, struct err *err)
 static int take_approvers(struct answers *a, struct err *err)
 {
     json_auto_t *people = split_list(a->at[APPROVERS]);
-    CLEANUP(buf_done) struct buf keys;
-    buf_init(&keys, ANSWER_MAX - 1);
+    CLEANUP(buf_done) struct buf keys = {.max = ANSWER_MAX - 1};
     TRY(new_approvers_resolve(a->network.root, people, &keys, err));
     if (buf_cstr(&keys) == NULL)
         return err_set(err, ERR_USAGE, "these keys are too long together; add the others to the file");

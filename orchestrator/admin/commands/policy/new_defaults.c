@@ -55,8 +55,7 @@ static const struct note_key *listed_owner(const struct root *root, const char *
 
 static void set_owner(const struct note_key *key, struct new_defaults *d)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, sizeof(d->owner) - 1);
+    CLEANUP(buf_done) struct buf text = {.max = sizeof(d->owner) - 1};
     note_key_text(key, &text);
     if (buf_ok(&text))
         memcpy(d->owner, text.p, text.len);
@@ -71,8 +70,7 @@ static void set_holders(const struct root *root, const struct note_key *owner, s
 
     const struct note_key *holders[TEAM_MEMBERS_MAX];
     const size_t count = team_members(root, o, TEAM_HOLDER, holders);
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, sizeof(d->holders) - 1);
+    CLEANUP(buf_done) struct buf text = {.max = sizeof(d->holders) - 1};
     for (size_t i = 0; i < count; i++) {
         buf_str(&text, i > 0 ? " " : "");
         note_key_text(holders[i], &text);

@@ -89,8 +89,7 @@ static int read_evidence(struct fleet *f, struct err *err)
     if (f->order->evidence.len == 0)
         return 0;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     buf_printf(&text, "enfilade: policy/v1\nall:\n%.*s", PRINTF_BYTES(f->order->evidence));
 
     CLEANUP(draft_done) struct draft converted = {0};
@@ -214,8 +213,7 @@ static int edit_policy(struct fleet *f, const struct document *policy, struct er
     if (policy_fleet_is_mixed(next))
         return err_set(err, ERR_USAGE, "it has a factor that only an enrolled workload can meet, such as `vouched`");
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     policy_layout_write(next, &text);
     return json_object_set_new(f->drafts, next->name, json_string(buf_cstr(&text))) == 0 ? 0 : err_nomem(err);
 }

@@ -13,8 +13,7 @@ static int send_objection(struct loader *l, const struct document *policy, struc
     const struct user_key *key = NULL;
     TRY(loader_key(l, &key, err));
 
-    CLEANUP(buf_done) struct buf note;
-    buf_init(&note, NOTE_MAX);
+    CLEANUP(buf_done) struct buf note = {.max = NOTE_MAX};
     TRY(objection_sign(policy, shelf_root(l->shelf), &key->signer, &note, err));
 
     const struct bytes view = buf_view(&note);

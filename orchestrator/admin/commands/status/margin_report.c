@@ -154,9 +154,8 @@ static void print_one(const struct msg_margin *m)
 
 static int put_all(const struct margin_list *s, const struct exposure_report *exposed)
 {
-    struct buf b;
     struct json j;
-    buf_init(&b, JSON_MAX);
+    struct buf b = {.max = JSON_MAX};
     json_start(&j, &b);
     json_open(&j, NULL, '[');
 

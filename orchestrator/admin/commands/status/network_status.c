@@ -108,14 +108,13 @@ static int ask_node(const struct client_node *n, bool is_connected, bool with_ha
 
 static int show_nodes(const struct client_config *c, const struct cli_list *lost, bool with_hashes, bool json)
 {
-    struct buf b;
     struct json j;
     CLEANUP(health_report_done) struct health_report sum;
     CLEANUP(exposure_report_done) struct exposure_report exposed = {.codes = {0}};
     exposure_report_query(&exposed, c);
     health_report_init(&sum);
 
-    buf_init(&b, 16u * 1024 * 1024);
+    struct buf b = {.max = 16u * 1024 * 1024};
     json_start(&j, &b);
     json_open(&j, NULL, '[');
     if (!json)

@@ -135,8 +135,7 @@ void survey_backups_find(struct survey *s)
     find_data_backups(s);
 
     for (size_t i = 0; i < COUNT_OF(node_warnings); i++) {
-        CLEANUP(buf_done) struct buf line;
-        buf_init(&line, LINE_MAX_LEN);
+        CLEANUP(buf_done) struct buf line = {.max = LINE_MAX_LEN};
         buf_str(&line, node_warnings[i].before);
         const size_t count = write_names(s, i, &line);
         buf_str(&line, node_warnings[i].after);

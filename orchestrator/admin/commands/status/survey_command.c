@@ -45,8 +45,7 @@ static int write_temporary(const struct survey_options *o, const char *directory
     CLEANUP(loader_close) struct loader l = {0};
     TRY(loader_open(&(struct loader_source){.mode = LOADER_WITH_EXPIRED, .config = o->config}, &l, err));
 
-    CLEANUP(buf_done) struct buf yaml;
-    buf_init(&yaml, CONFIG_FILE_MAX);
+    CLEANUP(buf_done) struct buf yaml = {.max = CONFIG_FILE_MAX};
     link_sockets(l.config, directory, &yaml);
 
     const struct path path = path_in(directory, "client.yaml");
@@ -75,8 +74,7 @@ static int make_temporary(const struct survey_options *o, struct path *ret_direc
 
 static int write_page(const struct survey *s, const char *path, struct err *err)
 {
-    CLEANUP(buf_done) struct buf page;
-    buf_init(&page, OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf page = {.max = OUTPUT_MAX};
     survey_page_write(s, &page);
     if (!buf_ok(&page))
         return err_nomem(err);
@@ -88,8 +86,7 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
     if (s->secrets_error.code != 0 && s->secret_count == 0)
         return err_set(err, s->secrets_error.code, "%s", s->secrets_error.text);
 
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX);
+    struct buf out = {.max = OUTPUT_MAX};
     if (json)
         survey_json_write_secrets(s, &out);
     else
@@ -114,8 +111,7 @@ static int print_secrets(const struct survey *s, bool json, struct err *err)
 
 static int print_report(const struct survey *s, const struct survey_options *o)
 {
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX);
+    struct buf out = {.max = OUTPUT_MAX};
     buf_str(&out, o->watch && isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "");
     if (o->json)
         survey_json_write(s, &out);

@@ -50,8 +50,7 @@ static bool lacks_names(const struct log_reports *log, const struct msg_log_copy
 /* Returns true if it has warned. */
 static bool find_too_few(struct survey *s, const struct log_reports *log, bool is_about_names)
 {
-    CLEANUP(buf_done) struct buf lacking;
-    buf_init(&lacking, FINDING_MAX);
+    CLEANUP(buf_done) struct buf lacking = {.max = FINDING_MAX};
     size_t holder_count = 0, lacking_count = 0;
     for (const struct report *r = log->first; r < log->end; r++) {
         if (is_about_names && r->copy->keeps_names == 0)

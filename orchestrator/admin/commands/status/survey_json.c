@@ -101,9 +101,8 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
 static void put_change(const struct survey *s, const struct pending_change *p, struct json *j)
 {
     const struct pending_change *other = change_pending_conflict(&s->changes, p);
-    CLEANUP(buf_done) struct buf summary, missing;
-    buf_init(&summary, WORDS_MAX);
-    buf_init(&missing, WORDS_MAX);
+    CLEANUP(buf_done) struct buf summary = {.max = WORDS_MAX};
+    CLEANUP(buf_done) struct buf missing = {.max = WORDS_MAX};
     change_pending_write_summary(p, &summary);
     if (p->progress.state == CHANGE_WAITING)
         change_signatures_write_missing(&p->signatures, &missing);

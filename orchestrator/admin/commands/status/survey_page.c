@@ -122,9 +122,8 @@ static void put_secrets_at_risk(const struct survey *s, struct buf *out)
 
 static void put_change(const struct survey *s, const struct pending_change *p, struct buf *out)
 {
-    CLEANUP(buf_done) struct buf summary, progress;
-    buf_init(&summary, WORDS_MAX);
-    buf_init(&progress, WORDS_MAX);
+    CLEANUP(buf_done) struct buf summary = {.max = WORDS_MAX};
+    CLEANUP(buf_done) struct buf progress = {.max = WORDS_MAX};
     change_pending_write_summary(p, &summary);
     survey_changes_write_progress(s, p, &progress);
 

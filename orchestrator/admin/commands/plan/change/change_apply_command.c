@@ -55,8 +55,7 @@ static int check_signatures(const struct pending_change *p, struct err *err)
     if (change_signatures_are_complete(&p->signatures))
         return 0;
 
-    CLEANUP(buf_done) struct buf missing;
-    buf_init(&missing, ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf missing = {.max = ERR_TEXT_MAX};
     change_signatures_write_missing(&p->signatures, &missing);
     return err_set(err, ERR_USAGE, "change %s still needs the signatures of %.*s", p->change->id,
                    PRINTF_BYTES(missing));

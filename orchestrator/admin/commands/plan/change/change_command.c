@@ -144,8 +144,7 @@ static int list(struct change_session *s, bool lists_all, struct err *err)
     s->accepts_minority = true;
     TRY(change_session_open(s, false, err));
 
-    CLEANUP(buf_done) struct buf notes;
-    buf_init(&notes, DIAGNOSTICS_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf notes = {.max = DIAGNOSTICS_OUTPUT_MAX};
     change_lost_each(s->loader.remote, &s->pending, s->loader.shelf, write_lost, &notes);
 
     if (lists_all)
@@ -390,8 +389,7 @@ static int add_request(void *fingerprints, const struct device *, const struct d
 /* The signers need the items that its workloads have posted under their keys, so the nodes must not evict those. */
 static int protect_requests(struct remote *r, const struct change *c, struct err *err)
 {
-    CLEANUP(buf_done) struct buf fingerprints;
-    buf_init(&fingerprints, DIAGNOSTICS_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf fingerprints = {.max = DIAGNOSTICS_OUTPUT_MAX};
     for (const struct change_document *d = c->documents; d < c->documents + c->document_count; d++)
         if (d->next->type == DOCUMENT_INVENTORY)
             TRY(change_devices_each(d, add_request, &fingerprints, err));

@@ -83,10 +83,8 @@ static void write_entry(const struct remote *r, const struct change_record *c, s
 
 static void write_json(const struct remote *r, const struct change_record *c, struct json *j)
 {
-    CLEANUP(buf_done) struct buf summary;
-    CLEANUP(buf_done) struct buf effects;
-    buf_init(&summary, DIAGNOSTICS_OUTPUT_MAX);
-    buf_init(&effects, DIAGNOSTICS_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf summary = {.max = DIAGNOSTICS_OUTPUT_MAX};
+    CLEANUP(buf_done) struct buf effects = {.max = DIAGNOSTICS_OUTPUT_MAX};
     write_summary(r, c, &summary);
     if (c->state == CHANGE_WAITING)
         write_effects(r, c, &effects);

@@ -241,8 +241,7 @@ int change_session_open_file(struct change_session *s, const char *path, bool is
 int change_session_write_file(const struct change_session *s, const char *path, struct err *err)
 {
     const struct change_signatures *signatures = &s->chosen->signatures;
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CHANGE_FILE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CHANGE_FILE_MAX};
     buf_put(&text, s->chosen->change->text);
     if (s->more_base.len > 0) /* the next holder may need roots that this one has not accepted */
         buf_put(&text, buf_view(&s->more_base));
@@ -481,8 +480,7 @@ int change_session_show(struct change_session *s, struct err *err)
 
     if (s->json)
         return 0;
-    CLEANUP(buf_done) struct buf out;
-    buf_init(&out, DIAGNOSTICS_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf out = {.max = DIAGNOSTICS_OUTPUT_MAX};
     write_text(s, &out);
     if (!buf_ok(&out) || fwrite(out.p, 1, out.len, stdout) != out.len || fflush(stdout) != 0)
         return err_set(err, ERR_IO, "the description of the change could not be printed");
@@ -513,8 +511,7 @@ static void write_signers_json(const struct change_signatures *s, struct json *j
 
 void change_session_write_json(const struct change_session *s, const struct pending_change *p, struct json *j)
 {
-    CLEANUP(buf_done) struct buf summary;
-    buf_init(&summary, LINE_MAX_LEN);
+    CLEANUP(buf_done) struct buf summary = {.max = LINE_MAX_LEN};
     change_pending_write_summary(p, &summary);
 
     /* For scripts, a cancelled change becomes "outdated" once its signatures can no longer be used. */

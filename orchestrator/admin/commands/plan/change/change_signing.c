@@ -394,8 +394,7 @@ int change_signing_sign(struct change_session *s, const struct change_signing *o
 
 void change_signing_say_missing(const struct change_session *s)
 {
-    CLEANUP(buf_done) struct buf missing;
-    buf_init(&missing, CHANGE_MAX);
+    CLEANUP(buf_done) struct buf missing = {.max = CHANGE_MAX};
     if (s->words.is_brief)
         change_signatures_write_missing_names(&s->chosen->signatures, &missing);
     else

@@ -32,8 +32,7 @@ static int publish(struct change_session *s, const struct document *policy, stru
     const struct ed25519_signer *key = NULL;
     TRY(change_session_key(s, &key, err));
 
-    CLEANUP(buf_done) struct buf note;
-    buf_init(&note, NOTE_MAX);
+    CLEANUP(buf_done) struct buf note = {.max = NOTE_MAX};
     TRY(note_sign_by(policy->note, policy_owners_find(policy, key->public)->name, key, &note, err));
 
     const struct policy_prefix claim = policy_prefix_of(policy); /* publishing may replace the document */

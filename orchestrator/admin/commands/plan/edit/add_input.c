@@ -43,8 +43,7 @@ static int read_text(bool takes_lines, bool is_typed, struct buf *text, struct e
 int add_input_read(json_t *lines, bool takes_lines, struct err *err)
 {
     const bool is_typed = isatty(STDIN_FILENO) == 1;
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, JOIN_LINES_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = JOIN_LINES_MAX};
     TRY(read_text(takes_lines, is_typed, &text, err));
 
     /* Somebody who has redirected the lines from a file is still asked for confirmation. */

@@ -163,8 +163,7 @@ static int check_leaf(struct checking *c, const struct factor *leaf, bool *ret_h
     const uint32_t read = boot_pcrs_read(want);
     c->misses_boot_program |= c->image.boot_pcr == 2 && (read >> 2 & 1) != (read >> 4 & 1);
 
-    CLEANUP(buf_done) struct buf faults;
-    buf_init(&faults, NOTE_MAX);
+    CLEANUP(buf_done) struct buf faults = {.max = NOTE_MAX};
     const uint32_t unchecked = check_pins(c, want, &faults);
 
     const int rc = check_statements(c, want, err);

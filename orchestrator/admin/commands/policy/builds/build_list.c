@@ -83,8 +83,7 @@ static int run(void *arguments, struct operands operands, struct err *err)
 {
     const struct arguments *a = arguments;
     struct json j;
-    struct listing l = {.name = operands.at[0], .json = a->json ? &j : NULL, .err = err};
-    buf_init(&l.out, OUTPUT_MAX);
+    struct listing l = {.name = operands.at[0], .json = a->json ? &j : NULL, .err = err, .out.max = OUTPUT_MAX};
     buf_init(&l.listed, OUTPUT_MAX);
 
     if (a->json) {

@@ -94,8 +94,7 @@ static void warn_without_policies(const struct build_statement *b)
 
 static int write_note(struct signing *s, const struct user_key *key, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, BUILD_STATEMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = BUILD_STATEMENT_MAX};
     build_statement_write(&s->statement, &text);
     if (!buf_ok(&text))
         return err_set(err, ERR_USAGE, "the values do not fit into one statement");

@@ -137,8 +137,7 @@ static int run_list(void *arguments, struct operands, struct err *err)
 static int run_missing(void *arguments, struct operands, struct err *err)
 {
     const struct arguments *a = arguments;
-    CLEANUP(buf_done) struct buf samples;
-    buf_init(&samples, OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf samples = {.max = OUTPUT_MAX};
     int result = run(a, missing_list, (struct collateral_job){.samples = &samples}, err);
     if (result >= 0 && a->out != NULL && file_write(a->out, buf_view(&samples), 0644, err) != 0)
         result = err->code;

@@ -7,9 +7,8 @@
 static int take_sample(const struct collateral_job *job, const struct msg_piece *m, struct err *err)
 {
     struct piece sample;
-    CLEANUP(buf_done) struct buf name = {0};
     TRY(piece_view(m, &sample, err));
-    buf_init(&name, 4 * COLLATERAL_MISSING_BYTES_MAX);
+    CLEANUP(buf_done) struct buf name = {.max = 4 * COLLATERAL_MISSING_BYTES_MAX};
     buf_printable(&name, piece_part(&sample, COLLATERAL_MISSING_PART));
 
     if (job->json != NULL)

@@ -32,8 +32,7 @@ static void show_value(const char *name, json_t *value, int depth, struct buf *o
 static int show_text(const struct evidence_format *f, const struct claims *c, const json_t *log)
 {
     char title[128];
-    struct buf out;
-    buf_init(&out, 32 * PIECE_PART_MAX);
+    struct buf out = {.max = 32 * PIECE_PART_MAX};
     (void)snprintf(title, sizeof(title), "%s (format %s), not verified", f->title, f->name);
     show_value(title, c->fields, 0, &out);
     for (size_t i = 0; i < c->caveat_count; i++)

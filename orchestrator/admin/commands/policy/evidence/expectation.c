@@ -110,12 +110,11 @@ int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct
 
 int expectation_format(const char *name, const struct evidence_format **ret, struct err *err)
 {
-    CLEANUP(buf_done) struct buf names = {0};
     *ret = evidence_find(bytes_str(name));
     if (*ret != NULL || name == NULL)
         return 0;
 
-    buf_init(&names, 1024);
+    CLEANUP(buf_done) struct buf names = {.max = 1024};
     evidence_names(&names);
     (void)err_set(err, ERR_USAGE, "--format: '%s' is not one of %.*s", name, PRINTF_BYTES(names));
     return ERR_USAGE;

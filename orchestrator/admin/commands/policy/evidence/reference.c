@@ -170,8 +170,7 @@ static void write_hints(const struct request *r, const struct claims *c, struct 
 static int of_piece(struct request *r, struct factor_text *t, struct err *err)
 {
     json_t *values = NULL;
-    CLEANUP(buf_done) struct buf notes;
-    buf_init(&notes, SUGGEST_MAX);
+    CLEANUP(buf_done) struct buf notes = {.max = SUGGEST_MAX};
     for (const struct sample *s = r->samples; s < r->samples + r->sample_count; s++)
         if (s->pieces[t->piece].unverified.code != 0)
             (void)fprintf(stderr, "enfilade: %s: these values are not verified: %s\n", s->pieces[t->piece].path.text,
@@ -232,8 +231,7 @@ static int of_samples(struct request *r, struct err *err)
 
     buf_str(&r->out, first->count > 1 ? "all:\n" : "");
     for (size_t i = 0; rc == 0 && i < first->count; i++) {
-        struct factor_text t = {.format = first->pieces[i].file.format, .piece = i};
-        buf_init(&t.text, SUGGEST_MAX);
+        struct factor_text t = {.format = first->pieces[i].file.format, .piece = i, .text.max = SUGGEST_MAX};
         rc = of_piece(r, &t, err);
         take_text(r, &t);
     }

@@ -26,8 +26,7 @@ static json_t *changes_of(const struct boot_log *before, const struct boot_log *
 {
     json_t *changes = json_array();
     struct bytes line;
-    CLEANUP(buf_done) struct buf lines;
-    buf_init(&lines, EVENT_LOG_MAX);
+    CLEANUP(buf_done) struct buf lines = {.max = EVENT_LOG_MAX};
     boot_log_compare(before, now, index, "", &lines);
     for (struct cursor c = {buf_view(&lines)}; cursor_line(&c, &line) == 0;)
         (void)json_array_append_new(changes, json_stringn((const char *)line.p, line.len));

@@ -159,8 +159,7 @@ static int check_tree(struct verify_command *t, const struct factor *f)
 
 static int check_manifest(struct verify_command *t, const char *path)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, SUGGEST_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = SUGGEST_MAX};
     int rc = expectation_from_manifests(LIST_OF(path), t->q.now_ms, &text, t->err);
     if (rc == 0 || rc == ERR_EVIDENCE)
         rc = verification_record(&t->q, CHECK_MANIFEST, rc);

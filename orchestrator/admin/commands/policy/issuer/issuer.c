@@ -104,8 +104,7 @@ static int sign(struct publication *p, struct err *err)
     p->keys.issued_ms = clock_system_now_ms();
     p->keys.expires_ms = (p->keys.issued_ms + p->valid_ms) / 1000 * 1000;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, ISSUER_KEYS_NOTE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = ISSUER_KEYS_NOTE_MAX};
     issuer_keys_write(&p->keys, &text);
     if (!buf_ok(&text))
         return err_nomem(err);
@@ -114,8 +113,7 @@ static int sign(struct publication *p, struct err *err)
 
 static int save(const struct piece *item, const char *path, struct err *err)
 {
-    CLEANUP(buf_done) struct buf file;
-    buf_init(&file, 2 * ISSUER_KEYS_NOTE_MAX);
+    CLEANUP(buf_done) struct buf file = {.max = 2 * ISSUER_KEYS_NOTE_MAX};
     TRY(piece_pack(item, &file, err));
     return file_write(path, buf_view(&file), 0644, err);
 }

@@ -149,7 +149,6 @@ static const char *why_unusable(const json_t *jwk, EVP_PKEY *key)
 static int add_key(struct verification *q, const json_t *jwk, size_t number, struct issuer_keys *to,
                    struct jwks_skipped *skipped)
 {
-    struct buf text;
     if (json_object_get(jwk, "d") != NULL || json_object_get(jwk, "k") != NULL || json_object_get(jwk, "priv") != NULL)
         return err_set(q->err, ERR_CONFIG, "it is a private key: give only the issuer's public keys");
 
@@ -164,7 +163,7 @@ static int add_key(struct verification *q, const json_t *jwk, size_t number, str
 
     if (to->count == ISSUER_KEYS_MAX)
         return err_set(q->err, ERR_CONFIG, "a set may have at most %u keys", ISSUER_KEYS_MAX);
-    buf_init(&text, ISSUER_KEYS_NOTE_MAX);
+    struct buf text = {.max = ISSUER_KEYS_NOTE_MAX};
     buf_base64(&text, key_spki(q, key));
     /* The other types of key have only one algorithm. */
     const char *alg = EVP_PKEY_is_a(key, "RSA") ? jose_text(jwk, "alg") : "";
