@@ -2,6 +2,7 @@
  *
  * The state of the hash is only in memory, so an upload starts again from its first byte after a restart. */
 #include "node/payloads/payload_files.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
@@ -139,7 +140,7 @@ static int check_quotas(const struct payload_files *f, const struct payload_id *
     bool is_part = false;
 
     const struct path path = directory_of(f);
-    DIR *directory = opendir(path.text);
+    CLEANUP_POINTER(closedir) DIR *directory = opendir(path.text);
     if (directory == NULL)
         return storage_error(&path, err);
     while (next_file(directory, &other, &is_part)) {
@@ -156,7 +157,6 @@ static int check_quotas(const struct payload_files *f, const struct payload_id *
             own_removed += is_own ? other.len : 0;
         }
     }
-    (void)closedir(directory);
 
     own_len = record_admission_charged(own_len, own_removed, store_len / STORE_DIVISOR_REMOVED_PER_OWNER);
     all_len = record_admission_charged(all_len, all_removed, store_len / STORE_DIVISOR_REMOVED_ALL_OWNERS);
@@ -225,13 +225,13 @@ static int append(const struct payload_files *f, struct upload *u, struct bytes 
     bool syncs = end == u->id.len || end / SYNC_LEN != u->stored / SYNC_LEN;
     TRY(check_disk(f, u->id.len - u->stored, err));
 
+    CLEANUP(descriptor_close)
     int fd = open(path.text, O_WRONLY | O_CLOEXEC | (u->stored == 0 ? O_CREAT | O_TRUNC : O_APPEND), 0600);
     if (fd < 0)
         return storage_error(&path, err);
     int rc = 0;
     if (io_write_all(fd, data) != 0 || (syncs && fdatasync(fd) != 0))
         rc = storage_error(&path, err);
-    (void)close(fd);
 
     if (rc == 0 && EVP_DigestUpdate(u->hash, data.p, data.len) != 1)
         rc = err_set(err, ERR_INTERNAL, "cannot hash a payload");
@@ -297,19 +297,17 @@ int payload_files_read(const struct payload_files *f, const struct payload_id *i
 {
     const struct path path = path_of(f, id, "");
     size_t read_len = 0;
-    int fd = open(path.text, O_RDONLY | O_CLOEXEC);
+    CLEANUP(descriptor_close) int fd = open(path.text, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return err_set(err, ERR_NOT_FOUND, "%s does not exist", path.text);
     if (fd < 0)
         return storage_error(&path, err);
 
-    int rc = 0;
     if (lseek(fd, (off_t)offset, SEEK_SET) < 0 || io_read_full(fd, ret_data, len, &read_len) != 0)
-        rc = storage_error(&path, err);
-    else if (read_len < len)
-        rc = err_set(err, ERR_STORAGE, "%s is too short", path.text);
-    (void)close(fd);
-    return rc;
+        return storage_error(&path, err);
+    if (read_len < len)
+        return err_set(err, ERR_STORAGE, "%s is too short", path.text);
+    return 0;
 }
 
 int payload_files_verify(struct payload_files *f, const struct payload_id *id, uint64_t *offset, struct err *err)
@@ -336,7 +334,7 @@ size_t payload_files_prune(struct payload_files *f,
     size_t count = 0;
     end_idle_uploads(f);
 
-    DIR *directory = opendir(directory_of(f).text);
+    CLEANUP_POINTER(closedir) DIR *directory = opendir(directory_of(f).text);
     while (next_file(directory, &id, &is_part)) {
         const struct path path = path_of(f, &id, is_part ? PART : "");
         struct stat st;
@@ -346,8 +344,6 @@ size_t payload_files_prune(struct payload_files *f,
             count += unlink(path.text) == 0;
     }
 
-    if (directory != NULL)
-        (void)closedir(directory);
     return count;
 }
 

@@ -1,5 +1,6 @@
 /* payload_scan: keeps a list of the envelopes whose payloads are on the nodes. */
 #include "node/payloads/payload_scan.h"
+#include "common/base/cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
 #include "common/documents/payload_holders.h"
@@ -90,7 +91,7 @@ static int read_envelope(const struct reading *r, const struct feed_row *row)
 {
     static const char inline_key[] = "\npayload: ";
     struct bytes note, text;
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (row->type == DOCUMENT_NONE)
         TRY(set_aside_note(r->txn, row->hash, &note));
     else
@@ -100,11 +101,9 @@ static int read_envelope(const struct reading *r, const struct feed_row *row)
 
     TRY(note_text(note, &text, NULL));
     TRY(document_parse(text, "store", &d, NULL));
-    int rc = 0;
     if (d->type == DOCUMENT_ENVELOPE && payload_is_on_nodes(&d->envelope))
-        rc = add_reference(r->scan, row, &d->envelope);
-    document_unref(d);
-    return rc;
+        return add_reference(r->scan, row, &d->envelope);
+    return 0;
 }
 
 /* A row that fails for a temporary reason is read again, because its payload would otherwise be deleted. */

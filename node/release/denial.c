@@ -119,25 +119,21 @@ static bool find_first(void *arg, struct bytes key, [[maybe_unused]] struct byte
 static int make_room(struct store_txn *t, struct err *err)
 {
     uint64_t count = 0;
-    struct buf first = {.max = DENIAL_ID_LEN};
+    CLEANUP(buf_done) struct buf first = {.max = DENIAL_ID_LEN};
     int rc = store_count(t, STORE_DENIALS, &count);
     if (rc == 0 && count >= DENIALS_MAX)
         rc = store_scan(t, STORE_DENIALS, BYTES_NONE, find_first, &first);
     if (rc == 0 && first.len > 0)
         rc = store_delete(t, STORE_DENIALS, buf_view(&first));
-    buf_done(&first);
     return rc == 0 ? 0 : err_set(err, rc, "the table of denials: %s", err_advice_text(rc));
 }
 
 static int put_record(struct denial *d, struct store_txn *t, uint64_t entry_index, struct err *err)
 {
     TRY(make_room(t, err));
-    struct buf record = {.max = RECORD_MAX};
-    int rc = pack_record(d, entry_index, &record, err);
-    if (rc == 0)
-        rc = store_put(t, STORE_DENIALS, BYTES_OF(d->id), buf_view(&record), true, err);
-    buf_done(&record);
-    return rc;
+    CLEANUP(buf_done) struct buf record = {.max = RECORD_MAX};
+    TRY(pack_record(d, entry_index, &record, err));
+    return store_put(t, STORE_DENIALS, BYTES_OF(d->id), buf_view(&record), true, err);
 }
 
 static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index,

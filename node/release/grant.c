@@ -1,5 +1,6 @@
 /* grant: one release per (sid, stage, slot), and its reissues. */
 #include "node/release/grant.h"
+#include "common/base/cleanup.h"
 #include "common/base/mutant.h"
 #include "node/store/salts.h"
 #include "proto/message.h"
@@ -46,12 +47,9 @@ static int write_record(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], c
                                          .reissues = g->reissues,
                                          .link_body = g->link_body,
                                          .answer = g->answer}};
-    struct buf record = {.max = GRANT_RECORD_MAX};
-    int rc = message_pack(&m, &record, err);
-    if (rc == 0)
-        rc = store_put(t, STORE_GRANTS, BYTES(key, GRANT_KEY_LEN), buf_view(&record), only_new, err);
-    buf_done(&record);
-    return rc;
+    CLEANUP(buf_done) struct buf record = {.max = GRANT_RECORD_MAX};
+    TRY(message_pack(&m, &record, err));
+    return store_put(t, STORE_GRANTS, BYTES(key, GRANT_KEY_LEN), buf_view(&record), only_new, err);
 }
 
 int grant_find(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], struct message **ret_owner, struct grant *ret,
@@ -87,12 +85,9 @@ int grant_keep_input(struct store_txn *t, const struct grant *g, const struct ms
                                             .device_key = BYTES(device_key, HASH_LEN),
                                             .client_nonce = begin->client_nonce,
                                             .chain = begin->chain}};
-    struct buf record = {.max = message_max(MESSAGE_KEY_INPUT)};
-    int rc = message_pack(&m, &record, err);
-    if (rc == 0)
-        rc = salts_put_input(t, g->entry_index, buf_view(&record), err);
-    buf_done(&record);
-    return rc;
+    CLEANUP(buf_done) struct buf record = {.max = message_max(MESSAGE_KEY_INPUT)};
+    TRY(message_pack(&m, &record, err));
+    return salts_put_input(t, g->entry_index, buf_view(&record), err);
 }
 
 static bool is_over(const struct grant *g, uint64_t now_ms, uint64_t skew_ms)
@@ -113,16 +108,14 @@ int grant_reissue(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const u
                   struct err *err)
 {
     struct grant g = {.reissues = 0};
-    struct message *owner = NULL;
+    CLEANUP_POINTER(message_free) struct message *owner = NULL;
     int rc = grant_find(t, key, &owner, &g, err);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? err_set(err, ERR_BUSY, "the grant has just expired") : rc;
-    rc = grant_may_reissue(&g, prevhash, err);
+    TRY(grant_may_reissue(&g, prevhash, err));
+
     g.reissues++;
-    if (rc == 0)
-        rc = write_record(t, key, &g, false, err);
-    message_free(owner);
-    return rc;
+    return write_record(t, key, &g, false, err);
 }
 
 struct sweep {
@@ -136,7 +129,7 @@ static bool find_over(void *arg, struct bytes key, struct bytes value)
 {
     struct sweep *s = arg;
     struct grant g = {.reissues = 0};
-    struct message *owner = NULL;
+    CLEANUP_POINTER(message_free) struct message *owner = NULL;
     if (key.len != GRANT_KEY_LEN)
         return true;
     if (s->looked == GRANT_SWEEP_LOOK) {
@@ -147,7 +140,6 @@ static bool find_over(void *arg, struct bytes key, struct bytes value)
     s->looked++;
     if (unpack(value, &g, &owner, NULL) == 0 && is_over(&g, s->now_ms, s->skew_ms))
         memcpy(s->key[s->found++], key.p, GRANT_KEY_LEN);
-    message_free(owner);
     return true;
 }
 
@@ -166,15 +158,13 @@ int grant_sweep(struct store_txn *t, uint64_t now_ms, uint64_t skew_ms, struct g
 static int shorten(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], struct err *err)
 {
     struct grant g = {.reissues = 0};
-    struct message *owner = NULL, *link = NULL;
-    int rc = grant_find(t, key, &owner, &g, err);
-    if (rc == 0 && message_unpack(MESSAGE_LINK_BODY, g.link_body, &link, NULL) == 0) {
-        g.not_after_ms = grant_end(link->link_body.issued_ms, g.not_after_ms);
-        rc = write_record(t, key, &g, false, err);
-    }
-    message_free(link);
-    message_free(owner);
-    return rc;
+    CLEANUP_POINTER(message_free) struct message *owner = NULL, *link = NULL;
+    TRY(grant_find(t, key, &owner, &g, err));
+    if (message_unpack(MESSAGE_LINK_BODY, g.link_body, &link, NULL) != 0)
+        return 0;
+
+    g.not_after_ms = grant_end(link->link_body.issued_ms, g.not_after_ms);
+    return write_record(t, key, &g, false, err);
 }
 
 int grant_shorten(struct store_txn *t, struct bytes from, struct buf *ret_next, struct err *err)

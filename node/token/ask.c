@@ -1,5 +1,6 @@
 /* ask: the node's side of tokend. */
 #include "node/token/ask.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/token/ids.h"
@@ -349,7 +350,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 {
     struct link *l = stream->data;
     struct ask *a = l->ask;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (n == 0)
         return;
     if (n < 0) {
@@ -357,14 +358,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
         return;
     }
     if (record_unpack(BYTES(b->base, (size_t)n), &m, NULL) != 0 || ids_of(m) == NULL) {
-        message_free(m);
         on_link_lost(l, "tokend sent a malformed record");
         return;
     }
-    if (l == a->link && take_worker_fault(a, m)) {
-        message_free(m);
+    if (l == a->link && take_worker_fault(a, m))
         return;
-    }
     if (!l->proven && l->leaf_id == 0)
         a->reconnect_ms = 0;
     l->proven = true;
@@ -380,7 +378,6 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
     } else {
         on_reply(a, m);
     }
-    message_free(m);
     fill_window(a);
 }
 

@@ -1,5 +1,6 @@
 /* cert_bundle: tries to parse the input as DER, and then as PEM. */
 #include "orchestrator/attest/cert_bundle.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "common/base/yaml.h"
@@ -137,19 +138,17 @@ static int load(struct cert_bundle *b, const char *path, unsigned depth, struct 
         return is_skipped ? 0 : load_file(b, path, err);
     }
 
-    DIR *folder = opendir(path);
+    CLEANUP_POINTER(closedir) DIR *folder = opendir(path);
     if (folder == NULL)
         return file_fault(path, errno, "read", err);
 
-    int rc = 0;
-    for (const struct dirent *entry; rc == 0 && (entry = readdir(folder)) != NULL;) {
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
         char inner[PATH_MAX];
-        rc = file_join(path, entry->d_name, inner, sizeof(inner), err);
-        if (rc == 0 && entry->d_name[0] != '.')
-            rc = load(b, inner, depth + 1, err);
+        TRY(file_join(path, entry->d_name, inner, sizeof(inner), err));
+        if (entry->d_name[0] != '.')
+            TRY(load(b, inner, depth + 1, err));
     }
-    (void)closedir(folder);
-    return rc;
+    return 0;
 }
 
 int cert_bundle_load(struct cert_bundle *b, const char *path, struct err *err)

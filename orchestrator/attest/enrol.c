@@ -30,13 +30,12 @@ static int add_nonce(struct tpm *t, const struct tpm_ek_kind *kind, TPMT_PUBLIC 
 {
     bool rsa = template->type == TPM2_ALG_RSA;
     TPMU_PUBLIC_ID unique = tpm_key_ek_template(kind).unique;
-    struct buf nonce = {.max = rsa ? unique.rsa.size : unique.ecc.x.size};
+    CLEANUP(buf_done) struct buf nonce = {.max = rsa ? unique.rsa.size : unique.ecc.x.size};
     int rc = tpm_nv_get(t, kind->nonce, &nonce, err);
     if (rc == 0) {
         memcpy(rsa ? unique.rsa.buffer : unique.ecc.x.buffer, nonce.p, nonce.len);
         template->unique = unique;
     }
-    buf_done(&nonce);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

@@ -1,5 +1,6 @@
 /* evidence_dir: converts between a directory and a Pieces message, within size limits. */
 #include "orchestrator/attest/evidence_dir.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/macros.h"
@@ -118,7 +119,7 @@ static int read_folder(struct reading *r, int parent, const char *name, struct e
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return err_errno(err, ERR_IO, name);
-    DIR *folder = fdopendir(fd);
+    CLEANUP_POINTER(closedir) DIR *folder = fdopendir(fd);
     if (folder == NULL) {
         (void)close(fd);
         return err_nomem(err);
@@ -130,7 +131,6 @@ static int read_folder(struct reading *r, int parent, const char *name, struct e
 
     for (size_t i = 0; i < PIECE_PARTS_MAX; i++)
         buf_done(&l.data[i]);
-    (void)closedir(folder);
     return rc;
 }
 

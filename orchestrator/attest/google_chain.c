@@ -121,7 +121,7 @@ static int complete(struct cert_bundle *chain, const struct metadata *mirror, co
 int google_chain_fetch(struct bytes leaf, const struct metadata *mirror, const struct time_limit *limit,
                        struct buf *out, struct err *err)
 {
-    struct cert_bundle chain = {0};
+    CLEANUP(cert_bundle_done) struct cert_bundle chain = {0};
     int last = 0;
     int rc = cert_bundle_add(&chain, leaf, err);
 
@@ -132,7 +132,6 @@ int google_chain_fetch(struct bytes leaf, const struct metadata *mirror, const s
 
     for (int i = 1; i <= last; i++)
         cert_bundle_put_pem(cert_bundle_at(&chain, i), out);
-    cert_bundle_done(&chain);
 
     if (rc == 0 && !buf_ok(out)) {
         out->len = 0;

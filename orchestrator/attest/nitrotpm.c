@@ -4,6 +4,7 @@
  * does not pass this command on, so it goes to /dev/tpm0. Only one process can have that device open, and we therefore
  * reconnect for each document. Sources: aws/NitroTPM-Tools and lockboot/vaportpm. */
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "orchestrator/attest/nsm_message.h"
 #include "orchestrator/attest/time_limit.h"
 #include "orchestrator/attest/tpm_inside.h"
@@ -128,11 +129,8 @@ static int probe(const char *device)
     if (path[0] != '/')
         return 0;
 
-    int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
-    if (fd < 0)
-        return errno;
-    (void)close(fd);
-    return 0;
+    CLEANUP(descriptor_close) int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
+    return fd < 0 ? errno : 0;
 }
 
 static int connect_in_turn(const struct nitrotpm *n, const atomic_bool *stop, struct tpm **ret, struct err *err)

@@ -3,6 +3,7 @@
  * Sources: Linux, include/uapi/linux/sev-guest.h, which older distributions lack, and MSG_REPORT_RSP in AMD's SEV-SNP
  * firmware ABI. SEV-SNP exists only on x86-64, so the fields are little-endian like the machine. */
 #include "orchestrator/attest/sev_guest.h"
+#include "common/base/descriptor_cleanup.h"
 #include "orchestrator/attest/temporary.h"
 #include <fcntl.h>
 #include <string.h>
@@ -52,13 +53,13 @@ static int explain(const char *path, int error, const struct exchange *x, struct
 static int exchange(const char *path, struct request *request, struct response *response, struct err *err)
 {
     struct exchange x = {.version = 1, .request = (uintptr_t)request, .response = (uintptr_t)response};
-    int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
+    CLEANUP(descriptor_close) int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
         return err_set(err, ERR_CONFIG, "%s: %s: reports require root", path, strerror(errno));
 
-    int rc = ioctl(fd, IOCTL_EXT_REPORT, &x) == 0 ? 0 : explain(path, errno, &x, err);
-    (void)close(fd);
-    return rc;
+    if (ioctl(fd, IOCTL_EXT_REPORT, &x) != 0)
+        return explain(path, errno, &x, err);
+    return 0;
 }
 
 int sev_guest_report(const char *path, const uint8_t bind[64], bool may_rise, uint64_t *vmpl, struct buf *report,

@@ -73,7 +73,7 @@ static int open_key(const char *const *settings, const char *key, uint32_t index
 {
     const char *file = settings_at(settings, "certificate", 0);
     const char *chain = settings_at(settings, "chain", 0);
-    struct cert_bundle b = {0};
+    CLEANUP(cert_bundle_done) struct cert_bundle b = {0};
     struct tpm2 *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -88,7 +88,6 @@ static int open_key(const char *const *settings, const char *key, uint32_t index
         rc = cert_bundle_load(&b, chain, err);
     if (rc == 0)
         rc = keep_certificates(a, &b, err);
-    cert_bundle_done(&b);
     if (rc == 0)
         *ret = a;
     else

@@ -520,9 +520,7 @@ int config_load(const char *path, struct client_config **ret, struct err *err)
     }
 
     config_free(c);
-    if (err != NULL)
-        err->code = ERR_CONFIG; /* whatever the reason, it is the file that must be corrected */
-    return ERR_CONFIG;
+    return err_recode(err, ERR_CONFIG); /* whatever the reason, it is the file that must be corrected */
 }
 
 void config_free(struct client_config *c)

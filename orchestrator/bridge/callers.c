@@ -1,6 +1,7 @@
 /* callers: keeps only the token's hash, and compares hashes so that the time reveals nothing. */
 #include "orchestrator/bridge/callers.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
@@ -80,13 +81,11 @@ static int read_token(struct callers *c, int fd, const char *path, struct err *e
 
 int callers_set_token(struct callers *c, const char *path, struct err *err)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    CLEANUP(descriptor_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) /* the user may have given the token itself */
         return file_fault("the file that --token-file names", errno, "read", err);
 
-    int rc = read_token(c, fd, path, err);
-    (void)close(fd);
-    return rc;
+    return read_token(c, fd, path, err);
 }
 
 static int decide_user(const struct callers *c, uint32_t uid, struct err *err)

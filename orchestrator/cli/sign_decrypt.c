@@ -2,6 +2,7 @@
  * stdout. */
 #include "common/base/base64url.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
 #include "common/crypto/openssl_cleanup.h"
@@ -64,12 +65,10 @@ static int read_in(struct work *w, EVP_MD_CTX *hash, struct err *err)
     if (w->in == NULL || str_equal(w->in, "-"))
         return consume_input(w, STDIN_FILENO, hash, err);
 
-    int fd = open(w->in, O_RDONLY | O_CLOEXEC);
+    CLEANUP(descriptor_close) int fd = open(w->in, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_set(err, ERR_NOT_FOUND, "--in %s: %s", w->in, strerror(errno));
-    int rc = consume_input(w, fd, hash, err);
-    (void)close(fd);
-    return rc;
+    return consume_input(w, fd, hash, err);
 }
 
 static int hash_in(struct work *w, const EVP_MD *md, uint8_t ret[SIGN_DIGEST_MAX], struct err *err)

@@ -1,5 +1,6 @@
 /* terminal: reads lines byte by byte, so that no answer or PIN remains in a buffer. */
 #include "orchestrator/client/terminal.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/prefix.h"
 #include <ctype.h>
 #include <fcntl.h>
@@ -187,20 +188,16 @@ int terminal_secret(const char *question, const char *subject, struct secret **r
     if (secret_new(SECRET_LINE_MAX, &line) != 0)
         return ERR_NOMEM;
 
-    struct buf prompt = {.max = 8 * PATH_MAX};
+    CLEANUP(buf_done) struct buf prompt = {.max = 8 * PATH_MAX};
     buf_str(&prompt, question);
     buf_printable(&prompt, bytes_str(subject));
     buf_str(&prompt, ": ");
 
-    int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
-    if (fd >= 0) {
-        if (tcgetattr(fd, &before) == 0)
-            len = read_unseen(fd, &before, buf_view(&prompt), secret_write(line));
-        (void)close(fd);
-    }
+    CLEANUP(descriptor_close) int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
+    if (fd >= 0 && tcgetattr(fd, &before) == 0)
+        len = read_unseen(fd, &before, buf_view(&prompt), secret_write(line));
 
     int rc = len > 0 ? secret_copy(BYTES(secret_borrow(line).p, (size_t)len), ret) : ERR_USAGE;
     secret_free(line);
-    buf_done(&prompt);
     return rc;
 }

@@ -1,5 +1,6 @@
 /* change_stamp: hashes the results of stat. */
 #include "orchestrator/documents/change_stamp.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/crypto/hash.h"
 #include "common/documents/folder.h"
 #include <dirent.h>
@@ -29,7 +30,7 @@ uint64_t change_stamp_file(const char *path)
 
 uint64_t change_stamp_directory(const char *path)
 {
-    DIR *directory = opendir(path);
+    CLEANUP_POINTER(closedir) DIR *directory = opendir(path);
     uint64_t sum = 1; /* a sum, so that the order does not matter */
     if (directory == NULL)
         return 0;
@@ -37,6 +38,5 @@ uint64_t change_stamp_directory(const char *path)
     for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
         if (folder_is_document_name(entry->d_name))
             sum += stamp_at(dirfd(directory), entry->d_name);
-    (void)closedir(directory);
     return sum;
 }

@@ -449,7 +449,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
     if (c->documents != NULL && c->host == NULL)
         TRY(check_folder("documents", c->documents, err));
 
-    struct buf root = {.max = NOTE_MAX};
+    CLEANUP(buf_done) struct buf root = {.max = NOTE_MAX};
     const bool has_state = c->state != NULL && !workload_files_is_roots_state(c);
     d->keeps = has_state && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
     if (has_state && !d->keeps)
@@ -458,7 +458,6 @@ static int load_all(struct depot *d, bool device, struct err *err)
     int rc = file_read(c->root, NOTE_MAX, &root, err);
     if (rc == 0)
         rc = offer_timeless(d, buf_view(&root), c->root, true, err);
-    buf_done(&root);
     if (rc == ERR_DOCUMENTS) /* not the one that root_hash pins: a mistake in client.yaml */
         rc = ERR_CONFIG;
     if (rc != 0)

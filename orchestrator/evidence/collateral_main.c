@@ -158,7 +158,7 @@ static size_t fetch_for_paths(struct command *c, const char *const *paths)
 
 static size_t fetch_for_directory(struct command *c, const char *directory)
 {
-    struct evidence_file x = {.folder = directory};
+    CLEANUP(evidence_file_close) struct evidence_file x = {.folder = directory};
     struct err err = {.code = 0};
     const char **paths = NULL;
     if (directory == NULL || (access(directory, F_OK) != 0 && errno == ENOENT))
@@ -167,7 +167,6 @@ static size_t fetch_for_directory(struct command *c, const char *directory)
     int rc = evidence_file_list(&x, "[!.]*", &paths, &err);
     size_t count = rc == 0 ? fetch_for_paths(c, paths) : 0;
     report(c, rc, &err);
-    evidence_file_close(&x);
     return count;
 }
 

@@ -520,8 +520,6 @@ int seal(const struct seal_order *o, struct buf *ret_note, struct err *err)
 {
     TRY(seal_check(o, err));
 
-    struct sealing s = {.o = o, .payload.max = SEAL_INLINE_MAX};
-    int rc = make_envelope(&s, ret_note, err);
-    sealing_done(&s);
-    return rc;
+    CLEANUP(sealing_done) struct sealing s = {.o = o, .payload.max = SEAL_INLINE_MAX};
+    return make_envelope(&s, ret_note, err);
 }

@@ -1,6 +1,7 @@
 /* client: the workload's side of one visit. */
 #include "orchestrator/walk/client.h"
 #include "common/admission/appraise.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/documents/shelf.h"
 #include "common/documents/voucher.h"
@@ -150,7 +151,7 @@ static void send_evidence(struct client *c, struct message *m, struct msg_attest
     approval_wait_fill_attest(c->order.approval_wait, attest);
     needed_evidence_missing(c->order.factors, result, c->unmet);
 
-    struct buf vouchers, pcr_signatures = {.p = NULL};
+    CLEANUP(buf_done) struct buf vouchers, pcr_signatures = {.p = NULL};
     struct err err = {0};
     int rc = vouchers_load(vouched_is_asked(c->order.factors) ? c->order.vouchers : NULL, &vouchers, &err);
     if (rc == 0 && evidence_asks_pcr_signature(c->order.factors))
@@ -162,9 +163,6 @@ static void send_evidence(struct client *c, struct message *m, struct msg_attest
         fail(c, &err);
     else if (send_or_fail(c, m, "waiting for Release") && c->events->on_attested != NULL)
         c->events->on_attested(c->arg);
-
-    buf_done(&vouchers);
-    buf_done(&pcr_signatures);
 }
 
 static void send_attest(struct client *c, const struct attest_result *result)

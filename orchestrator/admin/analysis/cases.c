@@ -378,10 +378,8 @@ int cases_each(const char *path, const struct document *policy, cases_visit visi
 
     if (rc == 0)
         rc = read_cases(&g, raw, visit, arg);
-    if (rc == ERR_FORMAT) {
-        err->code = ERR_CONFIG;
-        rc = ERR_CONFIG;
-    }
+    if (rc == ERR_FORMAT)
+        rc = err_recode(err, ERR_CONFIG);
 
     yaml_free(&file_value, raw);
     return rc;

@@ -161,10 +161,8 @@ int policy_draft_document(const struct policy_draft *d, const char *source, uint
         *ret = policy;
     else
         document_unref(policy);
-    if (rc == ERR_FORMAT) {
-        err->code = ERR_CONFIG;
-        rc = ERR_CONFIG;
-    }
+    if (rc == ERR_FORMAT)
+        return err_recode(err, ERR_CONFIG);
     return rc;
 }
 

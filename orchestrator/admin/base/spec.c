@@ -146,9 +146,7 @@ int spec_load(const char *path, struct spec *ret, struct err *err)
             err_wrap(err, rc, "%s", path);
         yaml_release(&schema, raw);
     }
-    if (rc != 0 && err != NULL)
-        err->code = ERR_CONFIG;
-    return rc != 0 ? ERR_CONFIG : 0;
+    return rc != 0 ? err_recode(err, ERR_CONFIG) : 0;
 }
 
 bool spec_is_development(const char *network, const struct roster *roster)

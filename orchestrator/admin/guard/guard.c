@@ -432,17 +432,15 @@ static int find_effective(const struct checking *k, const struct document *envel
 static int check_version(void *arg, const struct stored_version *stored, struct err *err)
 {
     struct checking *k = arg;
-    struct document *effective = NULL;
+    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
     TRY(find_effective(k, stored->envelope, &effective, err));
 
     struct guard_version v = {
         .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = !versions_is_in_use(stored)};
     const bool is_wanted = k->question->seal == NULL || has_share_under(&effective->envelope, k->question->seal);
-    int rc = 0;
-    if (is_wanted)
-        rc = judge(k, &v, err);
-    document_unref(effective);
-    return rc;
+    if (!is_wanted)
+        return 0;
+    return judge(k, &v, err);
 }
 
 /* ---- one envelope of each layout */

@@ -1,6 +1,7 @@
 /* host: locates a node's files, in the layout of deploy/systemd or in one directory, and imports documents. */
 #include "orchestrator/admin/host/host.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/documents/roster_attestation.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -198,12 +199,10 @@ static int import_locked(struct host *h, struct err *err)
 
 int host_import_documents(struct host *h, struct err *err)
 {
-    int lock = -1; /* `enfilade renew` may write there too */
+    CLEANUP(descriptor_close) int lock = -1; /* `enfilade renew` may write there too */
     TRY(user_make_directory(USER_SELF, h->documents.text, 0755, err));
     TRY(path_lock(h->documents.text, LOCK_EX, &lock, err));
-    int rc = import_locked(h, err);
-    (void)close(lock);
-    return rc;
+    return import_locked(h, err);
 }
 
 int host_new_entry(struct host *h, struct err *err)

@@ -1,6 +1,7 @@
 /* host_config: reads top-level keys without a schema, and replaces them line by line. */
 #include "orchestrator/admin/host/host_config.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
@@ -243,13 +244,10 @@ int host_config_check_listen(const struct node_command *o, struct err *err)
 static int try_bind(const struct sockaddr_storage *address)
 {
     static const int yes = 1;
-    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    CLEANUP(descriptor_close) int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     bool is_bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) == 0 &&
                     bind(fd, (const struct sockaddr *)address, sizeof(*address)) == 0;
-    int error = is_bound ? 0 : errno;
-    if (fd >= 0)
-        (void)close(fd);
-    return error;
+    return is_bound ? 0 : errno;
 }
 
 int host_config_try_listen(const struct node_command *o, struct err *err)

@@ -227,14 +227,13 @@ void host_keys_add_next(struct host *h)
 static int change_sets(const struct host *h, const char *verb, const char *keep, struct err *err)
 {
     const struct path out = path_in(h->vault.text, "rotated");
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     user_remove(&h->token_user, out.text);
     TRY(run_tokend(h, verb, out.text, keep != NULL ? "--keep" : NULL, keep, err));
 
     int rc = user_read(&h->token_user, path_in(out.text, "public.yaml").text, &text, err);
     if (rc == 0)
         rc = file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);
-    buf_done(&text);
 
     user_remove(&h->token_user, out.text);
     return rc;

@@ -1,6 +1,7 @@
 /* host_supervised: uses flock, because a process id means nothing in another container. */
 #include "orchestrator/admin/host/host_supervised.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -29,14 +30,12 @@ static bool is_running(int fd)
 int host_supervised_start(const struct host *h, const char *program, struct err *err)
 {
     const struct path file = file_of(h, program);
-    int rc = 0, fd = open(file.text, O_RDONLY | O_CLOEXEC);
-    if (!is_running(fd)) {
-        node_command_progress(h->command, "starting %s, which writes to the log of its container", program);
-        rc = file_write(file.text, bytes_str(""), 0644, err);
-    }
-    if (fd >= 0)
-        (void)close(fd);
-    return rc;
+    CLEANUP(descriptor_close) int fd = open(file.text, O_RDONLY | O_CLOEXEC);
+    if (is_running(fd))
+        return 0;
+
+    node_command_progress(h->command, "starting %s, which writes to the log of its container", program);
+    return file_write(file.text, bytes_str(""), 0644, err);
 }
 
 static int await_end(int fd, const char *program, struct err *err)
@@ -51,18 +50,13 @@ static int await_end(int fd, const char *program, struct err *err)
 int host_supervised_stop(const struct host *h, const char *program, struct err *err)
 {
     const struct path file = file_of(h, program);
-    int fd = open(file.text, O_RDONLY | O_CLOEXEC);
+    CLEANUP(descriptor_close) int fd = open(file.text, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT ? 0 : file_fault(file.text, errno, "opened", err);
 
     node_command_progress(h->command, "stopping %s", program);
-    int rc;
-    if (unlink(file.text) == 0)
-        rc = file_sync_folder(file.text, err);
-    else
-        rc = file_fault(file.text, errno, "deleted", err);
-    if (rc == 0)
-        rc = await_end(fd, program, err);
-    (void)close(fd);
-    return rc;
+    if (unlink(file.text) != 0)
+        return file_fault(file.text, errno, "deleted", err);
+    TRY(file_sync_folder(file.text, err));
+    return await_end(fd, program, err);
 }

@@ -1,6 +1,7 @@
 /* host_tpm_check: uses tokend's directory only with the rights of tokend's user. */
 #include "orchestrator/admin/host/host_tpm_check.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/host/host_config.h"
@@ -150,13 +151,11 @@ static int write_request_locked(const struct request *r, struct err *err)
 static int write_request(void *request, struct err *err)
 {
     const struct request *r = request;
-    int lock = -1;
+    CLEANUP(descriptor_close) int lock = -1;
     TRY(file_make_folder(r->check->directory.text, 0700, err));
     TRY(path_lock(r->check->directory.text, LOCK_EX, &lock, err));
 
-    const int rc = write_request_locked(r, err);
-    (void)close(lock);
-    return rc;
+    return write_request_locked(r, err);
 }
 
 int host_tpm_list_request(const struct host_tpm_check *c, enum tpm_list_request kind, struct err *err)

@@ -1,5 +1,6 @@
 /* fork_guard: opens one TCP connection to the gossip port, which listens even while a node waits for its mirrors. */
 #include "orchestrator/admin/join/fork_guard.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/word_list.h"
 #include "common/net/address.h"
 #include <netdb.h>
@@ -13,14 +14,12 @@
 static bool connects(const struct addrinfo *to)
 {
     const struct timeval limit = {.tv_sec = CONNECT_S};
-    int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    CLEANUP(descriptor_close) int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
 
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-    bool is_open = connect(fd, to->ai_addr, to->ai_addrlen) == 0;
-    (void)close(fd);
-    return is_open;
+    return connect(fd, to->ai_addr, to->ai_addrlen) == 0;
 }
 
 static const char *address_of(const struct roster_node *n)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
@@ -25,20 +26,18 @@
 
 static int each_entry(const char *directory, mode_t type, backup_directory_visit visit, void *arg, struct err *err)
 {
-    DIR *dir = opendir(directory);
+    CLEANUP_POINTER(closedir) DIR *dir = opendir(directory);
     if (dir == NULL)
         return errno == ENOENT ? 0 : file_fault(directory, errno, "read", err);
 
-    int rc = 0;
-    for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         const struct path path = path_in(directory, e->d_name);
         struct stat st;
         bool is_ignored = str_equal(e->d_name, ".") || str_equal(e->d_name, "..") || str_equal(e->d_name, "lost+found");
         if (!is_ignored && stat(path.text, &st) == 0 && (st.st_mode & S_IFMT) == type)
-            rc = visit(arg, path.text, e->d_name, err);
+            TRY(visit(arg, path.text, e->d_name, err));
     }
-    (void)closedir(dir);
-    return rc;
+    return 0;
 }
 
 int backup_directory_each_file(const char *directory, backup_directory_visit visit, void *arg, struct err *err)

@@ -1,5 +1,7 @@
 /* loader: reads directories and files of documents onto a shelf. */
 #include "orchestrator/admin/loader/loader.h"
+#include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
@@ -372,10 +374,9 @@ static int load_documents(struct loader *l, const struct loader_source *source, 
 /* Another command may be updating the cache. It is not kept locked, because reservations order the signers. */
 static int load_cache(struct loader *l, const struct loader_source *source, struct err *err)
 {
-    int lock;
+    CLEANUP(descriptor_close) int lock = -1;
     TRY(path_lock(l->config->documents, LOCK_SH, &lock, err));
     int rc = load_documents(l, source, err);
-    (void)close(lock);
 
     if (l->shelf != NULL)
         shelf_sibling_set(l->shelf, NULL);
@@ -463,15 +464,12 @@ int loader_open(const struct loader_source *source, struct loader *ret, struct e
 
 bool loader_is_connected(const char *config, const char *network)
 {
-    struct client_config *c = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
     struct err why = {0};
-    if (!path_is_file(config))
+    if (!path_is_file(config) || config_load(config, &c, &why) != 0)
         return false;
 
-    int rc = config_load(config, &c, &why);
-    bool is_connected = rc == 0 && c->is_connected && (network == NULL || str_equal(c->network, network));
-    config_free(c);
-    return is_connected;
+    return c->is_connected && (network == NULL || str_equal(c->network, network));
 }
 
 int loader_open_empty(const char *network, const char *name, struct loader *ret, struct err *err)
@@ -545,18 +543,16 @@ int loader_each_directory(const char *network, loader_visit_directory visit, voi
             TRY(visit(arg, path_in(network, fixed[i]).text, err));
 
     const struct path nodes = path_in(network, "nodes");
-    DIR *dir = opendir(nodes.text);
+    CLEANUP_POINTER(closedir) DIR *dir = opendir(nodes.text);
     if (dir == NULL)
         return 0;
 
-    int rc = 0;
-    for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         const struct path node = path_in(nodes.text, e->d_name);
         if (name_ok(bytes_str(e->d_name)) && path_exists(node.text, "documents"))
-            rc = visit(arg, path_in(node.text, "documents").text, err);
+            TRY(visit(arg, path_in(node.text, "documents").text, err));
     }
-    (void)closedir(dir);
-    return rc;
+    return 0;
 }
 
 struct status_search {

@@ -166,8 +166,7 @@ int access_load(const char *path, access_unknown unknown, struct access **ret, s
     }
 
     access_free(a);
-    err->code = ERR_CONFIG;
-    return ERR_CONFIG;
+    return err_recode(err, ERR_CONFIG);
 }
 
 void access_free(struct access *a)

@@ -1,4 +1,5 @@
 /* get: `enfilade agent get`, which asks the agent for a secret and writes it to stdout only once it is complete. */
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "orchestrator/cli/agent/agent_protocol.h"
@@ -89,11 +90,9 @@ static int run(void *arguments, struct operands operands, struct err *err)
     if (a->allows_swap)
         secret_allow_swap();
 
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    CLEANUP(descriptor_close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int rc = get(a, fd, operands.at[0], &secret, err);
     secret_free(secret);
-    if (fd >= 0)
-        (void)close(fd);
     return rc;
 }
 

@@ -1,4 +1,5 @@
 /* serve: `enfilade agent`, the loop that serves the sockets and keeps one watch for each secret. */
+#include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
@@ -255,12 +256,9 @@ static int run(void *arguments, struct operands, struct err *err)
     warnings_flush();
     log_setup("enfilade", given->json, LOG_LEVEL_INFO);
 
-    struct agent a = {.folder = -1, .signals = -1};
-    int rc = agent_open(&a, given->config != NULL ? given->config : ACCESS_CONFIG, err);
-    if (rc == 0)
-        rc = serve(&a, err);
-    agent_close(&a);
-    return rc;
+    CLEANUP(agent_close) struct agent a = {.folder = -1, .signals = -1};
+    TRY(agent_open(&a, given->config != NULL ? given->config : ACCESS_CONFIG, err));
+    return serve(&a, err);
 }
 
 static const struct command_option options[] = {

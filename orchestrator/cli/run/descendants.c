@@ -1,5 +1,6 @@
 /* descendants: follows each process in /proc up through its parents, because not every kernel lists children. */
 #include "orchestrator/cli/run/descendants.h"
+#include "common/base/descriptor_cleanup.h"
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -27,11 +28,10 @@ static bool read_process(pid_t pid, struct process *ret)
 {
     char path[32], text[256] = "";
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    CLEANUP(descriptor_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     (void)!read(fd, text, sizeof(text) - 1);
-    (void)close(fd);
 
     const char *rest = strrchr(text, ')');
     if (rest == NULL || strlen(rest) < strlen(") S 1"))
@@ -61,7 +61,7 @@ static bool is_below(pid_t pid, pid_t root, unsigned generations, struct process
 size_t descendants_signal(pid_t root, unsigned generations, pid_t spared, int number)
 {
     size_t count = 0;
-    DIR *all = root > 0 ? opendir("/proc") : NULL;
+    CLEANUP_POINTER(closedir) DIR *all = root > 0 ? opendir("/proc") : NULL;
     if (all == NULL)
         return 0;
 
@@ -72,7 +72,6 @@ size_t descendants_signal(pid_t root, unsigned generations, pid_t spared, int nu
         if (is_target && kill(pid, number) == 0)
             count += !p.is_zombie;
     }
-    (void)closedir(all);
     return count;
 }
 

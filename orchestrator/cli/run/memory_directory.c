@@ -1,5 +1,6 @@
 /* memory_directory: a lock on the directory shows that its run is alive. */
 #include "orchestrator/cli/run/memory_directory.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/macros.h"
@@ -298,23 +299,21 @@ static int stage(const struct memory_directory *d, const struct binding *b, stru
 {
     staged_name staged;
     (void)unlinkat(d->fd, stage_name(b, staged), 0);
-    int fd = openat(d->fd, staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
+    CLEANUP(descriptor_close) int fd = openat(d->fd, staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
 
     const mode_t mode = d->is_group_readable ? 0440 : 0400;
     bool is_written = fd >= 0 && fchmod(fd, mode) == 0 && io_write_all(fd, secret_borrow(b->value)) == 0 &&
                       (d->owner == NULL || fchown(fd, d->owner->uid, d->owner->gid) == 0);
-    int rc = is_written ? 0 : err_set(err, ERR_IO, "cannot write %s/%s: %s", d->path, b->variable, strerror(errno));
-    if (fd >= 0)
-        (void)close(fd);
-    return rc;
+    if (!is_written)
+        return err_set(err, ERR_IO, "cannot write %s/%s: %s", d->path, b->variable, strerror(errno));
+    return 0;
 }
 
 static int mark_ready(const struct memory_directory *d, struct err *err)
 {
-    int fd = openat(d->fd, READY, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0444);
+    CLEANUP(descriptor_close) int fd = openat(d->fd, READY, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0444);
     if (fd < 0)
         return file_fault(d->path, errno, "written", err);
-    (void)close(fd);
     return 0;
 }
 

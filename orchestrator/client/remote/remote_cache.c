@@ -4,6 +4,7 @@
  * merge would conflict there, so their files are hidden. */
 #include "orchestrator/client/remote/remote_cache.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
@@ -388,12 +389,10 @@ static int rebuild(struct remote *r, struct remote_candidates *candidates, struc
 static int rebuild_locked(struct remote *r, struct remote_candidates *candidates, struct remote_state_rules rules,
                           bool writes, struct err *err)
 {
-    int lock;
+    CLEANUP(descriptor_close) int lock = -1;
     TRY(file_make_folder(r->config->documents, 0700, err));
     TRY(path_lock(r->config->documents, writes ? LOCK_EX : LOCK_SH, &lock, err));
-    int rc = rebuild(r, candidates, rules, writes, err);
-    (void)close(lock);
-    return rc;
+    return rebuild(r, candidates, rules, writes, err);
 }
 
 int remote_cache_update(struct remote *r, struct remote_candidates *candidates, struct remote_state_rules rules,

@@ -2,6 +2,7 @@
  * client.yaml changes both the file and the hash. */
 #include "orchestrator/client/remote/remote_config.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/prefix.h"
 #include "common/base/value_text.h"
@@ -62,12 +63,10 @@ static int set_quoted(const char *key, const char *value, struct buf *text, stru
 static int fill_cache(const char *directory, const struct shelf *shelf, struct err *err)
 {
     const struct remote_state state = {.shelf = (struct shelf *)(uintptr_t)shelf};
-    int lock;
+    CLEANUP(descriptor_close) int lock = -1;
     TRY(path_make_directories(directory, 0700, err));
     TRY(path_lock(directory, LOCK_EX, &lock, err));
-    int rc = remote_cache_write(directory, &state, err);
-    (void)close(lock);
-    return rc;
+    return remote_cache_write(directory, &state, err);
 }
 
 static int compose(const struct remote_config *c, const struct document *root, struct buf *out, struct err *err)

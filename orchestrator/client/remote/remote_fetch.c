@@ -308,7 +308,7 @@ static bool take_answer(const struct fetching *f, size_t index, struct remote_ca
 static int take_answers(struct fetching *f, struct err *err)
 {
     struct remote *r = f->remote;
-    struct remote_candidates candidates = {.count = 0};
+    CLEANUP(remote_candidates_done) struct remote_candidates candidates = {.count = 0};
     const struct remote_state_rules rules = {
         .root_version_max = f->root_version_max, .complete = complete_parts, .arg = r};
     const uint64_t root_version = shelf_root(r->shelf)->version;
@@ -322,7 +322,6 @@ static int take_answers(struct fetching *f, struct err *err)
             remote_roots_add_missing(r, r->nodes[i], &candidates);
 
     int rc = has_news ? remote_cache_update(r, &candidates, rules, err) : 0;
-    remote_candidates_done(&candidates);
 
     /* What was useless under the previous root may verify now. */
     if (rc != 0 || shelf_root(r->shelf)->version != root_version)

@@ -235,11 +235,9 @@ static bool has_valid_successor(const struct building *b, const struct remote_ca
 {
     for (const struct remote_candidate *o = c + 1; o < b->candidates->at + b->candidates->count; o++) {
         const bool is_newer = o->claim.type == c->claim.type && o->claim.version > c->claim.version;
-        struct document *d = is_newer ? verify(b, o) : NULL;
-        if (d != NULL) {
-            document_unref(d);
+        CLEANUP_POINTER(document_unref) struct document *d = is_newer ? verify(b, o) : NULL;
+        if (d != NULL)
             return true;
-        }
     }
     return false;
 }

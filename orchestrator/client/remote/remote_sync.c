@@ -247,8 +247,8 @@ static int leave_founding_root(struct remote *r, struct err *err)
 static void shorten_chain(struct remote *r)
 {
     const size_t count = shelf_roots_count(r->shelf);
-    struct remote_candidates none = {.count = 0};
-    struct client_config *config = NULL;
+    CLEANUP(remote_candidates_done) struct remote_candidates none = {.count = 0};
+    CLEANUP_POINTER(config_free) struct client_config *config = NULL;
     struct err ignored = {0};
     if (!shelf_roots_are_pruned(r->shelf) || count <= CHAIN_MAX_ROOTS ||
         config_load(r->config_path, &config, &ignored) != 0)
@@ -258,8 +258,6 @@ static void shorten_chain(struct remote *r)
         remote_config_keep_first_root(r->config_path, config->root_hash, &ignored) == 0 &&
         pin(r, shelf_roots_at(r->shelf, count - CHAIN_KEPT_ROOTS), &ignored) == 0)
         (void)!remote_cache_update(r, &none, (struct remote_state_rules){.arg = NULL}, &ignored);
-    remote_candidates_done(&none);
-    config_free(config);
 }
 
 static int repin(struct remote *r, struct err *err)

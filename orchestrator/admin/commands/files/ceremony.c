@@ -1,5 +1,6 @@
 /* ceremony: manages the keys, signatures and directories of a test network. */
 #include "orchestrator/admin/commands/files/ceremony.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
@@ -207,7 +208,7 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     const struct renew_changes after = {.compacts = changes.leaves != NULL};
     const struct document *old = shelf_inventory(c->shelf);
     struct parts *parts = NULL;
-    struct buf text;
+    CLEANUP(buf_done) struct buf text = {0};
     if (old == NULL)
         return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory: copy the newest one there", c->folder);
 
@@ -215,8 +216,6 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     shelf_preload_parts(c->shelf, parts);
     parts_unref(parts);
 
-    int rc = ceremony_issue(c, &text, err);
-    buf_done(&text);
-    TRY(rc);
+    TRY(ceremony_issue(c, &text, err));
     return ceremony_status(c, &after, STATUS_SPAN_MS, err);
 }

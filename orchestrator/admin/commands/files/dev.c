@@ -1,5 +1,6 @@
 /* dev: enfilade dev: starts and stops a network for development. */
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
@@ -259,13 +260,9 @@ static int run_start(void *arguments, struct operands operands, struct err *err)
 static int run_stop(void *arguments, struct operands operands, struct err *err)
 {
     size_t count = 0;
-    int lock = -1;
-    int rc = dev_files_enter(operands.at[0], false, &lock, err);
-    if (rc == 0)
-        rc = stop_programs(&count, err);
-    if (lock >= 0)
-        (void)close(lock);
-    TRY(rc);
+    CLEANUP(descriptor_close) int lock = -1;
+    TRY(dev_files_enter(operands.at[0], false, &lock, err));
+    TRY(stop_programs(&count, err));
 
     if (((const struct arguments *)arguments)->json)
         (void)printf("{\"stopped\": %zu}\n", count);

@@ -1,6 +1,7 @@
 /* dev_files: creates the network with the code of `network init`, and two connected configurations for it. */
 #include "orchestrator/admin/commands/files/dev_files.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/files/network_init.h"
@@ -71,11 +72,8 @@ int dev_files_enter(const char *directory, bool creates, int *ret_lock, struct e
 static bool is_free(uint32_t address)
 {
     const struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr = {htonl(address)}};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool is_bound = fd >= 0 && bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0;
-    if (fd >= 0)
-        (void)close(fd);
-    return is_bound;
+    CLEANUP(descriptor_close) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    return fd >= 0 && bind(fd, (const struct sockaddr *)&at, sizeof(at)) == 0;
 }
 
 /* Moves the nodes to one of 32,512 subnets from 127.128.0 to 127.254.255. */

@@ -143,11 +143,10 @@ static int show_json(const struct document *d, struct bytes file)
 /* Reads a document without verifying it. Returns NULL after an error. */
 static struct document *read_quietly(const char *path, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     struct document *d = NULL;
     if (file_read(path, NOTE_MAX, &file, err) == 0 && document_parse(text_of(buf_view(&file)), path, &d, err) == 0)
         parts_search_near(d->parts, path);
-    buf_done(&file);
     return d;
 }
 
@@ -563,8 +562,8 @@ static int verify_parts(const struct loader *l, struct err *err)
 {
     for (size_t i = 0; i < l->files.count; i++) {
         const struct folder_file *file = l->files.at[i];
-        struct document *d = NULL;
-        struct parts *named = NULL;
+        CLEANUP_POINTER(document_unref) struct document *d = NULL;
+        CLEANUP_POINTER(parts_unref) struct parts *named = NULL;
         int rc = parts_from_text(buf_view(&file->note), file->path, &named, err);
         if (named != NULL)
             rc = loader_parse(file, &d, err);
@@ -576,8 +575,6 @@ static int verify_parts(const struct loader *l, struct err *err)
                 rc = parts_load_all(d->parts, err);
         }
 
-        document_unref(d);
-        parts_unref(named);
         if (rc != 0)
             return err_wrap(err, rc, "%s", file->path);
     }

@@ -117,7 +117,7 @@ static int sign_as_holder(struct job *j, const struct ed25519_signer *key, struc
 static int sign_record(struct job *j, struct operands paths, struct err *err)
 {
     struct user_key key = {0};
-    struct buf note = {0};
+    CLEANUP(buf_done) struct buf note = {0};
     if (j->config != NULL)
         TRY(load_root(j, err));
     TRY(read_files(j, paths, err));
@@ -127,10 +127,8 @@ static int sign_record(struct job *j, struct operands paths, struct err *err)
     int rc = sign_as_holder(j, &key.signer, &note, err);
     user_key_close(&key);
 
-    if (rc == 0)
-        rc = file_write(j->out, buf_view(&note), 0644, err);
-    buf_done(&note);
-    return rc;
+    TRY(rc);
+    return file_write(j->out, buf_view(&note), 0644, err);
 }
 
 static int print_result(const struct job *j)

@@ -272,8 +272,8 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 
 static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
 {
-    struct buf rows = {0};
-    struct issued_archive expired = {.records = {0}};
+    CLEANUP(buf_done) struct buf rows = {0};
+    CLEANUP(issued_archive_done) struct issued_archive expired = {.records = {0}};
     size_t count;
     int rc = 0;
     if (g->table != NULL)
@@ -289,8 +289,6 @@ static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
         rc = by_config(g, span_ms, err);
 
     g->changes.expired = NULL;
-    issued_archive_done(&expired);
-    buf_done(&rows);
     return rc;
 }
 

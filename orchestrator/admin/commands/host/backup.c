@@ -4,6 +4,7 @@
  */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/backup_keys.h"
@@ -136,13 +137,10 @@ static int save_token(const struct host *h, struct bytes places, const char *to,
     TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
     tokens = host_dev_from_config(h, tokens);
 
-    int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
+    CLEANUP(descriptor_close) int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
     TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
-    int rc = save_pins(h, &token, to, err);
-    if (rc == 0)
-        rc = pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
-    (void)close(lock);
-    return rc;
+    TRY(save_pins(h, &token, to, err));
+    return pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
 }
 
 /* The keys are worth saving even if the documents or the store are damaged, so the caller goes on after an error. The

@@ -126,7 +126,7 @@ static void compare_keys(const struct host *saved, const char *directory, struct
     const size_t notices_len = d->notices.len;
 
     struct host here;
-    struct loader cache = {.shelf = NULL};
+    CLEANUP(loader_close) struct loader cache = {.shelf = NULL};
     const struct roster_node *present = &here.me.node;
     const bool is_on_host = read_entry_on_host(saved, &here, &(struct err){0}) == 0;
     if (!is_on_host) {
@@ -145,7 +145,6 @@ static void compare_keys(const struct host *saved, const char *directory, struct
 
     if (is_on_host && has_passed(c) && d->notices.len == notices_len)
         backup_marks_set_keys(&here, directory, places);
-    loader_close(&cache);
     host_close(&here);
 }
 

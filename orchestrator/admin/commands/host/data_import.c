@@ -96,10 +96,9 @@ static int ask_for_note(const struct importing *m, const char *type, struct byte
 
     struct msg_document_want want = {.type = bytes_str(type), .hash = BYTES_OF(hash)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     TRY(ask(m, &question, MESSAGE_DOCUMENTS, &answer, err));
     *ret_is_known = answer->documents.notes.count > 0;
-    message_free(answer);
     return 0;
 }
 
@@ -404,7 +403,7 @@ static int import_collateral(void *arg, const char *path, [[maybe_unused]] const
         return 0;
     }
 
-    struct message *pieces = NULL, *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *pieces = NULL, *answer = NULL;
     CLEANUP(buf_done) struct buf wire = {0};
     struct err why = {0};
     if (file_read(path, DATA_EXPORT_ROW_MAX, &wire, &why) != 0 ||
@@ -415,10 +414,7 @@ static int import_collateral(void *arg, const char *path, [[maybe_unused]] const
 
     const struct message question = {.type = MESSAGE_COLLATERAL,
                                      .collateral.items = {pieces->pieces.pieces.at, pieces->pieces.pieces.count}};
-    int rc = ask(m, &question, MESSAGE_COLLATERAL_TAKEN, &answer, err);
-    message_free(answer);
-    message_free(pieces);
-    return rc;
+    return ask(m, &question, MESSAGE_COLLATERAL_TAKEN, &answer, err);
 }
 
 /* ---- all backups */

@@ -6,6 +6,7 @@
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
@@ -109,13 +110,12 @@ static void save_file(struct saving *s, const char *prefix, const char *suffix, 
 
 static int copy_own_payload(const struct saving *s, const struct envelope *e, struct err *err)
 {
+    CLEANUP(descriptor_close)
     int fd = user_open(&s->host->node_user, path_in(s->host->state.text, backup_directory_payload(e).text).text);
     if (fd < 0)
         return err_set(err, ERR_NOT_FOUND, "%s does not hold it", s->host->name);
 
-    int rc = backup_directory_write_payload(s->to, e, backup_directory_read_fd, &fd, err);
-    (void)close(fd);
-    return rc;
+    return backup_directory_write_payload(s->to, e, backup_directory_read_fd, &fd, err);
 }
 
 struct download {

@@ -1,4 +1,5 @@
 /* describe: prints the keys that this machine holds, as a row of a device table. */
+#include "common/base/cleanup.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/join/chip_option.h"
 #include "orchestrator/attest/tpm.h"
@@ -25,7 +26,7 @@ static int read_key(const char *path, struct device *to, struct err *err)
 static int read_ak(const struct given *g, struct device *to, struct err *err)
 {
     struct tpm *tpm = NULL;
-    struct buf ak = {.max = ROW_MAX};
+    CLEANUP(buf_done) struct buf ak = {.max = ROW_MAX};
 
     int rc = tpm_open(g->tcti, g->ak, &tpm, err);
     if (rc == 0)
@@ -34,7 +35,6 @@ static int read_ak(const struct given *g, struct device *to, struct err *err)
         sha256(buf_view(&ak), to->ak_hash);
 
     tpm_close(tpm);
-    buf_done(&ak);
     if (rc != 0)
         return err_wrap(err, rc, "%s", g->tcti);
     return 0;

@@ -1,5 +1,6 @@
 /* key_dependents: asks the guard about the current roster without one seal key. */
 #include "orchestrator/admin/commands/host/key_dependents.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/value_text.h"
 #include "common/documents/roster_keys.h"
@@ -122,12 +123,11 @@ static int ask_guard(const struct host *h, const struct loader *live, const uint
                                      .on_version = add_version,
                                      .arg = ret};
 
-    struct guard_report report;
+    CLEANUP(guard_report_done) struct guard_report report;
     int rc = guard_check(&q, &report, err);
     if (rc == 0 && report.unknown.code != 0)
         rc = err_set(err, report.unknown.code, "%s", report.unknown.text);
 
-    guard_report_done(&report);
     free(roster.roster.nodes);
     return rc;
 }

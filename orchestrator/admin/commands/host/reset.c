@@ -1,5 +1,6 @@
 /* reset: `node reset` deletes what `node join`, `network found` or a restore has put on a host. */
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
@@ -194,16 +195,14 @@ static int delete_path(const struct user *u, struct path path, struct err *err)
 
 static int delete_matching(const struct user *u, const struct path *directory, const char *pattern, struct err *err)
 {
-    DIR *d = opendir(directory->text);
+    CLEANUP_POINTER(closedir) DIR *d = opendir(directory->text);
     if (d == NULL)
         return err_errno(err, ERR_IO, directory->text);
 
-    int rc = 0;
-    for (const struct dirent *e = readdir(d); e != NULL && rc == 0; e = readdir(d))
+    for (const struct dirent *e = readdir(d); e != NULL; e = readdir(d))
         if (fnmatch(pattern, e->d_name, FNM_EXTMATCH) == 0)
-            rc = delete_path(u, path_in(directory->text, e->d_name), err);
-    (void)closedir(d);
-    return rc;
+            TRY(delete_path(u, path_in(directory->text, e->d_name), err));
+    return 0;
 }
 
 /* Is this module the SoftHSM whose tokens are in tokend's directory? */

@@ -93,13 +93,12 @@ static int restore_lost_node(struct host *h, const char *backups, const char *ke
 static int check_majority_is_lost(const struct host *h, struct err *err)
 {
     const struct path config = path_in(h->etc.text, "operator.yaml");
-    struct remote *r = NULL;
+    CLEANUP_POINTER(remote_close) struct remote *r = NULL;
     struct err why = {0};
     node_command_progress(h->command, "checking which nodes answer");
     bool has_majority =
         remote_login_open(&(struct remote_source){.config = config.text, .is_quiet = true}, &r, &why) == 0 &&
         remote_sync(r, &why) == 0;
-    remote_close(r);
 
     if (has_majority)
         return err_set(err, ERR_USAGE,

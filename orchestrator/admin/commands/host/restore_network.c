@@ -92,7 +92,7 @@ static int check_change(struct restoring *r, struct err *err)
 static int check_serving(struct restoring *r, struct err *err)
 {
     const struct path control = path_in(r->host->state.text, "control");
-    struct message *view = control_get(control.text, MESSAGE_VIEW_GET, MESSAGE_VIEW, err);
+    CLEANUP_POINTER(message_free) struct message *view = control_get(control.text, MESSAGE_VIEW_GET, MESSAGE_VIEW, err);
     if (view == NULL)
         return ERR_UNAVAILABLE;
 
@@ -106,7 +106,6 @@ static int check_serving(struct restoring *r, struct err *err)
 
     if (view->view.is_catching_up != 0)
         rc = err_set(err, ERR_BUSY, "waiting for the other nodes");
-    message_free(view);
 
     if (rc != 0 && restore_losses_include_signer(r->change))
         return err_set(err, rc, "waiting for the other nodes and the next status; " START_SIGNER);

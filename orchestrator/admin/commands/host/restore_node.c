@@ -44,13 +44,10 @@ static int check_backup(const char *from, struct err *err)
 
 static bool is_begun(const struct host *h, const char *from)
 {
-    struct buf ours, theirs = {0};
-    bool same = user_read(USER_SELF, path_in(h->etc.text, HOST_RESTORED).text, &ours, NULL) == 0 &&
-                user_read(USER_SELF, path_in(from, BACKUP_SUMS).text, &theirs, NULL) == 0 &&
-                bytes_equal(buf_view(&ours), buf_view(&theirs));
-    buf_done(&ours);
-    buf_done(&theirs);
-    return same;
+    CLEANUP(buf_done) struct buf ours = {0}, theirs = {0};
+    return user_read(USER_SELF, path_in(h->etc.text, HOST_RESTORED).text, &ours, NULL) == 0 &&
+           user_read(USER_SELF, path_in(from, BACKUP_SUMS).text, &theirs, NULL) == 0 &&
+           bytes_equal(buf_view(&ours), buf_view(&theirs));
 }
 
 static int check_empty(const struct host *h, struct err *err)
@@ -90,21 +87,20 @@ static int check_log(const struct host *h, const struct roster_node *listed, boo
  */
 static bool find_removed_entry(const struct host *h, struct roster_entry *ret)
 {
-    bool is_found = false;
-    for (size_t i = h->loaded.files.count; !is_found && i-- > 0;) {
+    for (size_t i = h->loaded.files.count; i-- > 0;) {
         const struct folder_file *file = h->loaded.files.at[i];
-        struct document *roster = NULL;
+        CLEANUP_POINTER(document_unref) struct document *roster = NULL;
         if (file->claim.type != DOCUMENT_ROSTER ||
             loader_verify(&h->loaded, buf_view(&file->note), file->path, &roster, &(struct err){0}) != 0)
             continue;
 
         const struct roster_node *entry = roster_find(roster, bytes_str(h->name));
-        is_found = entry != NULL;
-        if (is_found)
+        if (entry != NULL) {
             roster_entry_init(ret, entry);
-        document_unref(roster);
+            return true;
+        }
     }
-    return is_found;
+    return false;
 }
 
 /* A saved store is not used, because nothing shows that no other copy has run since. `plan` checks that the mirrors
@@ -201,7 +197,7 @@ static int read_key_history(void *arg, const char *path, [[maybe_unused]] const 
 {
     struct key_history *k = arg;
     CLEANUP(buf_done) struct buf note = {0};
-    struct document *d = NULL;
+    CLEANUP_POINTER(document_unref) struct document *d = NULL;
     if (file_read(path, NOTE_MAX, &note, NULL) != 0 || document_parse_note(buf_view(&note), path, &d, NULL) != 0)
         return 0;
 
@@ -210,7 +206,6 @@ static int read_key_history(void *arg, const char *path, [[maybe_unused]] const 
         k->listed_version = d->version;
     if (was != NULL && roster_entry_shares_keys(was, k->token) && d->version > k->token_version)
         k->token_version = d->version;
-    document_unref(d);
     return 0;
 }
 

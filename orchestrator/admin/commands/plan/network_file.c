@@ -496,8 +496,7 @@ int network_file_parse(struct bytes text, const char *source, struct network_fil
     f->has_workloads = f->workloads_count > 0 || yaml_has(buf_view(&plain), "workloads");
     if (rc == 0 && check(f, err) != 0) {
         (void)yaml_place(buf_view(&plain), source, err);
-        rc = ERR_CONFIG;
-        err->code = rc;
+        rc = err_recode(err, ERR_CONFIG);
     }
 
     if (rc != 0) {

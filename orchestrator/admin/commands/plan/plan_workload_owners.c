@@ -51,7 +51,7 @@ static size_t list_policies(const struct planning *p, const struct prefix_polici
 static struct description place_of(const struct owned *o)
 {
     struct description place = {""}, lines = {""};
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     struct bytes line;
     if (o->path == NULL) {
         description_add(&place, "", "policy %s", o->policy->name);
@@ -64,7 +64,6 @@ static struct description place_of(const struct owned *o)
             if (bytes_contain(line, KEY))
                 description_add(&lines, ", ", "%u", number);
     }
-    buf_done(&text);
 
     description_add(&place, "", "%s", o->path);
     if (lines.text[0] != '\0')

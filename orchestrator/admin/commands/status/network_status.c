@@ -80,7 +80,9 @@ static int ask_node(const struct client_node *n, bool is_connected, bool with_ha
     }
 
     const struct msg_status *s = &answer->status;
+    CLEANUP_POINTER(message_free)
     struct message *endings = control_get(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, NULL);
+    CLEANUP_POINTER(message_free)
     struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     const struct msg_health *health = more != NULL ? &more->health : NULL;
     health_report_add(sum, s, health);
@@ -100,8 +102,6 @@ static int ask_node(const struct client_node *n, bool is_connected, bool with_ha
             print_hashes(s);
     }
 
-    message_free(more);
-    message_free(endings);
     message_free(answer);
     return well ? EXIT_DONE : EXIT_UNAVAILABLE;
 }
@@ -165,7 +165,7 @@ static int show_local(const struct client_config *c, const struct survey_options
 static int run(void *arguments, struct operands, struct err *err)
 {
     struct survey_options *o = arguments;
-    struct client_config *c = NULL;
+    CLEANUP_POINTER(config_free) struct client_config *c = NULL;
     const bool all = o->all || o->full || o->key != NULL || o->html != NULL;
     if (o->watch && (o->json || o->envelopes))
         return err_set(err, ERR_USAGE, "network status: --watch cannot be combined with --json or --envelopes");
@@ -176,16 +176,12 @@ static int run(void *arguments, struct operands, struct err *err)
     o->config = cli_config(o->config);
     TRY(config_load(o->config, &c, err));
 
-    int result;
     if (o->local && c->node_count == 0)
-        result = err_set(err, ERR_USAGE, "network status: --local needs a client.yaml with `nodes`, and %s has none",
-                         o->config);
-    else if (all || (c->is_connected && !o->local))
-        result = survey_command_run(c, o, err);
-    else
-        result = show_local(c, o, err);
-    config_free(c);
-    return result;
+        return err_set(err, ERR_USAGE, "network status: --local needs a client.yaml with `nodes`, and %s has none",
+                       o->config);
+    if (all || (c->is_connected && !o->local))
+        return survey_command_run(c, o, err);
+    return show_local(c, o, err);
 }
 
 static const struct command_option options[] = {

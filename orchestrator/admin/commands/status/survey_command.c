@@ -154,14 +154,11 @@ static int watch(struct remote *r, const struct survey_options *o, struct old_wo
 static int survey(const char *config, const struct survey_options *o, struct err *err)
 {
     CLEANUP(survey_old_workloads_done) struct old_workloads old = {.listed_ms = 0};
-    struct remote *r = NULL;
-    int result = remote_login_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err);
-    if (result == 0 && o->watch)
-        result = watch(r, o, &old);
-    else if (result == 0)
-        result = report(r, o, &old, err);
-    remote_close(r);
-    return result;
+    CLEANUP_POINTER(remote_close) struct remote *r = NULL;
+    TRY(remote_login_open(&(struct remote_source){.config = config, .key = o->key, .is_quiet = true}, &r, err));
+    if (o->watch)
+        return watch(r, o, &old);
+    return report(r, o, &old, err);
 }
 
 int survey_command_run(const struct client_config *c, const struct survey_options *o, struct err *err)

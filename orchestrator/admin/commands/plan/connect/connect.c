@@ -93,7 +93,7 @@ static bool follows_pinned_root(const struct connecting *c, const struct client_
 static bool is_same_network(const struct connecting *c, const struct client_config *existing)
 {
     struct invitation pinned = c->invitation;
-    struct remote *r = NULL;
+    CLEANUP_POINTER(remote_close) struct remote *r = NULL;
     if (!str_equal(existing->network, c->invitation.network))
         return false;
     if (shelf_find_hash(c->remote->shelf, DOCUMENT_ROOT, existing->root_hash) != NULL ||
@@ -102,11 +102,9 @@ static bool is_same_network(const struct connecting *c, const struct client_conf
 
     memcpy(pinned.root_hash, existing->root_hash, HASH_LEN);
     const struct document *newest = shelf_root(c->remote->shelf);
-    bool is_same = remote_login_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
-                   (shelf_find_hash(r->shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
-                    shelf_find_hash(r->shelf, DOCUMENT_ROOT, newest->hash) != NULL);
-    remote_close(r);
-    return is_same;
+    return remote_login_open(&(struct remote_source){.invitation = &pinned, .is_quiet = true}, &r, NULL) == 0 &&
+           (shelf_find_hash(r->shelf, DOCUMENT_ROOT, c->invitation.root_hash) != NULL ||
+            shelf_find_hash(r->shelf, DOCUMENT_ROOT, newest->hash) != NULL);
 }
 
 static bool is_uri(const char *key)
@@ -278,7 +276,7 @@ static int try_key(struct connecting *c, struct err *err)
 /* A key without a role cannot log in yet, which is the normal case for a newcomer. */
 static int try_login(struct connecting *c, struct err *err)
 {
-    struct remote *r = NULL;
+    CLEANUP_POINTER(remote_close) struct remote *r = NULL;
     struct err why = {0};
     TRY(remote_login_open(&(struct remote_source){.config = c->config, .opened_key = &c->key}, &r, err));
     int rc = remote_sync(r, &why);
@@ -297,7 +295,6 @@ static int try_login(struct connecting *c, struct err *err)
     c->lacks_status = rc == 0 && shelf_last_status(r->shelf) == NULL;
     if (rc != 0 && rc != ERR_REFUSED)
         (void)fprintf(stderr, "enfilade: warning: %s\n", why.text);
-    remote_close(r);
     return 0;
 }
 

@@ -67,16 +67,14 @@ static void count(const struct collateral_job *job, const struct msg_collateral_
 static int send_all(const struct collateral_job *job, struct visit_stats *t, struct err *err)
 {
     for (struct cursor file = {job->file}; file.left.len > 0;) {
-        struct message *batch = NULL, *answer = NULL, m = {.type = MESSAGE_COLLATERAL};
+        CLEANUP_POINTER(message_free) struct message *batch = NULL, *answer = NULL;
+        struct message m = {.type = MESSAGE_COLLATERAL};
         TRY(collateral_file_next_batch(&file, &batch, err));
         m.collateral = (struct msg_collateral){{batch->pieces.pieces.at, batch->pieces.pieces.count}};
-        int rc = collateral_ask(job, &m, MESSAGE_COLLATERAL_TAKEN, &answer, err);
-        message_free(batch);
-        TRY(rc);
+        TRY(collateral_ask(job, &m, MESSAGE_COLLATERAL_TAKEN, &answer, err));
 
         for (size_t i = 0; i < answer->collateral_taken.outcomes.count; i++)
             count(job, &answer->collateral_taken.outcomes.at[i], t);
-        message_free(answer);
     }
     return 0;
 }

@@ -22,19 +22,17 @@ static int take_page(const struct collateral_job *job, unsigned first, size_t *t
 {
     char texts[COLLATERAL_MISSING_PAGE][24];
     struct msg_collateral_name names[COLLATERAL_MISSING_PAGE];
-    struct message *page = NULL,
-                   question = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, COLLATERAL_MISSING_PAGE}}};
+    CLEANUP_POINTER(message_free) struct message *page = NULL;
+    struct message question = {.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, COLLATERAL_MISSING_PAGE}}};
     for (unsigned i = 0; i < COLLATERAL_MISSING_PAGE; i++) {
         (void)snprintf(texts[i], sizeof(texts[i]), COLLATERAL_MISSING_NAME "%u", first + i);
         names[i].name = bytes_str(texts[i]);
     }
 
     TRY(collateral_ask(job, &question, MESSAGE_COLLATERAL, &page, err));
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < page->collateral.items.count && i < COLLATERAL_MISSING_PAGE; i++, ++*total)
-        rc = take_sample(job, &page->collateral.items.at[i], err);
-    message_free(page);
-    return rc;
+    for (size_t i = 0; i < page->collateral.items.count && i < COLLATERAL_MISSING_PAGE; i++, ++*total)
+        TRY(take_sample(job, &page->collateral.items.at[i], err));
+    return 0;
 }
 
 int missing_list(const struct collateral_job *job, struct err *err)

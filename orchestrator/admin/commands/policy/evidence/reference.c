@@ -274,16 +274,14 @@ static int read_image(struct request *r, size_t index, json_t **ret, struct err 
 {
     struct boot_values boot;
     struct bytes text;
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     TRY(file_read(r->from.at[index], BOOT_IMAGE_MAX, &file, err));
-    int rc = boot_image_values(r->from.at[index], buf_view(&file), r->options.format, &r->boot, &boot, err);
-    if (rc == 0 && boot.count == 0 && boot_image_is_binary(buf_view(&file)))
-        rc =
-            err_set(err, ERR_USAGE,
-                    "%s: neither a unified kernel image nor evidence or a measurement; if it is text, save it as UTF-8",
-                    r->from.at[index]);
-    buf_done(&file);
-    TRY(rc);
+    TRY(boot_image_values(r->from.at[index], buf_view(&file), r->options.format, &r->boot, &boot, err));
+    if (boot.count == 0 && boot_image_is_binary(buf_view(&file)))
+        return err_set(
+            err, ERR_USAGE,
+            "%s: neither a unified kernel image nor evidence or a measurement; if it is text, save it as UTF-8",
+            r->from.at[index]);
 
     if (boot.count > 0 && (boot_image_rule(r->options.format)->flags & RULE_IDENTIFIES) == 0)
         return err_set(err, ERR_USAGE,
