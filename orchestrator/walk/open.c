@@ -583,10 +583,10 @@ int open_prefetch(struct enf *e, const struct open_order *order, bool warm, stru
 {
     CLEANUP(gather_result_done) struct gather_result p = {0};
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
-    int rc = open_find_papers(e, order, &p, err);
-    if (rc == 0 && warm)
+    TRY(open_find_papers(e, order, &p, err));
+    if (warm)
         warm_up(e, p.chain);
-    return rc;
+    return 0;
 }
 
 int open_version(struct enf *e, const struct open_order *order, struct document **ret, struct err *err)
