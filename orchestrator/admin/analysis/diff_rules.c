@@ -7,6 +7,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
@@ -283,7 +284,7 @@ static void compare_hsm_roots(const struct pass *p, struct bytes a, struct bytes
             j += HASH_LEN;
 
         if (j == a.len)
-            allows(p, "hsm_roots", "key attestations under the root", printed_hex(BYTES(b.p + i, HASH_LEN)).text);
+            allows(p, "hsm_roots", "key attestations under the root", hex_text(BYTES(b.p + i, HASH_LEN)).text);
     }
 }
 
@@ -348,8 +349,8 @@ static void compare_end_dates(const struct document *was, const struct document 
     if (policy_end_ms(was) == policy_end_ms(now))
         return;
 
-    const struct printed before = printed_time(was->expires_ms);
-    const struct printed after = printed_time(now->expires_ms);
+    const struct value_text before = time_text(was->expires_ms);
+    const struct value_text after = time_text(now->expires_ms);
     if (policy_end_ms(now) == 0)
         diagnostics_warn(r, TOPIC_WEAKER, "expires", "", "it no longer ends at %s", before.text);
     else if (policy_end_ms(was) != 0 && now->expires_ms > was->expires_ms)

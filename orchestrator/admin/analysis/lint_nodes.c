@@ -5,13 +5,13 @@
 #include "common/admission/member_set.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
+#include "common/base/value_text.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/roster_attestation.h"
 #include "common/factors/solver.h"
 #include "orchestrator/admin/analysis/lint_inside.h"
 #include "orchestrator/admin/analysis/members.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/cli/description.h"
 #include <string.h>
 
@@ -359,7 +359,7 @@ static void report_attestations(const struct policy_context *s, struct diagnosti
                          lacking.text);
 
     for (size_t at = 0; at < p->hsm_roots.len; at += HASH_LEN) {
-        const struct printed root = printed_hex(BYTES(p->hsm_roots.p + at, HASH_LEN));
+        const struct value_text root = hex_text(BYTES(p->hsm_roots.p + at, HASH_LEN));
         diagnostics_note(r, TOPIC_ALONE, "hsm-root", root.text,
                          "the holder of the root %s in hsm_roots can attest keys that are in no HSM", root.text);
     }

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/normalize.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -58,7 +59,6 @@ static int add_placeholder_keys(struct filling *d, const char *text, const char 
 
 static int add_values(struct filling *d, const struct policy_context *s, const char *text, struct err *err)
 {
-    char time[CLOCK_TEXT_LEN + 1];
     for (size_t i = 0; i < s->set.count; i++) { /* the first value of a name counts */
         const char *given = s->set.at[i], *equals = strchr(given, '=');
         if (equals == NULL)
@@ -67,10 +67,8 @@ static int add_values(struct filling *d, const struct policy_context *s, const c
     }
 
     TRY(template_add(&d->values, "network", DRAFT_NETWORK, err));
-    clock_text(s->now_ms, time);
-    TRY(add_value(d, bytes_str("issued"), bytes_str(time), err));
-    clock_text(s->now_ms + DRAFT_LIFE_MS, time);
-    TRY(add_value(d, bytes_str("expires"), bytes_str(time), err));
+    TRY(add_value(d, bytes_str("issued"), bytes_str(time_text(s->now_ms).text), err));
+    TRY(add_value(d, bytes_str("expires"), bytes_str(time_text(s->now_ms + DRAFT_LIFE_MS).text), err));
 
     TRY(add_placeholder_keys(d, text, "@owner:", err));
     return add_placeholder_keys(d, text, "@approver:", err);

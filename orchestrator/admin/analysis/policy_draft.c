@@ -5,11 +5,11 @@
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/diagnose.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
 #include "orchestrator/admin/analysis/policy_body.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/base/time_zones.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -104,8 +104,8 @@ static int write_dates(const struct policy_draft *d, const char *source, uint64_
         return err_set(err, ERR_CONFIG, "%s: expires: '%s' must be a time with its zone, like 2030-01-15T00:00:00Z",
                        source, d->end);
 
-    buf_printf(out, "issued: %s\nexpires: %s%s\n", printed_time(expires_ms > now_ms ? now_ms : expires_ms - 1000).text,
-               printed_time(expires_ms).text, d->has_end ? POLICY_END_MARK : "");
+    buf_printf(out, "issued: %s\nexpires: %s%s\n", time_text(expires_ms > now_ms ? now_ms : expires_ms - 1000).text,
+               time_text(expires_ms).text, d->has_end ? POLICY_END_MARK : "");
     return 0;
 }
 
@@ -171,7 +171,7 @@ void policy_draft_write(const struct document *policy, struct buf *out)
     policy_body_write(policy->text, out);
     if (policy_end_ms(policy) == 0)
         return;
-    buf_printf(out, "expires: %s\n", printed_time(policy_end_ms(policy)).text);
+    buf_printf(out, "expires: %s\n", time_text(policy_end_ms(policy)).text);
 }
 
 json_t *policy_draft_tree(const struct document *policy)

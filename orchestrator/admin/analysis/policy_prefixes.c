@@ -1,12 +1,12 @@
 /* policy_prefixes: asks the nodes once, and only about the owners and policies that matter. */
 #include "orchestrator/admin/analysis/policy_prefixes.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/versions/versions.h"
 #include <stdlib.h>
 #include <string.h>
@@ -116,7 +116,7 @@ static void search_key(struct searching *k, const uint8_t *key)
 static void search_root(struct searching *k, const struct root *root)
 {
     for (size_t i = 0; i < root->owner_count; i++) {
-        const struct printed hex = printed_hex(BYTES_OF(root->owners[i].key.public));
+        const struct value_text hex = hex_text(BYTES_OF(root->owners[i].key.public));
         if (json_object_get(k->keys, hex.text) == NULL)
             search_key(k, root->owners[i].key.public);
         (void)json_object_set_new(k->keys, hex.text, json_true());

@@ -1,25 +1,7 @@
-/* printed: writes each text into the struct that it returns. */
+/* printed: writes a text into the struct that it returns. */
 #include "orchestrator/admin/base/printed.h"
-#include "common/base/clock.h"
-#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-struct printed printed_time(uint64_t ms)
-{
-    struct printed time;
-    clock_text(ms, time.text);
-    return time;
-}
-
-struct printed printed_hex(struct bytes data)
-{
-    assert(data.len <= PRINTED_HEX_MAX);
-
-    struct printed hex;
-    hex_encode(data, hex.text);
-    return hex;
-}
 
 struct description printed_text(const char *format, ...)
 {

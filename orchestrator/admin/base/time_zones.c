@@ -117,14 +117,10 @@ struct zone_scan { /* visits each zone that a policy names once */
 
 static void write_zone(const struct zone *z, struct buf *out)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(z->until_ms, time);
-    buf_printf(out, "  - name: %s\n    until: %s\n    offsets:\n", z->name, time);
-    for (const struct zone_offset *o = z->offsets; o < z->offsets + z->count; o++) {
-        clock_text(o->since_ms, time);
-        buf_printf(out, "      - {since: %s, utc: \"%c%02d:%02d\"}\n", time, o->minutes < 0 ? '-' : '+',
-                   abs(o->minutes) / 60, abs(o->minutes) % 60);
-    }
+    buf_printf(out, "  - name: %s\n    until: %s\n    offsets:\n", z->name, time_text(z->until_ms).text);
+    for (const struct zone_offset *o = z->offsets; o < z->offsets + z->count; o++)
+        buf_printf(out, "      - {since: %s, utc: \"%c%02d:%02d\"}\n", time_text(o->since_ms).text,
+                   o->minutes < 0 ? '-' : '+', abs(o->minutes) / 60, abs(o->minutes) % 60);
 }
 
 static int compare_zone(const struct policy_location *at, const struct zone *stated, const struct zone *real,
@@ -232,12 +228,8 @@ int time_zones_limit_and_write(struct buf *text, const char *source, struct err 
     TRY(document_parse(buf_view(text), source, &d, err));
     TRY(policy_location_each_leaf(d, source, find_named_zone, &names_zone, err));
 
-    char date[CLOCK_TEXT_LEN + 1];
-    clock_text(LIFETIME_ENDLESS, date);
-    uint8_t *expires = memmem(text->p, text->len, date, CLOCK_TEXT_LEN);
-    if (names_zone && expires != NULL && d->expires_ms == LIFETIME_ENDLESS && policy_end_ms(d) == 0) {
-        clock_text(d->issued_ms + LIFETIME_WITH_ZONES_MS, date);
-        memcpy(expires, date, CLOCK_TEXT_LEN);
-    }
+    uint8_t *expires = memmem(text->p, text->len, time_text(LIFETIME_ENDLESS).text, CLOCK_TEXT_LEN);
+    if (names_zone && expires != NULL && d->expires_ms == LIFETIME_ENDLESS && policy_end_ms(d) == 0)
+        memcpy(expires, time_text(d->issued_ms + LIFETIME_WITH_ZONES_MS).text, CLOCK_TEXT_LEN);
     return time_zones_write(text, source, NULL, err);
 }

@@ -5,6 +5,7 @@
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/parts.h"
 #include "common/documents/restore_floor.h"
@@ -15,7 +16,6 @@
 #include "common/documents/team.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_lines.h"
@@ -569,7 +569,7 @@ static int parse_into(struct change *c, struct bytes input, const struct shelf *
         return err_set(err, ERR_FORMAT, "there is text after the end of the change");
 
     sha256(c->text, c->hash);
-    WORDS_COPY(c->id, printed_hex(BYTES_OF(c->hash)).text);
+    WORDS_COPY(c->id, hex_text(BYTES_OF(c->hash)).text);
     return 0;
 }
 

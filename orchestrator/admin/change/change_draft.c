@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/policy_end.h"
@@ -263,16 +264,12 @@ static bool write_text(const struct change_draft *d, uint64_t now_ms, enum base_
 {
     const struct document *status = shelf_last_status(d->base);
     struct writing w = {.draft = d, .roots = roots, .has_all_policies = has_all_policies, .out = out};
-    char time[CLOCK_TEXT_LEN + 1];
     buf_done(out);
     buf_init(out, CHANGE_MAX);
 
-    clock_text(now_ms, time);
-    buf_printf(out, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, time);
-    if (d->restore_since_ms != 0) {
-        clock_text(d->restore_since_ms, time);
-        buf_printf(out, "restore-since: %s\n", time);
-    }
+    buf_printf(out, "enfilade: change/v1\nnetwork: %s\ncreated: %s\n", status->network, time_text(now_ms).text);
+    if (d->restore_since_ms != 0)
+        buf_printf(out, "restore-since: %s\n", time_text(d->restore_since_ms).text);
     if (d->raises_level)
         buf_printf(out, CHANGE_RAISE_KEY ": %u\n", STATUS_LEVEL_SSHSIG);
 

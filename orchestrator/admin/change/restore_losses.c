@@ -5,13 +5,13 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_state.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include <inttypes.h>
@@ -194,7 +194,7 @@ static void describe_earlier_restores(const struct change *c, struct change_word
                 w, WORDS_WARNINGS,
                 "The backups have been through a restore at %s. If that restored only a copy of the network, "
                 "do not sign, because the copy's values would replace the real ones.",
-                printed_time(d->issued_ms).text);
+                time_text(d->issued_ms).text);
     }
 }
 

@@ -4,10 +4,10 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/folder.h"
 #include "common/documents/restore_floor.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "orchestrator/client/remote/remote_cache.h"
 #include <stdio.h>
@@ -63,7 +63,7 @@ static int check_one_history(const struct merging *m, struct err *err)
         return err_set(err, ERR_CONFIG,
                        "%.500s comes from a copy of the network that was restored at %s, while the original still ran "
                        "at %s. Move away the backups and caches of the one that you do not want",
-                       m->restore.path.text, printed_time(m->restore.issued_ms).text, printed_time(time_ms).text);
+                       m->restore.path.text, time_text(m->restore.issued_ms).text, time_text(time_ms).text);
     }
     return 0;
 }

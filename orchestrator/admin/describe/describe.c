@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
@@ -11,7 +12,6 @@
 #include "common/documents/succession.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_devices.h"
 #include "orchestrator/admin/change/change_drop.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -295,7 +295,7 @@ static void describe_version(const struct change_document *d, struct change_word
     const bool is_endless = next->expires_ms == LIFETIME_ENDLESS;
     change_words_add(w, WORDS_CHANGES, "Publish version %" PRIu64 " of %s%s, which %s%.10s.", next->version, what, name,
                      is_endless ? "does not expire" : "expires on ",
-                     is_endless ? "" : printed_time(next->expires_ms).text);
+                     is_endless ? "" : time_text(next->expires_ms).text);
 
     /* A policy's lifetime is compared with its rules. lifetimes_parse may have added a second. */
     if (next->type == DOCUMENT_POLICY || d->before == NULL || lifetime_of(next) <= lifetime_of(d->before) + 1000)
@@ -435,7 +435,7 @@ static void describe_edit(const struct change *c, struct remote *r, const struct
     if (e->kind == CHANGE_LIFT_WITHDRAWAL)
         describe_lifted_withdrawal(c, r, e->name, w);
 
-    const struct printed issued = printed_time(c->base_status->issued_ms);
+    const struct value_text issued = time_text(c->base_status->issued_ms);
     if (e->kind == CHANGE_RESET_CLOCK) {
         change_words_add(w, WORDS_CHANGES,
                          "Reset the clock: void status %" PRIu64 " of %s and all earlier ones, and let each log "
@@ -470,7 +470,7 @@ static void describe_lasting(const struct change *c, enum change_edit_kind kind,
 
 static void describe_restore(const struct change *c, struct change_words *w)
 {
-    const struct printed since = printed_time(c->restore_since_ms);
+    const struct value_text since = time_text(c->restore_since_ms);
 
     change_words_add(w, WORDS_CHANGES, "Restore the network from backups. New versions start at %" PRIu64 ".",
                      c->documents[CHANGE_RESTORE_ROOT].next->version);

@@ -1,6 +1,6 @@
 /* describe_attestation: verifies the key attestations that a change adds, and says what they show. */
 #include "common/base/cleanup.h"
-#include "orchestrator/admin/base/printed.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include "orchestrator/admin/join/attestation_source.h"
 
@@ -41,7 +41,7 @@ int describe_attestation(const struct change *c, const struct roster_node *befor
         change_words_add(w, WORDS_WEAKER,
                          "The key attestation of node %s ends at the root %s, which a policy names. It is not a known "
                          "root of %s.",
-                         n->name, printed_hex(BYTES_OF(s.root)).text, s.vendor);
+                         n->name, hex_text(BYTES_OF(s.root)).text, s.vendor);
 
     const struct roster *last = &change_last_roster(c)->roster;
     for (size_t i = 0; i < last->count; i++)

@@ -1,7 +1,7 @@
 /* describe_former: compares the lines of two rosters that concern former nodes and successors. */
+#include "common/base/value_text.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/roster_successors.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/describe/describe_inside.h"
 #include <string.h>
 
@@ -29,7 +29,7 @@ static void describe_former_nodes(const struct roster *before, const struct rost
             change_words_add(w, WORDS_WEAKER,
                              "The roster gets a new line for the former node %s. Whoever has the log key %s can sign "
                              "repair records in its name.",
-                             n->name, printed_hex(BYTES_OF(n->log_key)).text);
+                             n->name, hex_text(BYTES_OF(n->log_key)).text);
     }
 }
 

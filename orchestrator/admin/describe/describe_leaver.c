@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_leaver.h"
@@ -103,7 +104,7 @@ static bool has_chosen_policy(const struct work *k)
 static struct description undo_of(const struct work *k, enum leaver_deed deed)
 {
     struct description text = {""};
-    const struct printed id = printed_hex(BYTES_OF(k->rows->id));
+    const struct value_text id = hex_text(BYTES_OF(k->rows->id));
 
     const bool is_in_use = matters(k, k->latest) && (deed == LEAVER_PUT ? is_value_of_leaver(k, k->latest)
                                                                         : k->versions[k->latest].deed == deed);

@@ -1,8 +1,8 @@
 /* describe_leaving_keys: says what becomes of a key that loses its last role while policies still list it. */
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/key_impact.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -37,7 +37,7 @@ struct leavers {
 
 static void describe_listing(const struct leavers *k, const struct note_key *key, const struct document *policy)
 {
-    const bool is_revoked = change_has_edit(k->change, CHANGE_REVOKE_KEY, printed_hex(BYTES_OF(key->public)).text) ||
+    const bool is_revoked = change_has_edit(k->change, CHANGE_REVOKE_KEY, hex_text(BYTES_OF(key->public)).text) ||
                             status_revokes(k->change->base_status, REVOKED_APPROVER, BYTES_OF(key->public));
     const enum words_section section = is_revoked ? WORDS_AFTERWARDS : WORDS_WARNINGS;
     const char *verb = is_revoked ? "still lists the revoked" : "still trusts the";

@@ -5,6 +5,7 @@
 #include "common/base/duration.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "orchestrator/admin/analysis/diff_conditions.h"
 #include "orchestrator/admin/analysis/pcr_factors.h"
@@ -93,7 +94,7 @@ static void describe_refusal(void *listing, const struct msg_explain *x)
         return;
 
     change_words_add(l->words, WORDS_ACCESS, "Policy %s admits the PCR values of %.128s, which %s refused at %s.",
-                     l->after->name, host.text, l->node->name, printed_time(x->time_ms).text);
+                     l->after->name, host.text, l->node->name, time_text(x->time_ms).text);
     (void)json_object_set_new(l->shown, host.text, json_true());
     l->line_count++;
 }

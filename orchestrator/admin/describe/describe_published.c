@@ -1,10 +1,10 @@
 /* describe_published: uses a change's sentences, except for statuses and teams, which a change describes as edits. */
 #include "orchestrator/admin/describe/describe_published.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/revoked.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/describe/describe_inside.h"
@@ -59,7 +59,7 @@ static int compare_withdrawal(void *arg, const struct withdrawal *row)
     change_words_add(k->words, WORDS_CHANGES,
                      "The status %s withdraws the versions below %" PRIu64 " of %s with the id %s.", k->adverb,
                      row->least_generation, name[0] != '\0' ? name : "the secret",
-                     printed_hex(BYTES_OF(row->envelope)).text);
+                     hex_text(BYTES_OF(row->envelope)).text);
     return 0;
 }
 
@@ -70,7 +70,7 @@ static void compare_revocation(struct comparison *k, const struct revocation *ro
     if (row->kind == REVOKED_DEVICE)
         (void)compare_device(k, row->id);
     else if (!status_revokes(k->other, row->kind, is_node ? bytes_str(row->id) : BYTES_OF(row->hash)))
-        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : printed_hex(BYTES_OF(row->hash)).text);
+        add_row(k, "revokes", revoked_kind_name(row->kind), is_node ? row->id : hex_text(BYTES_OF(row->hash)).text);
 }
 
 static void add_halt(const struct comparison *k, const struct halt *h, const char *name)

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/guard/guard.h"
 #include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/policy_owners.h"
@@ -9,7 +10,6 @@
 #include "common/documents/secret_kind.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -283,7 +283,7 @@ static void report_version(struct checking *k, const struct guard_version *v)
     guard_report_add(k->report, v->may_close ? GUARD_REMOVED : GUARD_VERSION,
                      "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
-                     v->owner != NULL ? v->owner->name : printed_hex(BYTES_OF(d->envelope.owner)).text,
+                     v->owner != NULL ? v->owner->name : hex_text(BYTES_OF(d->envelope.owner)).text,
                      v->effect == IMPACT_UNVERIFIED ? "may" : "would", v->why.text);
 }
 

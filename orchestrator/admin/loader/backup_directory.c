@@ -10,7 +10,6 @@
 #include "common/crypto/openssl_cleanup.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -111,7 +110,7 @@ int backup_directory_write(const char *path, struct bytes data, struct err *err)
 
 int backup_directory_write_time(const char *path, uint64_t time_ms, struct err *err)
 {
-    return backup_directory_write(path, bytes_str(printed_time(time_ms).text), err);
+    return backup_directory_write(path, bytes_str(time_text(time_ms).text), err);
 }
 
 uint64_t backup_directory_read_time(const char *path)

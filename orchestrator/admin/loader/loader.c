@@ -5,13 +5,13 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/parts_files.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/shelf_roots.h"
 #include "common/documents/shelf_sibling.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/key/hardware_key.h"
 #include "orchestrator/admin/remote/remote_login.h"
 #include "orchestrator/client/path.h"
@@ -175,7 +175,7 @@ static int restore_file(struct loader *l, const struct folder_file *file, struct
     /* Two different documents have the same version. The hash lets the user tell them apart. */
     (void)!note_hash(buf_view(&file->note), hash, NULL);
     return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text,
-                   printed_hex(BYTES_OF(hash)).text);
+                   hex_text(BYTES_OF(hash)).text);
 }
 
 /* Puts the files of one type (DOCUMENT_NONE: all but chains) on the shelf, oldest first, without checking expiry. */

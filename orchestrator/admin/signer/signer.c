@@ -3,8 +3,8 @@
 #include "common/base/log.h"
 #include "common/base/minmax.h"
 #include "common/base/notify.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_draft.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/publish/lifetimes.h"
@@ -89,7 +89,7 @@ static int renew(struct signer *s, bool *ret_has_more, struct err *err)
     if (rc == 0) {
         log_info("%s: version %" PRIu64 " is valid until %s",
                  merges ? "merged statuses that had diverged" : "renewed the status", result.status->version,
-                 printed_time(result.status->expires_ms).text);
+                 time_text(result.status->expires_ms).text);
     }
     document_unref(result.status);
 

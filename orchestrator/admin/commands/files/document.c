@@ -6,6 +6,7 @@
 #include "common/base/prefix.h"
 #include "common/base/split.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/objection.h"
 #include "common/documents/parts_files.h"
@@ -116,7 +117,6 @@ static void put_signer(void *arg, struct bytes name)
 
 static int show_json(const struct document *d, struct bytes file)
 {
-    char time[CLOCK_TEXT_LEN + 1];
     struct buf b = {.max = 4 * 1024 * 1024};
     struct json j = json_begin(&b);
 
@@ -126,10 +126,8 @@ static int show_json(const struct document *d, struct bytes file)
     json_number(&j, "version", d->version);
     json_hex(&j, "hash", BYTES_OF(d->hash));
 
-    clock_text(d->issued_ms, time);
-    json_text(&j, "issued", time);
-    clock_text(d->expires_ms, time);
-    json_text(&j, "expires", time);
+    json_text(&j, "issued", time_text(d->issued_ms).text);
+    json_text(&j, "expires", time_text(d->expires_ms).text);
 
     json_open(&j, "signers", '[');
     each_signer(file, put_signer, &j);

@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/analysis/access_workloads.h"
@@ -184,7 +185,7 @@ static const json_t *latest_boot(const struct admission *a, json_t *by_policy)
 /* The result is borrowed, and the same tree is returned for the same document. */
 static json_t *tree_of(struct admission *a, const struct document *policy)
 {
-    const struct printed key = printed_hex(BYTES_OF(policy->hash));
+    const struct value_text key = hex_text(BYTES_OF(policy->hash));
     if (json_object_get(a->trees, key.text) == NULL)
         merge(a, a->trees, json_pack("{so}", key.text, policy_draft_tree(policy)));
     return json_object_get(a->trees, key.text);

@@ -3,9 +3,9 @@
  * The signers choose if the revocation closes a secret, and the signer service never checks that again. */
 #include "orchestrator/admin/commands/plan/plan_leaving_keys.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/plan/plan_inside.h"
 
 struct revoking {
@@ -23,7 +23,7 @@ static void revoke_if_listed(void *revoking, const struct note_key *key)
                     policy_approvers_has_other_use(p->document, key);
 
     if (is_listed)
-        change_draft_edit(r->draft, CHANGE_REVOKE_KEY, printed_hex(BYTES_OF(key->public)).text);
+        change_draft_edit(r->draft, CHANGE_REVOKE_KEY, hex_text(BYTES_OF(key->public)).text);
 }
 
 int plan_leaving_keys_revoke(const struct planning *p, const char *choice, struct change_draft *d, struct err *err)

@@ -9,13 +9,13 @@
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "common/factors/approvals.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_checks.h"
 #include "orchestrator/admin/commands/policy/new_fleet.h"
@@ -313,8 +313,7 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
 
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
     if (has_dates)
-        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", printed_time(now).text,
-                   printed_time(now + LIFE_MS).text);
+        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", time_text(now).text, time_text(now + LIFE_MS).text);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");

@@ -7,6 +7,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "common/evidence/machine_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
@@ -55,7 +56,7 @@ static int add_key(struct fleet *f, X509 *certificate, struct err *err)
     if (machine_name_is_cloud_root(BYTES_OF(hash)))
         return err_set(err, ERR_USAGE, "this is a cloud's root, which certifies the machines of all its customers");
 
-    const struct printed hex = printed_hex(BYTES_OF(hash));
+    const struct value_text hex = hex_text(BYTES_OF(hash));
     json_auto_t *root = json_string(hex.text);
     if (policy_body_list_has(f->roots, root))
         return 0;

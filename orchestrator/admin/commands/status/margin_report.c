@@ -2,8 +2,8 @@
 #include "orchestrator/admin/commands/status/margin_report.h"
 #include "common/base/cleanup.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/client/control.h"
@@ -140,8 +140,7 @@ static bool is_truncated(const struct margin_list *s)
 
 static void print_one(const struct msg_margin *m)
 {
-    printf("envelope %s (%.*s, version %" PRIu64 ") ", printed_hex(m->id).text, PRINTF_BYTES(m->operation),
-           m->generation);
+    printf("envelope %s (%.*s, version %" PRIu64 ") ", hex_text(m->id).text, PRINTF_BYTES(m->operation), m->generation);
     if (m->lacks > 0)
         printf("cannot be opened");
     else

@@ -2,8 +2,8 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/margin_report.h"
@@ -25,7 +25,7 @@ static void print_row(const struct msg_status *s)
             printf("%s%.*s %" PRIu64, i > 0 ? ", " : "", PRINTF_BYTES(d->type), d->version);
     }
 
-    const struct printed until = printed_time(s->status_expires_ms);
+    const struct value_text until = time_text(s->status_expires_ms);
     printf("%s%s\n", s->status_expires_ms != 0 ? " until " : "", s->status_expires_ms != 0 ? until.text : "");
 
     if (s->ledger.len > 0 && !bytes_is(s->ledger, "ready"))

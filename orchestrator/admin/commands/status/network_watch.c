@@ -3,7 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/macros.h"
-#include "orchestrator/admin/base/printed.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/client/control.h"
 #include <inttypes.h>
@@ -91,7 +91,7 @@ static void draw(const struct client_config *c, const struct node_snapshot *all)
     health_report_init(&sum);
 
     printf("%s%s at %s\n", isatty(STDOUT_FILENO) ? CLEAR_SCREEN : "", c->network,
-           printed_time(clock_system_now_ms()).text);
+           time_text(clock_system_now_ms()).text);
     printf("%-14s %9s %7s %9s %15s %5s  %s\n", "node", "entries", "peers ", "releases", "denials", "", "state");
 
     for (size_t i = 0; i < c->node_count; i++) {

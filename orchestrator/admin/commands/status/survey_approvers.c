@@ -2,13 +2,13 @@
  */
 #include "orchestrator/admin/commands/status/survey_approvers.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/approval_check.h"
 #include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/analysis/approver_shortage.h"
 #include "orchestrator/admin/analysis/policy_approvers.h"
 #include "orchestrator/admin/analysis/policy_body.h"
 #include "orchestrator/admin/analysis/prefix_policies.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/cli/shell_word.h"
@@ -133,7 +133,7 @@ static void warn_if_of_leaver(void *leaver, const char *workload)
 static void check_key(void *search, const struct note_key *key)
 {
     struct search *s = search;
-    const struct printed hex = printed_hex(BYTES_OF(key->public));
+    const struct value_text hex = hex_text(BYTES_OF(key->public));
     if (json_object_get(s->seen, hex.text) != NULL)
         return;
 

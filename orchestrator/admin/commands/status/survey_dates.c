@@ -1,8 +1,8 @@
 /* survey_dates: makes one finding for each command that removes such dates. */
 #include "orchestrator/admin/commands/status/survey_dates.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +31,7 @@ static void report(struct survey *s, struct finding finding, const struct dated 
 {
     if (list->count > 0)
         findings_add_with(s, finding, UNCHOSEN "%s (the first is %.10s); %s", list->names,
-                          printed_time(list->first_ms).text, remedy);
+                          time_text(list->first_ms).text, remedy);
 }
 
 static void find_documents(struct survey *s)

@@ -5,6 +5,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/former_nodes.h"
 #include "common/documents/repair_record.h"
@@ -17,7 +18,6 @@
 #include "orchestrator/admin/analysis/policy_leaves.h"
 #include "orchestrator/admin/analysis/policy_prefix.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/exposure_report.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
@@ -446,7 +446,7 @@ static void find_waiting_repairs(struct survey *s)
                          "the operator of %s has consented to give shares of %s to %s, at %s. If that repair is "
                          "intended, `enfilade repair` continues it, and with --dry-run shows what is left. Otherwise "
                          "run `enfilade node consent --withdraw %s` on the host of %s",
-                         c->node, c->pair.replaced, c->pair.successor, printed_time(c->given_ms).text, c->pair.replaced,
+                         c->node, c->pair.replaced, c->pair.successor, time_text(c->given_ms).text, c->pair.replaced,
                          c->node);
     }
 }

@@ -1,6 +1,7 @@
 /* survey_signer: collects the signers from the nodes' Views. A host names its status key NETWORK/NODE. */
 #include "orchestrator/admin/commands/status/survey_signer.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_hardware.h"
 #include "orchestrator/admin/change/change_signatures.h"
@@ -177,7 +178,7 @@ void survey_signer_find_absence(struct survey *s)
         findings_add(s, FINDING_SIGNER_ABSENT, NULL,
                      "no status signer is active, so changes wait, and all secrets stop opening when the "
                      "status expires at %s; %s",
-                     printed_time(s->status->expires_ms).text, remedy);
+                     time_text(s->status->expires_ms).text, remedy);
     } else if (s->status != NULL) {
         findings_add_with(s, (struct finding){.name = FINDING_SIGNER_ABSENT, .state = SURVEY_OUTAGE},
                           "no status signer is active, so %s; %s",
@@ -194,7 +195,7 @@ void survey_signer_write_verdict(const struct survey *s, struct buf *out)
     if (s->signer[0] != '\0' || s->sync_error.code != 0 || !is_status_valid(s))
         return;
 
-    buf_printf(out, " Without a signer, all secrets stop opening at %s.", printed_time(s->status->expires_ms).text);
+    buf_printf(out, " Without a signer, all secrets stop opening at %s.", time_text(s->status->expires_ms).text);
 }
 
 /* A node that has just started lists no signers yet, so the keys decide then. */
@@ -278,6 +279,6 @@ bool survey_signer_describe_loss(const struct survey *s, char ret_text[SURVEY_TE
                    host->entry->name,
                    may_have_standby(s) ? "active status signer; check that a standby runs. Without one"
                                        : "only status signer; add a standby, or bring it back in time. Without it",
-                   printed_time(s->status->expires_ms).text);
+                   time_text(s->status->expires_ms).text);
     return true;
 }

@@ -2,9 +2,9 @@
 #include "orchestrator/admin/commands/status/survey_teams.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/team.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/change/change_signatures.h"
 #include "orchestrator/admin/change/change_team.h"
 #include "orchestrator/admin/commands/status/findings.h"
@@ -139,7 +139,7 @@ static void note_deletion(struct survey *s, const struct document *record, uint6
 {
     const char *name = record->record.secret_name[0] != '\0' ? record->record.secret_name : record->name;
     const char *signer = signer_of(shelf_root(s->remote->shelf), record);
-    const struct printed time = printed_time(delete_ms);
+    const struct value_text time = time_text(delete_ms);
     findings_add_with(s, (struct finding){.name = FINDING_SECRET_DELETION_NEAR, .subject = name, .cause = signer},
                       "the nodes will delete %s%s, which %s has removed, at %s. Until then, a holder can run `enfilade "
                       "secret restore %s`",

@@ -3,8 +3,8 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/status/findings.h"
 #include "orchestrator/admin/commands/status/health_report.h"
 #include "orchestrator/admin/commands/status/survey_access.h"
@@ -243,8 +243,7 @@ static void put_expiries(const struct survey *s, struct buf *out)
         if (e->expires_ms == 0) /* missing collateral has a finding, and no date */
             continue;
 
-        buf_printf(out, "  %s  %s%s%s", printed_time(e->expires_ms).text, e->type, e->name[0] != '\0' ? " " : "",
-                   e->name);
+        buf_printf(out, "  %s  %s%s%s", time_text(e->expires_ms).text, e->type, e->name[0] != '\0' ? " " : "", e->name);
         if (e->version > 0)
             buf_printf(out, " %" PRIu64, e->version);
         buf_str(out, ", ");
@@ -280,7 +279,7 @@ static void put_payloads(const struct survey *s, struct buf *out)
 
 void survey_text_write(const struct survey *s, bool is_full, size_t secret_max, struct buf *out)
 {
-    buf_printf(out, "%s at %s\n\n", s->remote->network, printed_time(s->now_ms).text);
+    buf_printf(out, "%s at %s\n\n", s->remote->network, time_text(s->now_ms).text);
 
     put_nodes(s, out);
 

@@ -1,8 +1,8 @@
 /* build_list: `enfilade build list`, which prints the statements of the signers that current policies name. */
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/collateral/collateral_builds.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/remote/build_nodes.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -27,7 +27,7 @@ static void put_statement(void *arg, const struct build_statement *b, const stru
 
     if (l->json == NULL) {
         buf_printf(&l->out, "%s@%-6" PRIu64 " %-8s %-7s %s  ", b->name, b->version, b->format->name,
-                   build_nodes_state(l->remote, b), printed_time(b->issued_ms).text);
+                   build_nodes_state(l->remote, b), time_text(b->issued_ms).text);
         buf_hex(&l->out, BYTES(hash, 8));
         buf_printf(&l->out, "  %s\n", signer->name);
         return;

@@ -1,7 +1,7 @@
 /* list: lists the collateral of one node, page by page. */
 #include "common/base/clock.h"
 #include "common/base/macros.h"
-#include "orchestrator/admin/base/printed.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/commands/policy/collateral/collateral.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
@@ -12,8 +12,8 @@ static void print_item(const struct collateral_job *job, const struct msg_collat
 {
     bool is_expired = l->expires_ms <= cli_now_s_ms();
     if (job->json == NULL) {
-        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, printed_time(l->issued_ms).text,
-               is_expired ? "EXPIRED" : "expires", printed_time(l->expires_ms).text, l->serial, PRINTF_BYTES(l->name));
+        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, time_text(l->issued_ms).text,
+               is_expired ? "EXPIRED" : "expires", time_text(l->expires_ms).text, l->serial, PRINTF_BYTES(l->name));
         return;
     }
 

@@ -1,10 +1,10 @@
 /* issuer: `enfilade issuer publish`, which signs the keys of an issuer of tokens and sends them to the nodes. */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/value_text.h"
 #include "common/collateral/collateral_issuers.h"
 #include "common/evidence/kit/jws.h"
 #include "orchestrator/admin/base/admin.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/issuer/jwks.h"
 #include "orchestrator/admin/key/user_key.h"
 #include "orchestrator/admin/remote/remote_collateral.h"
@@ -142,7 +142,7 @@ static int print_result(const struct publication *p)
     if (o.json == NULL) {
         buf_printf(&o.out, "%s has published %zu key%s as %s to %zu nodes, valid until %s\n", p->keys.signer.name,
                    p->keys.count, p->keys.count == 1 ? "" : "s", p->name, p->stored_count,
-                   printed_time(p->keys.expires_ms).text);
+                   time_text(p->keys.expires_ms).text);
         return diagnostics_output_print(&o);
     }
 
