@@ -34,11 +34,6 @@ static int add_key(void *arg, const struct device *d)
     return 0;
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-    return memcmp(a, b, HASH_LEN);
-}
-
 static enum tpm_list_kind kind_of(const struct shelf *s, const struct document *policy)
 {
     if (policy == NULL)
@@ -136,7 +131,7 @@ static int write_list(const struct shelf *s, const char *node, uint64_t now_ms, 
 
     const struct tpm_list l = {.keys = buf_view(&keys), .key_count = (uint32_t)(keys.len / TPM_LIST_KEY_LEN)};
     if (l.key_count > 0)
-        qsort(keys.p, l.key_count, TPM_LIST_KEY_LEN, compare_keys);
+        qsort(keys.p, l.key_count, TPM_LIST_KEY_LEN, hash_compare);
 
     CLEANUP(buf_done) struct buf policies = {.max = TPM_LIST_FILE_MAX};
     CLEANUP(buf_done) struct buf rules = {.max = TPM_LIST_FILE_MAX};

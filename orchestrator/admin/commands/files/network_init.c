@@ -409,9 +409,7 @@ static int create(const char *directory, const struct spec *s, const struct netw
     buf_init(&in->ca, 64 * 1024);
     words_copy(in->c.network, sizeof(in->c.network), in->spec.network);
 
-    int rc = make_all(in, err);
-    if (rc != 0 && err->code == 0)
-        err_plain(err, rc);
+    int rc = err_complete(err, make_all(in, err));
 
     buf_done(&in->ca);
     ceremony_close(&in->c);

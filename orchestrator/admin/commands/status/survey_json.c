@@ -139,9 +139,7 @@ static void put_finding(const struct survey_finding *f, struct json *j)
 
 void survey_json_write(const struct survey *s, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "network", s->remote->network);
     json_text(&j, "state", findings_state_name(s->state));
     json_number(&j, "time_ms", s->now_ms);
@@ -180,8 +178,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
         put_finding(&s->findings[i], &j);
     json_close(&j, ']');
 
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 void survey_json_write_secrets(const struct survey *s, struct buf *out)
