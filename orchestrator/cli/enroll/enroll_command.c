@@ -4,6 +4,7 @@
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/value_text.h"
+#include "common/evidence/machine_name.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/enroll/enrollee.h"
@@ -380,6 +381,18 @@ static int post_if_due(struct enrolment *e, struct err *err)
     return err_set(err, rc, "%s", why.text);
 }
 
+/* The signers' commands would refuse such a name. A workload that was enrolled with it earlier keeps it. */
+static int check_new_name(const struct enrolment *e, struct err *err)
+{
+    const bool is_new = !e->me.is_listed && !path_is_file(e->me.certificate.text);
+    if (is_new && machine_name_is_valid(e->me.row.id))
+        return err_set(err, ERR_USAGE,
+                       "%s cannot be enrolled, because only a fleet's machines have names that end with a dot and 12 "
+                       "hex digits; give another --name",
+                       e->me.row.id);
+    return 0;
+}
+
 static int poll_nodes(struct enrolment *e, bool *ret_is_enrolled, struct err *why, struct err *err)
 {
     const bool is_current = join_link_refresh(&e->link, why) == 0;
@@ -399,6 +412,8 @@ static int poll_nodes(struct enrolment *e, bool *ret_is_enrolled, struct err *wh
     if (*ret_is_enrolled)
         return 0;
 
+    if (why->code == ERR_DEVICE)
+        TRY(check_new_name(e, err));
     TRY(post_if_due(e, err));
     if (e->options.tpm.tcti != NULL && e->wait_ms > 0)
         (void)join_items_search(&news, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge, e);
