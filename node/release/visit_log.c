@@ -2,7 +2,6 @@
  *
  * The log line names neither the device nor the secret, because `erase-salts` cannot erase the system journal. */
 #include "common/base/log.h"
-#include "common/base/value_text.h"
 #include "node/release/denial.h"
 #include "node/release/visit_inside.h"
 #include <inttypes.h>
@@ -52,8 +51,9 @@ void visit_log_denial(const struct visit *v, struct bytes denial_id)
         return;
     }
 
-    char rest[96];
-    (void)snprintf(rest, sizeof(rest), "code=%s denial=%s", err_name(v->err.code), hex_text(denial_id).text);
+    char id[2 * DENIAL_ID_LEN + 1], rest[96];
+    hex_encode(denial_id, id);
+    (void)snprintf(rest, sizeof(rest), "code=%s denial=%s", err_name(v->err.code), id);
 
     enum exit_code kind = err_exit(v->err.code);
     bool is_own_fault =

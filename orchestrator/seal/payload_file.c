@@ -1,6 +1,5 @@
 /* payload_file: detached and inline payloads, read in chunks. */
 #include "orchestrator/seal/payload_file.h"
-#include "common/base/value_text.h"
 #include "common/crypto/hash.h"
 #include <errno.h>
 #include <limits.h>
@@ -12,8 +11,9 @@
 
 void payload_file_name(const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation, char ret_name[PAYLOAD_NAME_MAX])
 {
-    snprintf(ret_name, PAYLOAD_NAME_MAX, "%s-%llu.payload", hex_text(BYTES(id, ENVELOPE_ID_LEN)).text,
-             (unsigned long long)generation);
+    char hex[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
+    snprintf(ret_name, PAYLOAD_NAME_MAX, "%s-%llu.payload", hex, (unsigned long long)generation);
 }
 
 uint64_t payload_plain_len(uint64_t sealed_len)

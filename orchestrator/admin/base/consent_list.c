@@ -1,6 +1,5 @@
 /* consent_list: merges what the repairs of many envelopes need from each node. */
 #include "orchestrator/admin/base/consent_list.h"
-#include "common/base/value_text.h"
 #include "common/documents/repair.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
@@ -12,11 +11,13 @@ static void party_word(const struct document *roster, const char *node, const ui
 {
     const struct bytes mlkem = roster_find(roster, bytes_str(node))->mlkem;
     uint8_t hash[HASH_LEN], fingerprint[PARTY_FINGERPRINT_LEN];
+    char hex[2 * PARTY_FINGERPRINT_LEN + 1];
     sha256(mlkem, hash);
     context_party(bytes_str(roster->network), bytes_str(node), seal, mlkem.len > 0 ? BYTES_OF(hash) : BYTES_NONE,
                   fingerprint);
 
-    (void)snprintf(ret, CONSENT_WORD_MAX, "%.*s=%s", (int)NAME_MAX_LEN, node, hex_text(BYTES_OF(fingerprint)).text);
+    hex_encode(BYTES_OF(fingerprint), hex);
+    (void)snprintf(ret, CONSENT_WORD_MAX, "%.*s=%s", (int)NAME_MAX_LEN, node, hex);
 }
 
 /* What does not fit is left out. A later run lists it, after the other repairs are done. */

@@ -2,7 +2,6 @@
  */
 #include "orchestrator/admin/change/change_guard.h"
 #include "common/base/cleanup.h"
-#include "common/base/value_text.h"
 #include "common/documents/policy_owners.h"
 #include "common/documents/roster_keys.h"
 #include "common/documents/secret_name.h"
@@ -105,8 +104,10 @@ int change_guard_ask(const struct change *c, size_t first, size_t end, const str
 
 static void write_line(const struct document *d, char ret[LINE_LEN + 1])
 {
-    (void)snprintf(ret, LINE_LEN + 1, "%s %s %020" PRIu64 "\n", hex_text(BYTES_OF(d->envelope.owner)).text,
-                   hex_text(BYTES_OF(d->envelope.id)).text, d->version);
+    char owner[2 * ED25519_PUBLIC_LEN + 1], id[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(d->envelope.owner), owner);
+    hex_encode(BYTES_OF(d->envelope.id), id);
+    (void)snprintf(ret, LINE_LEN + 1, "%s %s %020" PRIu64 "\n", owner, id, d->version);
 }
 
 static int compare_lines(const void *a, const void *b)

@@ -3,7 +3,6 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/duration.h"
-#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/owner_record.h"
 #include "common/documents/shelf_team.h"
@@ -26,7 +25,9 @@ static const struct document *root_of(const struct remote *r)
 /* With an empty id, this is the prefix of all topics of that owner. */
 static void topic_of(const uint8_t owner[ED25519_PUBLIC_LEN], const char *id, char ret[CHANGE_RECORD_TOPIC_SIZE])
 {
-    (void)snprintf(ret, CHANGE_RECORD_TOPIC_SIZE, PREFIX "%s/%s", hex_text(BYTES(owner, ED25519_PUBLIC_LEN)).text, id);
+    char hex[2 * ED25519_PUBLIC_LEN + 1];
+    hex_encode(BYTES(owner, ED25519_PUBLIC_LEN), hex);
+    (void)snprintf(ret, CHANGE_RECORD_TOPIC_SIZE, PREFIX "%s/%s", hex, id);
 }
 
 static int open_record(const struct remote *r, struct bytes note, struct document **ret, char ret_id[CHANGE_ID_LEN + 1],

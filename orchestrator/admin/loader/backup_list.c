@@ -78,8 +78,10 @@ void backup_entry_write(const struct backup_entry *e, struct buf *out)
 static void write_sum_line(struct bytes text, char ret[SUM_LINE_LEN + 1])
 {
     uint8_t hash[HASH_LEN];
+    char hex[2 * HASH_LEN + 1];
     sha256(text, hash);
-    (void)snprintf(ret, SUM_LINE_LEN + 1, SUM_KEY "%s\n", hex_text(BYTES_OF(hash)).text);
+    hex_encode(BYTES_OF(hash), hex);
+    (void)snprintf(ret, SUM_LINE_LEN + 1, SUM_KEY "%s\n", hex);
 }
 
 void backup_list_write(const struct backup_list *list, struct buf *out)

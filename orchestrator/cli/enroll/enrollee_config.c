@@ -26,8 +26,9 @@
 /* Each root has its own file, so an existing client.yaml stays valid until it is replaced. */
 static int save_root(const struct enrollee *e, const struct document *root, struct path *ret, struct err *err)
 {
-    char name[64];
-    (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, hex_text(BYTES(root->hash, 4)).text);
+    char name[64], mark[9];
+    hex_encode(BYTES(root->hash, 4), mark);
+    (void)snprintf(name, sizeof(name), "root-%" PRIu64 "-%s.note", root->version, mark);
     *ret = path_in(e->documents.text, name);
     TRY(file_make_folder(e->documents.text, 0755, err));
 

@@ -31,8 +31,9 @@ static struct path directory_of(const char *file)
 
 static int write_root(const char *config, const struct document *root, char ret_name[ROOT_NAME_MAX], struct err *err)
 {
-    (void)snprintf(ret_name, ROOT_NAME_MAX, "root-%" PRIu64 "-%s.note", root->version,
-                   hex_text(BYTES(root->hash, 4)).text);
+    char hex[9];
+    hex_encode(BYTES(root->hash, 4), hex);
+    (void)snprintf(ret_name, ROOT_NAME_MAX, "root-%" PRIu64 "-%s.note", root->version, hex);
     return file_write(path_in(directory_of(config).text, ret_name).text, root->note, 0644, err);
 }
 

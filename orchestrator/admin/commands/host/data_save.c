@@ -507,9 +507,10 @@ static int delete_old_files(struct saving *s, struct err *err)
 static bool has_pinned_root(const struct saving *s)
 {
     uint8_t hash[HASH_LEN];
-    char name[HEX_LEN + 8];
+    char hex[HEX_LEN + 1], name[HEX_LEN + 8];
     sha256(s->host->loaded.pinned_root->note, hash);
-    (void)snprintf(name, sizeof(name), "%s.note", hex_text(BYTES_OF(hash)).text);
+    hex_encode(BYTES_OF(hash), hex);
+    (void)snprintf(name, sizeof(name), "%s.note", hex);
     return path_exists(s->to, name);
 }
 
