@@ -1,5 +1,6 @@
 /* json: JSON out and in, by Jansson. */
 #include "orchestrator/cli/json.h"
+#include "common/base/cleanup.h"
 #include <assert.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -77,13 +78,12 @@ void json_text(struct json *j, const char *key, const char *text)
         return;
     }
     json_t *value = json_string(text);
-    struct buf printable = {.max = 4 * strlen(text)};
+    CLEANUP(buf_done) struct buf printable = {.max = 4 * strlen(text)};
     if (value == NULL) {
         buf_printable(&printable, bytes_str(text));
         value = json_stringn(buf_ok(&printable) ? (const char *)printable.p : NULL, printable.len);
     }
     add(j, key, value);
-    buf_done(&printable);
 }
 
 void json_bytes(struct json *j, const char *key, struct bytes text)
@@ -93,10 +93,9 @@ void json_bytes(struct json *j, const char *key, struct bytes text)
 
 void json_hex(struct json *j, const char *key, struct bytes data)
 {
-    struct buf hex = {.max = 2 * data.len};
+    CLEANUP(buf_done) struct buf hex = {.max = 2 * data.len};
     buf_hex(&hex, data);
     json_bytes(j, key, buf_ok(&hex) ? buf_view(&hex) : BYTES("\xff", 1)); /* not UTF-8: fails the output */
-    buf_done(&hex);
 }
 
 void json_number(struct json *j, const char *key, uint64_t v)

@@ -263,8 +263,7 @@ int backup_check(const char *directory, const struct backup_token_keys *keys, st
         return file_fault(scratch.text, errno, "created", err);
     alloc_remove_on_exit(scratch.text);
 
-    struct checking c = {.result = ret, .keys = keys};
-    buf_init(&c.versions, 2 * BACKUP_LIST_MAX);
+    struct checking c = {.result = ret, .keys = keys, .versions.max = 2 * BACKUP_LIST_MAX};
     int rc = check(&c, directory, scratch.text, err);
 
     buf_done(&c.versions);

@@ -101,9 +101,8 @@ static void find_record(const struct remote *r, const struct remote_items *items
 
 static int merge(const struct remote *r, const struct remote_items *items, struct change_record *c, struct err *err)
 {
-    struct merging m = {.change = c};
+    struct merging m = {.change = c, .note.max = OWNER_RECORD_APPROVED_MAX};
     struct bytes text;
-    buf_init(&m.note, OWNER_RECORD_APPROVED_MAX);
     buf_put(&m.note, c->record->text);
 
     for (size_t i = 0; i < items->count; i++)

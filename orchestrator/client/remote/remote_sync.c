@@ -442,12 +442,11 @@ int remote_policies_sync(struct remote *r, struct err *err)
 
 void remote_digest(const struct remote *r, uint8_t ret[HASH_LEN])
 {
-    struct buf all = {.max = 64 + r->count * HASH_LEN};
+    CLEANUP(buf_done) struct buf all = {.max = 64 + r->count * HASH_LEN};
     buf_u64be(&all, r->change_count);
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->view != NULL)
             buf_put(&all, r->nodes[i]->view->view.items_digest);
 
     sha256(buf_view(&all), ret);
-    buf_done(&all);
 }

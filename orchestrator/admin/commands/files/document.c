@@ -81,10 +81,9 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
 
 static void print_signer(void *, struct bytes name)
 {
-    struct buf printable = {.max = 4 * name.len};
+    CLEANUP(buf_done) struct buf printable = {.max = 4 * name.len};
     buf_printable(&printable, name);
     printf("# signed by %.*s (not verified)\n", PRINTF_BYTES(printable));
-    buf_done(&printable);
 }
 
 static void print_repair_records(const struct envelope *e)
