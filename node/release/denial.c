@@ -109,46 +109,38 @@ static int pack_record(struct denial *d, uint64_t entry_index, struct buf *out, 
     return message_pack(&m, out, err);
 }
 
-static bool find_first(void *arg, struct bytes key, struct bytes value)
+static bool find_first(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct buf *first = arg;
-    (void)value;
     buf_put(first, key);
     return false;
 }
 
 static int make_room(struct store_txn *t, struct err *err)
 {
-    struct buf first;
     uint64_t count = 0;
-    buf_init(&first, DENIAL_ID_LEN);
+    CLEANUP(buf_done) struct buf first = {.max = DENIAL_ID_LEN};
     int rc = store_count(t, STORE_DENIALS, &count);
     if (rc == 0 && count >= DENIALS_MAX)
         rc = store_scan(t, STORE_DENIALS, BYTES_NONE, find_first, &first);
     if (rc == 0 && first.len > 0)
         rc = store_delete(t, STORE_DENIALS, buf_view(&first));
-    buf_done(&first);
     return rc == 0 ? 0 : err_set(err, rc, "the table of denials: %s", err_advice_text(rc));
 }
 
 static int put_record(struct denial *d, struct store_txn *t, uint64_t entry_index, struct err *err)
 {
-    struct buf record;
     TRY(make_room(t, err));
-    buf_init(&record, RECORD_MAX);
-    int rc = pack_record(d, entry_index, &record, err);
-    if (rc == 0)
-        rc = store_put(t, STORE_DENIALS, BYTES_OF(d->id), buf_view(&record), true, err);
-    buf_done(&record);
-    return rc;
+    CLEANUP(buf_done) struct buf record = {.max = RECORD_MAX};
+    TRY(pack_record(d, entry_index, &record, err));
+    return store_put(t, STORE_DENIALS, BYTES_OF(d->id), buf_view(&record), true, err);
 }
 
-static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                      struct err *err)
+static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_index,
+                      [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct denial *d = a->arg;
     uint64_t count = 0;
-    (void)time_ms;
     if (d->refusal != NULL)
         TRY(salts_put_approvals(t, entry_index, d->refusal, 1, err));
     if (d->details.len > 0)
@@ -363,8 +355,7 @@ void denial_of_request(void *arg, const struct request_denial *r)
 {
     struct denials *d = arg;
     struct msg_approver approvers[APPROVALS_COUNT_MAX];
-    CLEANUP(buf_done) struct buf notes;
-    buf_init(&notes, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
+    CLEANUP(buf_done) struct buf notes = {.max = (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX};
     for (size_t i = 0; i < r->answers.count; i++) {
         approvers[i] = approval_in_entry(r->answers.yes[i]);
         approval_note(r->answers.yes[i], &notes);
@@ -418,11 +409,10 @@ struct sweep {
     uint8_t id[SWEEP_MOST][DENIAL_ID_LEN];
 };
 
-static bool find_old(void *arg, struct bytes key, struct bytes value)
+static bool find_old(void *arg, struct bytes key, [[maybe_unused]] struct bytes value)
 {
     struct sweep *s = arg;
     uint64_t time_ms = 0;
-    (void)value;
     for (size_t i = 0; i < 6 && key.len == DENIAL_ID_LEN; i++)
         time_ms = time_ms << 8 | key.p[i];
     if (key.len != DENIAL_ID_LEN || time_ms >= s->before_ms)
@@ -447,10 +437,9 @@ static void sweep_run(struct worker_job *job)
         return;
 }
 
-static void sweep_done(struct worker_job *job, bool cancelled)
+static void sweep_done(struct worker_job *job, [[maybe_unused]] bool cancelled)
 {
     struct sweep *s = (struct sweep *)job;
-    (void)cancelled;
     s->owner->sweeping = false;
     free(s);
 }

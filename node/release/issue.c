@@ -1,5 +1,6 @@
 /* issue: finds an existing grant or makes a new one, with its request to the token and its log entries. */
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "node/ledger/lost.h"
 #include "node/release/device_grants.h"
 #include "node/release/visit_inside.h"
@@ -47,11 +48,9 @@ static void explain_quota(struct visit *v)
             continue;
         }
 
-        char end[CLOCK_TEXT_LEN + 1];
-        clock_text(v->quota_used.end_ms, end);
         leaf->met = false;
         leaf->code = ERR_QUOTA;
-        (void)snprintf(leaf->actual, sizeof(leaf->actual), "used up until %s", end);
+        (void)snprintf(leaf->actual, sizeof(leaf->actual), "used up until %s", time_text(v->quota_used.end_ms).text);
         return;
     }
 }
@@ -361,11 +360,10 @@ int issue_grant(struct visit *v)
     return 0;
 }
 
-static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
-                        struct err *err)
+static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entry_index,
+                        [[maybe_unused]] uint64_t time_ms, struct err *err)
 {
     struct visit *v = a->arg;
-    (void)time_ms;
     TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
     return put_rows(v, t, entry_index, err);
 }

@@ -1,5 +1,6 @@
 /* ask: the node's side of tokend. */
 #include "node/token/ask.h"
+#include "common/base/cleanup.h"
 #include "common/base/minmax.h"
 #include "common/base/mutant.h"
 #include "node/token/ids.h"
@@ -339,10 +340,9 @@ static bool take_worker_fault(struct ask *a, const struct message *m)
     return is_fault;
 }
 
-static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *ret)
+static void on_alloc(uv_handle_t *h, [[maybe_unused]] size_t suggested, uv_buf_t *ret)
 {
     struct link *l = h->data;
-    (void)suggested;
     *ret = uv_buf_init(l->ask->buffer, READ_MAX);
 }
 
@@ -350,7 +350,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 {
     struct link *l = stream->data;
     struct ask *a = l->ask;
-    struct message *m = NULL;
+    CLEANUP_POINTER(message_free) struct message *m = NULL;
     if (n == 0)
         return;
     if (n < 0) {
@@ -358,14 +358,11 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
         return;
     }
     if (record_unpack(BYTES(b->base, (size_t)n), &m, NULL) != 0 || ids_of(m) == NULL) {
-        message_free(m);
         on_link_lost(l, "tokend sent a malformed record");
         return;
     }
-    if (l == a->link && take_worker_fault(a, m)) {
-        message_free(m);
+    if (l == a->link && take_worker_fault(a, m))
         return;
-    }
     if (!l->proven && l->leaf_id == 0)
         a->reconnect_ms = 0;
     l->proven = true;
@@ -381,7 +378,6 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
     } else {
         on_reply(a, m);
     }
-    message_free(m);
     fill_window(a);
 }
 

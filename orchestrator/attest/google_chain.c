@@ -85,8 +85,7 @@ static int fetch_one(const char *url, const struct metadata *mirror, const struc
     else
         TRY(resolve(&server, err));
 
-    CLEANUP(buf_done) struct buf body;
-    buf_init(&body, METADATA_ANSWER_MAX);
+    CLEANUP(buf_done) struct buf body = {.max = METADATA_ANSWER_MAX};
     TRY(metadata_request(&server, path, NULL, limit, &body, err));
     if (cert_bundle_add(chain, buf_view(&body), NULL) != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s%s holds no certificate", host, path);
@@ -122,7 +121,7 @@ static int complete(struct cert_bundle *chain, const struct metadata *mirror, co
 int google_chain_fetch(struct bytes leaf, const struct metadata *mirror, const struct time_limit *limit,
                        struct buf *out, struct err *err)
 {
-    struct cert_bundle chain = {0};
+    CLEANUP(cert_bundle_done) struct cert_bundle chain = {0};
     int last = 0;
     int rc = cert_bundle_add(&chain, leaf, err);
 
@@ -133,7 +132,6 @@ int google_chain_fetch(struct bytes leaf, const struct metadata *mirror, const s
 
     for (int i = 1; i <= last; i++)
         cert_bundle_put_pem(cert_bundle_at(&chain, i), out);
-    cert_bundle_done(&chain);
 
     if (rc == 0 && !buf_ok(out)) {
         out->len = 0;

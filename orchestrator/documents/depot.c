@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/folder.h"
 #include "common/documents/payload_holders.h"
 #include "common/documents/restore_floor.h"
@@ -441,7 +442,6 @@ static int load_documents(struct depot *d, struct err *err)
 static int load_all(struct depot *d, bool device, struct err *err)
 {
     const struct client_config *c = d->config;
-    struct buf root;
     if (device && c->device_key != NULL) /* its remedy also opens the other files */
         TRY(workload_files_check_access(c->device_key, err));
     if (c->state != NULL)
@@ -449,7 +449,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
     if (c->documents != NULL && c->host == NULL)
         TRY(check_folder("documents", c->documents, err));
 
-    buf_init(&root, NOTE_MAX);
+    CLEANUP(buf_done) struct buf root = {.max = NOTE_MAX};
     const bool has_state = c->state != NULL && !workload_files_is_roots_state(c);
     d->keeps = has_state && (mkdir(c->state, 0700) == 0 || errno == EEXIST);
     if (has_state && !d->keeps)
@@ -458,7 +458,6 @@ static int load_all(struct depot *d, bool device, struct err *err)
     int rc = file_read(c->root, NOTE_MAX, &root, err);
     if (rc == 0)
         rc = offer_timeless(d, buf_view(&root), c->root, true, err);
-    buf_done(&root);
     if (rc == ERR_DOCUMENTS) /* not the one that root_hash pins: a mistake in client.yaml */
         rc = ERR_CONFIG;
     if (rc != 0)
@@ -744,17 +743,14 @@ const struct certificate_summary *depot_device(const struct depot *d)
 
 int depot_clock(const struct depot *d, uint64_t at_ms, struct err *err)
 {
-    char now[CLOCK_TEXT_LEN + 1], then[CLOCK_TEXT_LEN + 1];
     if (d->signed_ms <= at_ms + CLOCK_SKEW_MS)
         return 0;
 
-    clock_text(at_ms, now);
-    clock_text(d->signed_ms, then);
     return err_set(
         err, ERR_CLOCK,
         "this host's clock is behind, or a signer's was ahead: it says %s here, but the %s was signed at %s; "
         "set the clock, or if it is right, run `enfilade network status`",
-        now, d->signed_name, then);
+        time_text(at_ms).text, d->signed_name, time_text(d->signed_ms).text);
 }
 
 struct bytes depot_envelope(const struct depot *d)

@@ -5,6 +5,7 @@
 #include "common/base/macros.h"
 #include "common/base/option_repeats.h"
 #include "common/base/subprocess.h"
+#include "common/base/value_text.h"
 #include "orchestrator/evidence/evidence_file.h"
 #include "orchestrator/evidence/nvattest_output.h"
 #include <limits.h>
@@ -38,9 +39,8 @@ static int run_program(const char *const *argv, struct buf *out, int *ret_status
 static int collect(struct verification *q, const char *program, const char *device, const char *nonce,
                    struct nvattest_devices *to)
 {
-    CLEANUP(buf_done) struct buf out;
     int status = 0;
-    buf_init(&out, NVATTEST_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf out = {.max = NVATTEST_OUTPUT_MAX};
     int rc = run_program(LIST_OF(program, "collect-evidence", "--device", device, "--nonce", nonce, "--format", "json"),
                          &out, &status, q->err);
     if (rc == 0)
@@ -60,7 +60,7 @@ static int attest(struct verification *q, const char *program, bool with_switche
 {
     struct nvattest_devices devices = {.count = 0};
     uint8_t bind[BIND_LEN], hash[HASH_LEN];
-    char nonce[2 * HASH_LEN + 1], number[24], path[PATH_MAX];
+    char nonce[2 * HASH_LEN + 1], path[PATH_MAX];
     size_t len = 0;
     if (io_read_full(STDIN_FILENO, bind, sizeof(bind), &len) != 0 || len != sizeof(bind))
         return err_set(q->err, ERR_USAGE, "standard input must have the %d bytes to bind", BIND_LEN);
@@ -73,8 +73,7 @@ static int attest(struct verification *q, const char *program, bool with_switche
         TRY(collect(q, program, "nvswitch", nonce, &devices));
 
     for (size_t i = 0; i < devices.count; i++) {
-        (void)snprintf(number, sizeof(number), "%zu", i);
-        TRY(file_join(folder, number, path, sizeof(path), q->err));
+        TRY(file_join(folder, number_text(i).text, path, sizeof(path), q->err));
         TRY(evidence_file_write(&devices.at[i], path, q->err));
     }
     return 0;

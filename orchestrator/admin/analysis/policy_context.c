@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/duration.h"
 #include "common/base/normalize.h"
+#include "common/base/value_text.h"
 #include "common/documents/lifetime.h"
 #include "common/documents/repair.h"
 #include "orchestrator/admin/analysis/policy_draft.h"
@@ -47,8 +48,7 @@ static int add_placeholder_keys(struct filling *d, const char *text, const char 
         words_copy_bytes(key.name, sizeof(name_text), BYTES(name, strcspn(name, "@\n")));
         sha256(whole, key.public);
 
-        CLEANUP(buf_done) struct buf vkey;
-        buf_init(&vkey, 1024);
+        CLEANUP(buf_done) struct buf vkey = {.max = 1024};
         note_key_text(&key, &vkey);
         if (!buf_ok(&vkey))
             return err_nomem(err);
@@ -59,7 +59,6 @@ static int add_placeholder_keys(struct filling *d, const char *text, const char 
 
 static int add_values(struct filling *d, const struct policy_context *s, const char *text, struct err *err)
 {
-    char time[CLOCK_TEXT_LEN + 1];
     for (size_t i = 0; i < s->set.count; i++) { /* the first value of a name counts */
         const char *given = s->set.at[i], *equals = strchr(given, '=');
         if (equals == NULL)
@@ -68,10 +67,8 @@ static int add_values(struct filling *d, const struct policy_context *s, const c
     }
 
     TRY(template_add(&d->values, "network", DRAFT_NETWORK, err));
-    clock_text(s->now_ms, time);
-    TRY(add_value(d, bytes_str("issued"), bytes_str(time), err));
-    clock_text(s->now_ms + DRAFT_LIFE_MS, time);
-    TRY(add_value(d, bytes_str("expires"), bytes_str(time), err));
+    TRY(add_value(d, bytes_str("issued"), bytes_str(time_text(s->now_ms).text), err));
+    TRY(add_value(d, bytes_str("expires"), bytes_str(time_text(s->now_ms + DRAFT_LIFE_MS).text), err));
 
     TRY(add_placeholder_keys(d, text, "@owner:", err));
     return add_placeholder_keys(d, text, "@approver:", err);
@@ -206,8 +203,7 @@ static bool is_wanted(const struct policy_context *s, const char *network)
 
 static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
 {
-    CLEANUP(buf_done) struct buf words;
-    buf_init(&words, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf words = {.max = DOCUMENT_MAX};
     buf_printf(&words, "%s %d%d%d ", e->operation, e->is_hybrid, e->was_classical, (int)e->key.use);
     buf_put(&words, BYTES_OF(e->owner));
     buf_put(&words, BYTES_OF(e->policy_hash));

@@ -132,9 +132,8 @@ static int convert(const char *path, const struct raw *raw, struct spec *s, stru
 
 int spec_load(const char *path, struct spec *ret, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
     void *raw = NULL;
-    buf_init(&text, SPEC_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = SPEC_MAX};
     memset(ret, 0, sizeof(*ret));
     words_copy(ret->owners[0], sizeof(ret->owners[0]), "owner");
     ret->owner_count = 1;
@@ -147,9 +146,7 @@ int spec_load(const char *path, struct spec *ret, struct err *err)
             err_wrap(err, rc, "%s", path);
         yaml_release(&schema, raw);
     }
-    if (rc != 0 && err != NULL)
-        err->code = ERR_CONFIG;
-    return rc != 0 ? ERR_CONFIG : 0;
+    return rc != 0 ? err_recode(err, ERR_CONFIG) : 0;
 }
 
 bool spec_is_development(const char *network, const struct roster *roster)

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/documents/lifetime.h"
 #include "common/factors/time.h"
@@ -116,30 +117,23 @@ struct zone_scan { /* visits each zone that a policy names once */
 
 static void write_zone(const struct zone *z, struct buf *out)
 {
-    char time[CLOCK_TEXT_LEN + 1];
-    clock_text(z->until_ms, time);
-    buf_printf(out, "  - name: %s\n    until: %s\n    offsets:\n", z->name, time);
-    for (const struct zone_offset *o = z->offsets; o < z->offsets + z->count; o++) {
-        clock_text(o->since_ms, time);
-        buf_printf(out, "      - {since: %s, utc: \"%c%02d:%02d\"}\n", time, o->minutes < 0 ? '-' : '+',
-                   abs(o->minutes) / 60, abs(o->minutes) % 60);
-    }
+    buf_printf(out, "  - name: %s\n    until: %s\n    offsets:\n", z->name, time_text(z->until_ms).text);
+    for (const struct zone_offset *o = z->offsets; o < z->offsets + z->count; o++)
+        buf_printf(out, "      - {since: %s, utc: \"%c%02d:%02d\"}\n", time_text(o->since_ms).text,
+                   o->minutes < 0 ? '-' : '+', abs(o->minutes) / 60, abs(o->minutes) % 60);
 }
 
 static int compare_zone(const struct policy_location *at, const struct zone *stated, const struct zone *real,
                         struct err *err)
 {
     for (uint64_t at_ms = real->offsets[0].since_ms; at_ms < real->until_ms;) {
-        char time[CLOCK_TEXT_LEN + 1];
-        clock_text(at_ms, time);
-
         int stated_minutes, real_minutes;
         bool is_known = zone_offset(stated, at_ms, &stated_minutes) && zone_offset(real, at_ms, &real_minutes);
         if (!is_known || stated_minutes != real_minutes)
             return policy_location_fail(at, "time.zone", err,
                                         "at %s, `zones` and this host's tzdata disagree about %s: update tzdata, or "
                                         "sign the unsigned text again",
-                                        time, real->name);
+                                        time_text(at_ms).text, real->name);
 
         at_ms = min_u64(zone_next_change(stated, at_ms), zone_next_change(real, at_ms));
     }
@@ -198,12 +192,11 @@ static struct bytes find_block(struct bytes text)
 int time_zones_write(struct buf *text, const char *source, const struct span *when, struct err *err)
 {
     CLEANUP_POINTER(document_unref) struct document *d = NULL;
-    struct buf out;
     TRY(document_parse(buf_view(text), source, &d, err));
 
     struct bytes block = find_block(d->text);
     size_t before = (size_t)(block.p - d->text.p);
-    buf_init(&out, DOCUMENT_MAX);
+    struct buf out = {.max = DOCUMENT_MAX};
     buf_put(&out, BYTES(d->text.p, before));
     struct zone_scan scan = {.when = when != NULL ? *when : time_zones_span(d), .out = &out};
     int rc = policy_location_each_leaf(d, source, on_leaf, &scan, err);
@@ -235,12 +228,8 @@ int time_zones_limit_and_write(struct buf *text, const char *source, struct err 
     TRY(document_parse(buf_view(text), source, &d, err));
     TRY(policy_location_each_leaf(d, source, find_named_zone, &names_zone, err));
 
-    char date[CLOCK_TEXT_LEN + 1];
-    clock_text(LIFETIME_ENDLESS, date);
-    uint8_t *expires = memmem(text->p, text->len, date, CLOCK_TEXT_LEN);
-    if (names_zone && expires != NULL && d->expires_ms == LIFETIME_ENDLESS && policy_end_ms(d) == 0) {
-        clock_text(d->issued_ms + LIFETIME_WITH_ZONES_MS, date);
-        memcpy(expires, date, CLOCK_TEXT_LEN);
-    }
+    uint8_t *expires = memmem(text->p, text->len, time_text(LIFETIME_ENDLESS).text, CLOCK_TEXT_LEN);
+    if (names_zone && expires != NULL && d->expires_ms == LIFETIME_ENDLESS && policy_end_ms(d) == 0)
+        memcpy(expires, time_text(d->issued_ms + LIFETIME_WITH_ZONES_MS).text, CLOCK_TEXT_LEN);
     return time_zones_write(text, source, NULL, err);
 }

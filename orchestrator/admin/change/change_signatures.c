@@ -2,6 +2,7 @@
 #include "orchestrator/admin/change/change_signatures.h"
 #include "common/base/cleanup.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/crypto/note_keys.h"
 #include "common/documents/secret_name.h"
 #include "common/documents/succession.h"
@@ -357,9 +358,8 @@ static bool must_sign(const struct change_signatures *s, const uint8_t key[ED255
 /* `kind` is "approval" or "cancellation". Returns a view into `ret`. */
 static struct bytes statement(const struct change *c, const char *kind, char ret[STATEMENT_MAX])
 {
-    char hex[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(c->hash), hex);
-    (void)snprintf(ret, STATEMENT_MAX, "enfilade: change-%s/v1\nnetwork: %s\nchange: %s\n", kind, c->network, hex);
+    (void)snprintf(ret, STATEMENT_MAX, "enfilade: change-%s/v1\nnetwork: %s\nchange: %s\n", kind, c->network,
+                   hex_text(BYTES_OF(c->hash)).text);
     return bytes_str(ret);
 }
 
@@ -488,8 +488,7 @@ int change_signatures_sign(struct change_signatures *s, const struct ed25519_sig
     if (change_signatures_find(s, key->public) == NULL)
         return err_set(err, ERR_USAGE, "change %s does not need this key", s->change->id);
 
-    CLEANUP(buf_done) struct buf record;
-    buf_init(&record, RECORD_MAX);
+    CLEANUP(buf_done) struct buf record = {.max = RECORD_MAX};
     hardware_key_follow(change_last_root(s->change));
     hardware_key_announce(key, "this change", count_texts(s, key->public));
     const int rc = write_record(s, key, &record, err);
@@ -700,8 +699,7 @@ bool change_signatures_is_cancellation(const struct change_signatures *s, struct
 
 static int add_to_note(struct buf *note, const struct note_key *key, const struct signature *signature, struct err *err)
 {
-    struct buf longer;
-    buf_init(&longer, NOTE_MAX);
+    struct buf longer = {.max = NOTE_MAX};
     int rc = note_add(buf_view(note), key, signature_view(signature), &longer, err);
     buf_done(note);
     *note = longer;

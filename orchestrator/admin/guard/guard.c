@@ -2,6 +2,7 @@
 #include "orchestrator/admin/guard/guard.h"
 #include "common/admission/tolerance.h"
 #include "common/base/cleanup.h"
+#include "common/base/value_text.h"
 #include "common/documents/audit_levels.h"
 #include "common/documents/policy_end.h"
 #include "common/documents/policy_owners.h"
@@ -9,7 +10,6 @@
 #include "common/documents/secret_kind.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/guard/guard_nodes.h"
 #include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/versions/versions.h"
@@ -181,12 +181,11 @@ static void check_quorums(struct checking *k, size_t phases)
     const struct impact_state *after = &k->during[phases];
     const struct roster *r = &after->roster->roster;
     unsigned levels = 0;
-    CLEANUP(buf_done) struct buf silent = {0};
     for (const struct compared_policy *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
         if (p->name != NULL)
             levels |= audit_levels_of_policy(p->versions[phases]);
 
-    buf_init(&silent, ERR_TEXT_MAX / 4);
+    CLEANUP(buf_done) struct buf silent = {.max = ERR_TEXT_MAX / 4};
     for (size_t i = 0; i < r->count; i++)
         if ((r->nodes[i].roles & NODE_MIRROR) != 0 && !after->nodes[i].serves)
             buf_printf(&silent, "%s %s", silent.len == 0 ? "; not serving:" : "", r->nodes[i].name);
@@ -284,7 +283,7 @@ static void report_version(struct checking *k, const struct guard_version *v)
     guard_report_add(k->report, v->may_close ? GUARD_REMOVED : GUARD_VERSION,
                      "version %" PRIu64 " of secret %s (envelope %s) of owner %s %s close: %s", d->version,
                      d->envelope.secret_name[0] != '\0' ? d->envelope.secret_name : d->envelope.operation, d->name,
-                     v->owner != NULL ? v->owner->name : printed_hex(BYTES_OF(d->envelope.owner)).text,
+                     v->owner != NULL ? v->owner->name : hex_text(BYTES_OF(d->envelope.owner)).text,
                      v->effect == IMPACT_UNVERIFIED ? "may" : "would", v->why.text);
 }
 
@@ -433,17 +432,15 @@ static int find_effective(const struct checking *k, const struct document *envel
 static int check_version(void *arg, const struct stored_version *stored, struct err *err)
 {
     struct checking *k = arg;
-    struct document *effective = NULL;
+    CLEANUP_POINTER(document_unref) struct document *effective = NULL;
     TRY(find_effective(k, stored->envelope, &effective, err));
 
     struct guard_version v = {
         .envelope = effective, .owner = find_owner(k, &effective->envelope), .is_removed = !versions_is_in_use(stored)};
     const bool is_wanted = k->question->seal == NULL || has_share_under(&effective->envelope, k->question->seal);
-    int rc = 0;
-    if (is_wanted)
-        rc = judge(k, &v, err);
-    document_unref(effective);
-    return rc;
+    if (!is_wanted)
+        return 0;
+    return judge(k, &v, err);
 }
 
 /* ---- one envelope of each layout */

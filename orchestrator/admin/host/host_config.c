@@ -1,9 +1,11 @@
 /* host_config: reads top-level keys without a schema, and replaces them line by line. */
 #include "orchestrator/admin/host/host_config.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml_typed.h"
 #include "common/net/address.h"
 #include "orchestrator/admin/host/host_dev.h"
@@ -170,11 +172,10 @@ static int write_dev_softhsm_conf(const struct host *h, struct err *err)
 
 int host_config_create_token(const struct host *h, const struct host_new_token *t, struct err *err)
 {
-    struct buf text;
     if (host_dev_is_used(h))
         TRY(write_dev_softhsm_conf(h, err));
 
-    buf_init(&text, CONFIG_EDIT_MAX);
+    struct buf text = {.max = CONFIG_EDIT_MAX};
     buf_printf(&text, HEADING "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n", "enfilade-tokend of", h->name, h->network,
                h->name);
     if (t->settings.len > 0) {
@@ -243,13 +244,10 @@ int host_config_check_listen(const struct node_command *o, struct err *err)
 static int try_bind(const struct sockaddr_storage *address)
 {
     static const int yes = 1;
-    int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    CLEANUP(descriptor_close) int fd = socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     bool is_bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) == 0 &&
                     bind(fd, (const struct sockaddr *)address, sizeof(*address)) == 0;
-    int error = is_bound ? 0 : errno;
-    if (fd >= 0)
-        (void)close(fd);
-    return error;
+    return is_bound ? 0 : errno;
 }
 
 int host_config_try_listen(const struct node_command *o, struct err *err)
@@ -294,17 +292,14 @@ static void set_listen(const struct host *h, bool is_from_backup, struct buf *te
 
 static void set_trust(const struct host *h, struct buf *text)
 {
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(h->root_hash), hash);
     set_path(h, text, "root", h->root);
-    config_edit_set(text, "root_hash", "%s", hash);
+    config_edit_set(text, "root_hash", "%s", hex_text(BYTES_OF(h->root_hash)).text);
     set_path(h, text, "documents", h->documents);
 }
 
 static int write_operator(const struct host *h, struct err *err)
 {
-    struct buf text;
-    buf_init(&text, CONFIG_EDIT_MAX);
+    struct buf text = {.max = CONFIG_EDIT_MAX};
     buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", h->network);
     set_trust(h, &text);
     config_edit_set(&text, "nodes", "[{node: %s, control: %s/control, config: node.yaml}]", h->name,

@@ -227,14 +227,13 @@ void host_keys_add_next(struct host *h)
 static int change_sets(const struct host *h, const char *verb, const char *keep, struct err *err)
 {
     const struct path out = path_in(h->vault.text, "rotated");
-    struct buf text = {0};
+    CLEANUP(buf_done) struct buf text = {0};
     user_remove(&h->token_user, out.text);
     TRY(run_tokend(h, verb, out.text, keep != NULL ? "--keep" : NULL, keep, err));
 
     int rc = user_read(&h->token_user, path_in(out.text, "public.yaml").text, &text, err);
     if (rc == 0)
         rc = file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);
-    buf_done(&text);
 
     user_remove(&h->token_user, out.text);
     return rc;
@@ -248,8 +247,7 @@ int host_keys_rotate(const struct host *h, struct host_key_sets *ret, struct err
 
 int host_keys_destroy_older(const struct host *h, const uint8_t kept_seal[EC_POINT_LEN], struct err *err)
 {
-    CLEANUP(buf_done) struct buf keep;
-    buf_init(&keep, VALUE_MAX);
+    CLEANUP(buf_done) struct buf keep = {.max = VALUE_MAX};
     buf_base64(&keep, BYTES(kept_seal, EC_POINT_LEN));
     const char *text = buf_cstr(&keep);
     if (!buf_ok(&keep))

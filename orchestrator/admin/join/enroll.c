@@ -3,6 +3,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
@@ -21,13 +22,12 @@
 static int choose_end(struct bytes ca, uint64_t now, uint64_t span_ms, uint64_t *ret_ms, struct err *err)
 {
     uint64_t from, to;
-    char time[CLOCK_TEXT_LEN + 1];
     if (certificate_times(ca, &from, &to) != 0)
         return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
 
-    clock_text(to, time);
     if (to <= now)
-        return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one", time);
+        return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one",
+                       time_text(to).text);
     *ret_ms = min_u64(to, now + span_ms);
     return 0;
 }
@@ -101,8 +101,7 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     TRY(identity_cert_load(certificate, &old, err));
 
     char id[CERTIFICATE_NAME_MAX + 1];
-    CLEANUP(buf_done) struct buf spki;
-    buf_init(&spki, PEM_MAX);
+    CLEANUP(buf_done) struct buf spki = {.max = PEM_MAX};
     if (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0)
         return err_set(err, ERR_CONFIG, "%s: not a workload's certificate", certificate);
 
@@ -115,8 +114,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
                    const char *out_key, uint8_t ret_key_hash[HASH_LEN], struct err *err)
 {
     void *key = NULL;
-    CLEANUP(buf_done) struct buf spki;
-    buf_init(&spki, 1024);
+    CLEANUP(buf_done) struct buf spki = {.max = 1024};
     int rc = identity_key_new(&key);
     if (rc == 0)
         rc = identity_spki(key, &spki);

@@ -2,13 +2,14 @@
 #include "orchestrator/admin/loader/backup_directory.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
 #include "common/crypto/openssl_cleanup.h"
 #include "common/documents/payload_holders.h"
 #include "orchestrator/admin/base/alloc.h"
-#include "orchestrator/admin/base/printed.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -24,20 +25,18 @@
 
 static int each_entry(const char *directory, mode_t type, backup_directory_visit visit, void *arg, struct err *err)
 {
-    DIR *dir = opendir(directory);
+    CLEANUP_POINTER(closedir) DIR *dir = opendir(directory);
     if (dir == NULL)
         return errno == ENOENT ? 0 : file_fault(directory, errno, "read", err);
 
-    int rc = 0;
-    for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         const struct path path = path_in(directory, e->d_name);
         struct stat st;
         bool is_ignored = str_equal(e->d_name, ".") || str_equal(e->d_name, "..") || str_equal(e->d_name, "lost+found");
         if (!is_ignored && stat(path.text, &st) == 0 && (st.st_mode & S_IFMT) == type)
-            rc = visit(arg, path.text, e->d_name, err);
+            TRY(visit(arg, path.text, e->d_name, err));
     }
-    (void)closedir(dir);
-    return rc;
+    return 0;
 }
 
 int backup_directory_each_file(const char *directory, backup_directory_visit visit, void *arg, struct err *err)
@@ -111,7 +110,7 @@ int backup_directory_write(const char *path, struct bytes data, struct err *err)
 
 int backup_directory_write_time(const char *path, uint64_t time_ms, struct err *err)
 {
-    return backup_directory_write(path, bytes_str(printed_time(time_ms).text), err);
+    return backup_directory_write(path, bytes_str(time_text(time_ms).text), err);
 }
 
 uint64_t backup_directory_read_time(const char *path)
@@ -175,10 +174,8 @@ bool backup_directory_file_has_hash(const char *path, const uint8_t hash[HASH_LE
 struct path backup_directory_payload(const struct envelope *e)
 {
     struct path path;
-    char owner[2 * ED25519_PUBLIC_LEN + 1], hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(e->owner), owner);
-    hex_encode(BYTES_OF(e->payload_hash), hash);
-    (void)snprintf(path.text, sizeof(path.text), BACKUP_PAYLOADS "/%s-%s-%" PRIu64, owner, hash, e->payload_len);
+    (void)snprintf(path.text, sizeof(path.text), BACKUP_PAYLOADS "/%s-%s-%" PRIu64, hex_text(BYTES_OF(e->owner)).text,
+                   hex_text(BYTES_OF(e->payload_hash)).text, e->payload_len);
     return path;
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/prefix.h"
 #include "common/base/split.h"
+#include "common/base/value_text.h"
 #include "common/base/yaml.h"
 #include "common/documents/secret_name.h"
 #include <inttypes.h>
@@ -85,9 +86,7 @@ static void write_sum_line(struct bytes text, char ret[SUM_LINE_LEN + 1])
 
 void backup_list_write(const struct backup_list *list, struct buf *out)
 {
-    char saved[CLOCK_TEXT_LEN + 1];
-    clock_text(list->saved_ms, saved);
-    buf_printf(out, HEAD "%s\n%s\n", saved, list->has_caught_up ? CAUGHT_UP : NOT_CAUGHT_UP);
+    buf_printf(out, HEAD "%s\n%s\n", time_text(list->saved_ms).text, list->has_caught_up ? CAUGHT_UP : NOT_CAUGHT_UP);
     buf_put(out, list->entries.left);
 
     char sum[SUM_LINE_LEN + 1];

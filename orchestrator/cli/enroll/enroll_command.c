@@ -3,6 +3,8 @@
 #include "common/base/clock.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
+#include "common/base/value_text.h"
+#include "common/evidence/machine_name.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/description.h"
 #include "orchestrator/cli/enroll/enrollee.h"
@@ -87,8 +89,7 @@ static struct description line_of(const struct enrolment *e)
 static int print_rows(const struct enrolment *e, const char *const rows[][2], size_t count, const char *text,
                       struct err *err)
 {
-    struct buf out;
-    buf_init(&out, OUTPUT_MAX);
+    struct buf out = {.max = OUTPUT_MAX};
 
     if (e->json) {
         struct json j = json_begin(&out);
@@ -191,9 +192,7 @@ static struct description text_of(const struct enrolment *e, const char *state, 
 
 static int print_request(const struct enrolment *e, struct err *err)
 {
-    char key[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(e->me.row.key_hash), key);
-
+    const struct value_text key = hex_text(BYTES_OF(e->me.row.key_hash));
     const char *next =
         e->wait_ms > 0
             ? "send the line below to those who sign, who give it to `enfilade add`; this command waits for that change"
@@ -204,7 +203,7 @@ static int print_request(const struct enrolment *e, struct err *err)
     const char *const rows[][2] = {{"workload", e->me.row.id},
                                    {"state", "pending"},
                                    {"fingerprint", e->fingerprint},
-                                   {"key", key},
+                                   {"key", key.text},
                                    {"next", next}};
     const char *state = e->me.workload.keys.ak.len > 0 ? "pending" : "pending, without a TPM";
     return print_rows(e, rows, COUNT_OF(rows), text_of(e, state, next, true).text, err);
@@ -382,6 +381,18 @@ static int post_if_due(struct enrolment *e, struct err *err)
     return err_set(err, rc, "%s", why.text);
 }
 
+/* The signers' commands would refuse such a name. A workload that was enrolled with it earlier keeps it. */
+static int check_new_name(const struct enrolment *e, struct err *err)
+{
+    const bool is_new = !e->me.is_listed && !path_is_file(e->me.certificate.text);
+    if (is_new && machine_name_is_valid(e->me.row.id))
+        return err_set(err, ERR_USAGE,
+                       "%s cannot be enrolled, because only a fleet's machines have names that end with a dot and 12 "
+                       "hex digits; give another --name",
+                       e->me.row.id);
+    return 0;
+}
+
 static int poll_nodes(struct enrolment *e, bool *ret_is_enrolled, struct err *why, struct err *err)
 {
     const bool is_current = join_link_refresh(&e->link, why) == 0;
@@ -401,6 +412,8 @@ static int poll_nodes(struct enrolment *e, bool *ret_is_enrolled, struct err *wh
     if (*ret_is_enrolled)
         return 0;
 
+    if (why->code == ERR_DEVICE)
+        TRY(check_new_name(e, err));
     TRY(post_if_due(e, err));
     if (e->options.tpm.tcti != NULL && e->wait_ms > 0)
         (void)join_items_search(&news, join_items_topic(e->me.row.key_hash, "challenge"), handle_challenge, e);
@@ -522,20 +535,18 @@ static int print_configmap(struct enrolment *e, struct err *err)
         return err_set(err, ERR_USAGE, "--configmap takes only an INVITATION");
     TRY(fetch_for_image(e, err));
 
-    struct buf out;
-    buf_init(&out, CONFIGMAP_MAX);
+    struct buf out = {.max = CONFIGMAP_MAX};
     TRY(enrollee_write_configmap(e->link.remote->shelf, e->link.remote->network, &out, err));
     return cli_print(&out);
 }
 
 static int configure_image(struct enrolment *e, struct err *err)
 {
-    char hash[2 * HASH_LEN + 1];
     TRY(fetch_for_image(e, err));
     TRY(enrollee_write_config(&e->me, e->link.remote, err));
 
-    hex_encode(BYTES_OF(newest_root(e)->hash), hash);
-    const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash}};
+    const struct value_text hash = hex_text(BYTES_OF(newest_root(e)->hash));
+    const char *const rows[][2] = {{"config", e->me.config_path.text}, {"root_hash", hash.text}};
     return print_rows(e, rows, COUNT_OF(rows), NULL, err);
 }
 

@@ -2,6 +2,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "common/dial/want_hints.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
@@ -190,8 +191,7 @@ static bool report_owner(const struct client_config *c, const struct root *root,
     if (was != NULL && is != NULL && memcmp(was->key.public, is->key.public, ED25519_PUBLIC_LEN) == 0)
         return false;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONFIG_EDIT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONFIG_EDIT_MAX};
     const struct root_owner *both[] = {was, is};
     for (size_t i = 0; i < COUNT_OF(both); i++) {
         buf_str(&text, i == 0 ? "from " : " to ");
@@ -262,11 +262,9 @@ static void set_servers(const struct roster *roster, struct buf *text)
 static void set_pins(const struct shelf *s, const char *root_path, struct buf *text)
 {
     const struct document *root = shelf_root(s);
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(root->hash), hash);
 
     config_edit_set(text, "root", "\"%s\"", root_path);
-    config_edit_set(text, "root_hash", "%s", hash);
+    config_edit_set(text, "root_hash", "%s", hex_text(BYTES_OF(root->hash)).text);
     set_owners(&root->root, text);
     set_servers(&shelf_roster(s)->roster, text);
 }
@@ -372,8 +370,7 @@ static void put_block(const char *key, struct bytes text, struct buf *out)
 
 int enrollee_write_configmap(const struct shelf *s, const char *network, struct buf *out, struct err *err)
 {
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONFIG_EDIT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONFIG_EDIT_MAX};
     buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", network);
     buf_str(&text, "attester: {kind: command, command: [enfilade-jwt, kubernetes]}\n");
     set_pins(s, "root.note", &text);

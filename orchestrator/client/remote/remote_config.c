@@ -2,8 +2,10 @@
  * client.yaml changes both the file and the hash. */
 #include "orchestrator/client/remote/remote_config.h"
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/client/config_edit.h"
 #include "orchestrator/client/path.h"
@@ -37,10 +39,8 @@ static int write_root(const char *config, const struct document *root, char ret_
 
 static void set_pin(const char *root_name, const struct document *root, struct buf *text)
 {
-    char hash[2 * HASH_LEN + 1];
-    hex_encode(BYTES_OF(root->hash), hash);
     config_edit_set(text, "root", "%s", root_name);
-    config_edit_set(text, "root_hash", "\"%s\"", hash);
+    config_edit_set(text, "root_hash", "\"%s\"", hex_text(BYTES_OF(root->hash)).text);
 }
 
 static int set_quoted(const char *key, const char *value, struct buf *text, struct err *err)
@@ -64,12 +64,10 @@ static int set_quoted(const char *key, const char *value, struct buf *text, stru
 static int fill_cache(const char *directory, const struct shelf *shelf, struct err *err)
 {
     const struct remote_state state = {.shelf = (struct shelf *)(uintptr_t)shelf};
-    int lock;
+    CLEANUP(descriptor_close) int lock = -1;
     TRY(path_make_directories(directory, 0700, err));
     TRY(path_lock(directory, LOCK_EX, &lock, err));
-    int rc = remote_cache_write(directory, &state, err);
-    (void)close(lock);
-    return rc;
+    return remote_cache_write(directory, &state, err);
 }
 
 static int compose(const struct remote_config *c, const struct document *root, struct buf *out, struct err *err)
@@ -119,14 +117,12 @@ bool remote_config_first_root(const char *path, uint8_t ret_hash[HASH_LEN])
 int remote_config_keep_first_root(const char *path, const uint8_t hash[HASH_LEN], struct err *err)
 {
     uint8_t kept[HASH_LEN];
-    char hex[2 * HASH_LEN + 1];
     struct buf text;
     if (remote_config_first_root(path, kept))
         return 0;
 
     TRY(config_edit_read(path, &text, err));
-    hex_encode(BYTES(hash, HASH_LEN), hex);
-    config_edit_set(&text, FIRST_ROOT_KEY, "%s", hex);
+    config_edit_set(&text, FIRST_ROOT_KEY, "%s", hex_text(BYTES(hash, HASH_LEN)).text);
     return config_edit_write(path, &text, err);
 }
 
@@ -185,8 +181,7 @@ int remote_config_write(const struct remote_config *c, struct err *err)
     if (c->existing != NULL)
         return update(c, root, err);
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, CONFIG_FILE_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = CONFIG_FILE_MAX};
     TRY(compose(c, root, &text, err));
     return config_edit_write(c->path, &text, err);
 }

@@ -1,5 +1,6 @@
 /* dev: enfilade dev: starts and stops a network for development. */
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/base/admin.h"
@@ -221,8 +222,7 @@ static int start_network(const char *directory, int *ret_lock, struct path *ret_
 static int print_settings(const char *directory, bool json)
 {
     const struct path config = path_in(directory, DEV_FILES_CLIENT);
-    struct buf out;
-    buf_init(&out, (size_t)16 * PATH_MAX);
+    struct buf out = {.max = (size_t)16 * PATH_MAX};
     if (json) {
         struct json j = json_begin(&out);
         json_text(&j, "directory", directory);
@@ -260,13 +260,9 @@ static int run_start(void *arguments, struct operands operands, struct err *err)
 static int run_stop(void *arguments, struct operands operands, struct err *err)
 {
     size_t count = 0;
-    int lock = -1;
-    int rc = dev_files_enter(operands.at[0], false, &lock, err);
-    if (rc == 0)
-        rc = stop_programs(&count, err);
-    if (lock >= 0)
-        (void)close(lock);
-    TRY(rc);
+    CLEANUP(descriptor_close) int lock = -1;
+    TRY(dev_files_enter(operands.at[0], false, &lock, err));
+    TRY(stop_programs(&count, err));
 
     if (((const struct arguments *)arguments)->json)
         (void)printf("{\"stopped\": %zu}\n", count);

@@ -6,6 +6,7 @@
 #include "common/base/prefix.h"
 #include "common/base/split.h"
 #include "common/base/unicode_line.h"
+#include "common/base/value_text.h"
 #include "common/documents/devices.h"
 #include "common/documents/objection.h"
 #include "common/documents/parts_files.h"
@@ -80,11 +81,9 @@ static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes
 
 static void print_signer(void *, struct bytes name)
 {
-    struct buf printable;
-    buf_init(&printable, 4 * name.len);
+    CLEANUP(buf_done) struct buf printable = {.max = 4 * name.len};
     buf_printable(&printable, name);
     printf("# signed by %.*s (not verified)\n", PRINTF_BYTES(printable));
-    buf_done(&printable);
 }
 
 static void print_repair_records(const struct envelope *e)
@@ -117,9 +116,7 @@ static void put_signer(void *arg, struct bytes name)
 
 static int show_json(const struct document *d, struct bytes file)
 {
-    struct buf b;
-    char time[CLOCK_TEXT_LEN + 1];
-    buf_init(&b, 4 * 1024 * 1024);
+    struct buf b = {.max = 4 * 1024 * 1024};
     struct json j = json_begin(&b);
 
     json_text(&j, "type", document_type_name(d->type));
@@ -128,10 +125,8 @@ static int show_json(const struct document *d, struct bytes file)
     json_number(&j, "version", d->version);
     json_hex(&j, "hash", BYTES_OF(d->hash));
 
-    clock_text(d->issued_ms, time);
-    json_text(&j, "issued", time);
-    clock_text(d->expires_ms, time);
-    json_text(&j, "expires", time);
+    json_text(&j, "issued", time_text(d->issued_ms).text);
+    json_text(&j, "expires", time_text(d->expires_ms).text);
 
     json_open(&j, "signers", '[');
     each_signer(file, put_signer, &j);
@@ -145,11 +140,10 @@ static int show_json(const struct document *d, struct bytes file)
 /* Reads a document without verifying it. Returns NULL after an error. */
 static struct document *read_quietly(const char *path, struct err *err)
 {
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     struct document *d = NULL;
     if (file_read(path, NOTE_MAX, &file, err) == 0 && document_parse(text_of(buf_view(&file)), path, &d, err) == 0)
         parts_search_near(d->parts, path);
-    buf_done(&file);
     return d;
 }
 
@@ -239,8 +233,7 @@ static int make_vkey(const struct ed25519_signer *key, const char *name, struct 
 /* Returns the exit code. */
 static int print_vkey(const struct note_key *vkey)
 {
-    struct buf b;
-    buf_init(&b, 1024);
+    struct buf b = {.max = 1024};
     note_key_text(vkey, &b);
     buf_str(&b, "\n");
     return cli_print(&b);
@@ -566,8 +559,8 @@ static int verify_parts(const struct loader *l, struct err *err)
 {
     for (size_t i = 0; i < l->files.count; i++) {
         const struct folder_file *file = l->files.at[i];
-        struct document *d = NULL;
-        struct parts *named = NULL;
+        CLEANUP_POINTER(document_unref) struct document *d = NULL;
+        CLEANUP_POINTER(parts_unref) struct parts *named = NULL;
         int rc = parts_from_text(buf_view(&file->note), file->path, &named, err);
         if (named != NULL)
             rc = loader_parse(file, &d, err);
@@ -579,8 +572,6 @@ static int verify_parts(const struct loader *l, struct err *err)
                 rc = parts_load_all(d->parts, err);
         }
 
-        document_unref(d);
-        parts_unref(named);
         if (rc != 0)
             return err_wrap(err, rc, "%s", file->path);
     }

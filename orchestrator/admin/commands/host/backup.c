@@ -4,6 +4,7 @@
  */
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/backup_keys.h"
@@ -95,8 +96,7 @@ static int save_softhsm_conf(const struct host *h, const char *path, const char 
     ret_tokens->text[0] = '\0';
     TRY(user_read(&h->token_user, path, &text, err));
 
-    CLEANUP(buf_done) struct buf rest;
-    buf_init(&rest, text.len + 1);
+    CLEANUP(buf_done) struct buf rest = {.max = text.len + 1};
     for (char *left = buf_cstr(&text); left != NULL;) {
         const char *line = strsep(&left, "\r\n");
         const bool names_tokens = sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) == 1;
@@ -137,13 +137,10 @@ static int save_token(const struct host *h, struct bytes places, const char *to,
     TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
     tokens = host_dev_from_config(h, tokens);
 
-    int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
+    CLEANUP(descriptor_close) int lock = -1; /* enfilade-tokend's lock, so that the PIN and the tokens match */
     TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
-    int rc = save_pins(h, &token, to, err);
-    if (rc == 0)
-        rc = pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
-    (void)close(lock);
-    return rc;
+    TRY(save_pins(h, &token, to, err));
+    return pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
 }
 
 /* The keys are worth saving even if the documents or the store are damaged, so the caller goes on after an error. The
@@ -165,8 +162,7 @@ static int save_public_keys(struct host *h, const char *to, struct err *err)
         return 0;
     host_keys_add_next(h);
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, BACKUP_KEYS_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = BACKUP_KEYS_MAX};
     backup_keys_write(&h->me.node, &text);
     return file_write(path_in(to, BACKUP_KEYS).text, buf_view(&text), 0600, err);
 }

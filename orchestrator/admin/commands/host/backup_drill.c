@@ -4,6 +4,7 @@
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/backup_keys.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/commands/host/backup_marks.h"
@@ -125,7 +126,7 @@ static void compare_keys(const struct host *saved, const char *directory, struct
     const size_t notices_len = d->notices.len;
 
     struct host here;
-    struct loader cache = {.shelf = NULL};
+    CLEANUP(loader_close) struct loader cache = {.shelf = NULL};
     const struct roster_node *present = &here.me.node;
     const bool is_on_host = read_entry_on_host(saved, &here, &(struct err){0}) == 0;
     if (!is_on_host) {
@@ -144,7 +145,6 @@ static void compare_keys(const struct host *saved, const char *directory, struct
 
     if (is_on_host && has_passed(c) && d->notices.len == notices_len)
         backup_marks_set_keys(&here, directory, places);
-    loader_close(&cache);
     host_close(&here);
 }
 
@@ -188,9 +188,8 @@ static void check_keys(struct host *saved, const char *directory, struct backup_
     buf_done(&keys);
 }
 
-static int notice_key_backup(void *notices, const char *path, const char *name, struct err *)
+static int notice_key_backup(void *notices, const char *path, [[maybe_unused]] const char *name, struct err *)
 {
-    (void)name;
     if (is_key_backup(path))
         buf_printf(notices, "%s is a key backup, and was not checked: give that directory to --check\n", path);
     return 0;
@@ -341,11 +340,8 @@ static void write_json(const struct backup_check *c, const char *state, struct b
 static void write_text(const struct backup_check *c, const char *state, struct buf *out)
 {
     buf_printf(out, "%s: %zu of %zu secrets would come back", state, c->secret_count, c->secret_count + c->lost_count);
-    if (c->damage.saved_ms > 0) {
-        char saved[CLOCK_TEXT_LEN + 1];
-        clock_text(c->damage.saved_ms, saved);
-        buf_printf(out, ", as they were at %s", saved);
-    }
+    if (c->damage.saved_ms > 0)
+        buf_printf(out, ", as they were at %s", time_text(c->damage.saved_ms).text);
     buf_str(out, "\n");
 }
 
@@ -354,8 +350,7 @@ static int report(const struct backup_check *c, bool as_json)
     const bool is_complete = has_passed(c);
     const char *state = is_complete ? "ok" : "incomplete";
 
-    struct buf out;
-    buf_init(&out, BACKUP_LIST_MAX);
+    struct buf out = {.max = BACKUP_LIST_MAX};
     if (as_json) {
         write_json(c, state, &out);
     } else {

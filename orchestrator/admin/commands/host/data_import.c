@@ -96,10 +96,9 @@ static int ask_for_note(const struct importing *m, const char *type, struct byte
 
     struct msg_document_want want = {.type = bytes_str(type), .hash = BYTES_OF(hash)};
     const struct message question = {.type = MESSAGE_GET_DOCUMENTS, .get_documents.wants = {&want, 1}};
-    struct message *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *answer = NULL;
     TRY(ask(m, &question, MESSAGE_DOCUMENTS, &answer, err));
     *ret_is_known = answer->documents.notes.count > 0;
-    message_free(answer);
     return 0;
 }
 
@@ -218,10 +217,9 @@ static int write_payload(void *arg, struct err *err)
 }
 
 /* Another backup may have an undamaged copy. */
-static int try_backup(void *arg, const char *backup, const char *name, struct err *err)
+static int try_backup(void *arg, const char *backup, [[maybe_unused]] const char *name, struct err *err)
 {
     struct payload_search *s = arg;
-    (void)name;
     if (s->is_stored || !backup_directory_has_payload(backup, s->envelope))
         return 0;
 
@@ -397,16 +395,15 @@ static int import_note(void *arg, const char *path, const char *name, struct err
 /* ---- collateral */
 
 /* Items that have expired or were replaced are refused, which is no loss. */
-static int import_collateral(void *arg, const char *path, const char *name, struct err *err)
+static int import_collateral(void *arg, const char *path, [[maybe_unused]] const char *name, struct err *err)
 {
     const struct importing *m = arg;
-    (void)name;
     if (m->foreign_floor != UINT64_MAX) {
         skip(m, path, bytes_str("it may come from a restore that this network has not been through"));
         return 0;
     }
 
-    struct message *pieces = NULL, *answer = NULL;
+    CLEANUP_POINTER(message_free) struct message *pieces = NULL, *answer = NULL;
     CLEANUP(buf_done) struct buf wire = {0};
     struct err why = {0};
     if (file_read(path, DATA_EXPORT_ROW_MAX, &wire, &why) != 0 ||
@@ -417,18 +414,14 @@ static int import_collateral(void *arg, const char *path, const char *name, stru
 
     const struct message question = {.type = MESSAGE_COLLATERAL,
                                      .collateral.items = {pieces->pieces.pieces.at, pieces->pieces.pieces.count}};
-    int rc = ask(m, &question, MESSAGE_COLLATERAL_TAKEN, &answer, err);
-    message_free(answer);
-    message_free(pieces);
-    return rc;
+    return ask(m, &question, MESSAGE_COLLATERAL_TAKEN, &answer, err);
 }
 
 /* ---- all backups */
 
-static int import_subdirectory(void *arg, const char *backup, const char *name, struct err *err)
+static int import_subdirectory(void *arg, const char *backup, [[maybe_unused]] const char *name, struct err *err)
 {
     struct importing *m = arg;
-    (void)name;
     m->foreign_floor = UINT64_MAX;
     TRY(backup_directory_each_file(backup, note_foreign_floor, m, err));
 

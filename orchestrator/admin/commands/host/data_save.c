@@ -6,12 +6,14 @@
 #include "orchestrator/admin/commands/host/data_save.h"
 #include "common/base/cleanup.h"
 #include "common/base/clock.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/duration.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/macros.h"
 #include "common/base/minmax.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/documents/data_export.h"
 #include "common/documents/parts.h"
 #include "common/documents/payload_holders.h"
@@ -89,10 +91,8 @@ static void save_file(struct saving *s, const char *prefix, const char *suffix, 
                       struct bytes data)
 {
     uint8_t hash[HASH_LEN];
-    char hex[HEX_LEN + 1];
     sha256(data, hash);
-    hex_encode(BYTES_OF(hash), hex);
-    (void)snprintf(entry.path, sizeof(entry.path), "%s%s%s", prefix, hex, suffix);
+    (void)snprintf(entry.path, sizeof(entry.path), "%s%s%s", prefix, hex_text(BYTES_OF(hash)).text, suffix);
     mark_current(s, &entry);
 
     const struct path path = path_in(s->to, entry.path);
@@ -110,13 +110,12 @@ static void save_file(struct saving *s, const char *prefix, const char *suffix, 
 
 static int copy_own_payload(const struct saving *s, const struct envelope *e, struct err *err)
 {
+    CLEANUP(descriptor_close)
     int fd = user_open(&s->host->node_user, path_in(s->host->state.text, backup_directory_payload(e).text).text);
     if (fd < 0)
         return err_set(err, ERR_NOT_FOUND, "%s does not hold it", s->host->name);
 
-    int rc = backup_directory_write_payload(s->to, e, backup_directory_read_fd, &fd, err);
-    (void)close(fd);
-    return rc;
+    return backup_directory_write_payload(s->to, e, backup_directory_read_fd, &fd, err);
 }
 
 struct download {
@@ -531,9 +530,7 @@ static int claim_directory(const struct saving *s, struct err *err)
     if (is_ours || s->host->loaded.pinned_root->root.is_founding) /* the first change replaces that root */
         return 0;
 
-    char hex[HEX_LEN + 1];
-    hex_encode(BYTES_OF(s->host->root_hash), hex);
-    return backup_directory_write(path.text, bytes_str(hex), err);
+    return backup_directory_write(path.text, bytes_str(hex_text(BYTES_OF(s->host->root_hash)).text), err);
 }
 
 static int prepare(const struct saving *s, struct err *err)
@@ -560,8 +557,7 @@ static int write_list(const struct saving *s, struct err *err)
         return 0;
 
     const struct backup_list list = {data_save_time_ms(s->host), s->doubt.code == 0, {buf_view(&s->entries)}};
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, BACKUP_LIST_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = BACKUP_LIST_MAX};
     backup_list_write(&list, &text);
     if (!buf_ok(&text))
         return err_nomem(err);

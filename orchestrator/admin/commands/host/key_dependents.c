@@ -1,6 +1,8 @@
 /* key_dependents: asks the guard about the current roster without one seal key. */
 #include "orchestrator/admin/commands/host/key_dependents.h"
+#include "common/base/cleanup.h"
 #include "common/base/file.h"
+#include "common/base/value_text.h"
 #include "common/documents/roster_keys.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/guard/guard.h"
@@ -121,12 +123,11 @@ static int ask_guard(const struct host *h, const struct loader *live, const uint
                                      .on_version = add_version,
                                      .arg = ret};
 
-    struct guard_report report;
+    CLEANUP(guard_report_done) struct guard_report report;
     int rc = guard_check(&q, &report, err);
     if (rc == 0 && report.unknown.code != 0)
         rc = err_set(err, report.unknown.code, "%s", report.unknown.text);
 
-    guard_report_done(&report);
     free(roster.roster.nodes);
     return rc;
 }
@@ -158,11 +159,8 @@ static int connect_and_ask(const struct host *h, const char *socket, const uint8
 
 static void print_one(const struct key_dependent *d)
 {
-    char id[2 * ENVELOPE_ID_LEN + 1], owner[2 * ED25519_PUBLIC_LEN + 1];
-    hex_encode(BYTES_OF(d->id), id);
-    hex_encode(BYTES_OF(d->owner), owner);
-    printf("envelope %s (%s, version %" PRIu64 ", owner %.16s) ", id, d->name[0] != '\0' ? d->name : d->operation,
-           d->generation, owner);
+    printf("envelope %s (%s, version %" PRIu64 ", owner %.16s) ", hex_text(BYTES_OF(d->id)).text,
+           d->name[0] != '\0' ? d->name : d->operation, d->generation, hex_text(BYTES_OF(d->owner)).text);
 
     if (d->is_removed)
         printf("is removed, and could no longer be restored\n");

@@ -1,5 +1,6 @@
 /* reset: `node reset` deletes what `node join`, `network found` or a restore has put on a host. */
 #include "common/base/cleanup.h"
+#include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "orchestrator/admin/commands/host/backup_names.h"
@@ -99,8 +100,7 @@ static int list_dependents(const struct host *h, struct dependents *d, struct er
 
 static void describe_shares(const struct host *h, struct buf *out)
 {
-    CLEANUP(buf_done) struct buf names;
-    buf_init(&names, ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf names = {.max = ERR_TEXT_MAX};
     struct dependents d = {.node = h->name, .names = &names};
     if (list_dependents(h, &d, &(struct err){0}) != 0) {
         buf_str(out, ". This command cannot tell which secrets need it, so they may close for good without its shares. "
@@ -170,8 +170,7 @@ static int confirm(struct host *h, struct err *err)
     if (standing == STANDING_NEVER_ADMITTED)
         return 0;
 
-    CLEANUP(buf_done) struct buf loss;
-    buf_init(&loss, 2 * ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf loss = {.max = 2 * ERR_TEXT_MAX};
     describe_loss(h, standing, &loss);
     if (confirmed == NULL)
         return err_set(err, ERR_USAGE, "nothing was deleted. %.*s. To confirm the reset, run `enfilade node reset %s`",
@@ -196,16 +195,14 @@ static int delete_path(const struct user *u, struct path path, struct err *err)
 
 static int delete_matching(const struct user *u, const struct path *directory, const char *pattern, struct err *err)
 {
-    DIR *d = opendir(directory->text);
+    CLEANUP_POINTER(closedir) DIR *d = opendir(directory->text);
     if (d == NULL)
         return err_errno(err, ERR_IO, directory->text);
 
-    int rc = 0;
-    for (const struct dirent *e = readdir(d); e != NULL && rc == 0; e = readdir(d))
+    for (const struct dirent *e = readdir(d); e != NULL; e = readdir(d))
         if (fnmatch(pattern, e->d_name, FNM_EXTMATCH) == 0)
-            rc = delete_path(u, path_in(directory->text, e->d_name), err);
-    (void)closedir(d);
-    return rc;
+            TRY(delete_path(u, path_in(directory->text, e->d_name), err));
+    return 0;
 }
 
 /* Is this module the SoftHSM whose tokens are in tokend's directory? */
@@ -299,8 +296,7 @@ static int reset_run(struct host *h, struct err *err)
         return err_set(err, ERR_USAGE, "%s is a backup: name the node's own directory", h->etc.text);
 
     struct node_command_result result = {.state = "empty", .change = NODE_UNCHANGED};
-    CLEANUP(buf_done) struct buf remains;
-    buf_init(&remains, KEY_PLACES_MAX);
+    CLEANUP(buf_done) struct buf remains = {.max = KEY_PLACES_MAX};
     buf_str(&remains, "run `enfilade node join` or `enfilade network found`");
     if (has_node(h)) {
         buf_str(&remains, ". Tell the signers that this host's earlier lines are void. If a roster still has this "

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/value_text.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/change/change_file.h"
@@ -76,8 +77,7 @@ static int read_change(struct restoring *r, struct err *err)
     if (change_signatures_are_complete(&r->signatures))
         return 0;
 
-    CLEANUP(buf_done) struct buf missing;
-    buf_init(&missing, ERR_TEXT_MAX);
+    CLEANUP(buf_done) struct buf missing = {.max = ERR_TEXT_MAX};
     change_signatures_write_missing(&r->signatures, &missing);
     return err_set(err, ERR_BUSY, "waiting for the signatures of %.*s", PRINTF_BYTES(missing));
 }
@@ -92,7 +92,7 @@ static int check_change(struct restoring *r, struct err *err)
 static int check_serving(struct restoring *r, struct err *err)
 {
     const struct path control = path_in(r->host->state.text, "control");
-    struct message *view = control_get(control.text, MESSAGE_VIEW_GET, MESSAGE_VIEW, err);
+    CLEANUP_POINTER(message_free) struct message *view = control_get(control.text, MESSAGE_VIEW_GET, MESSAGE_VIEW, err);
     if (view == NULL)
         return ERR_UNAVAILABLE;
 
@@ -106,7 +106,6 @@ static int check_serving(struct restoring *r, struct err *err)
 
     if (view->view.is_catching_up != 0)
         rc = err_set(err, ERR_BUSY, "waiting for the other nodes");
-    message_free(view);
 
     if (rc != 0 && restore_losses_include_signer(r->change))
         return err_set(err, rc, "waiting for the other nodes and the next status; " START_SIGNER);
@@ -201,10 +200,9 @@ static int restore(struct restoring *r, const char *keys, struct err *err)
     TRY(await(r, check_serving, err));
     restore_host_finish(h, r->backups.text);
 
-    char since[CLOCK_TEXT_LEN + 1];
-    clock_text(r->change->restore_since_ms, since);
     TRY(node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "serving"}, err,
-                            "repeat all revocations and removals since %s", since));
+                            "repeat all revocations and removals since %s",
+                            time_text(r->change->restore_since_ms).text));
     return host_tpm_check_test(h, err);
 }
 

@@ -9,13 +9,13 @@
 #include "common/base/macros.h"
 #include "common/base/normalize.h"
 #include "common/base/prefix.h"
+#include "common/base/value_text.h"
 #include "common/base/word_list.h"
 #include "common/evidence/format.h"
 #include "common/factors/approvals.h"
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/base/precheck.h"
-#include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/policy/new_approvers.h"
 #include "orchestrator/admin/commands/policy/new_checks.h"
 #include "orchestrator/admin/commands/policy/new_fleet.h"
@@ -313,8 +313,7 @@ static void write_policy(const struct answers *a, bool has_dates, struct buf *ou
 
     buf_printf(out, "enfilade: policy/v1\nnetwork: %s\nname: %s\n", a->at[NETWORK], a->at[NAME]);
     if (has_dates)
-        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", printed_time(now).text,
-                   printed_time(now + LIFE_MS).text);
+        buf_printf(out, "version: 1\nissued: %s\nexpires: %s\n", time_text(now).text, time_text(now + LIFE_MS).text);
     write_list("operations: ", a->at[OPERATIONS], "", out);
     write_list("owners: ", a->at[OWNERS], "", out);
     buf_str(out, "chain_lifetime_s: 86400\n");
@@ -421,8 +420,7 @@ static int take_workloads(struct answers *a, struct err *err)
 static int take_approvers(struct answers *a, struct err *err)
 {
     json_auto_t *people = split_list(a->at[APPROVERS]);
-    CLEANUP(buf_done) struct buf keys;
-    buf_init(&keys, ANSWER_MAX - 1);
+    CLEANUP(buf_done) struct buf keys = {.max = ANSWER_MAX - 1};
     TRY(new_approvers_resolve(a->network.root, people, &keys, err));
     if (buf_cstr(&keys) == NULL)
         return err_set(err, ERR_USAGE, "these keys are too long together; add the others to the file");

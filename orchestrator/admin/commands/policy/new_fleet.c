@@ -7,6 +7,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/base/mutant.h"
+#include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
 #include "common/evidence/machine_name.h"
 #include "orchestrator/admin/analysis/access_subjects.h"
@@ -55,7 +56,7 @@ static int add_key(struct fleet *f, X509 *certificate, struct err *err)
     if (machine_name_is_cloud_root(BYTES_OF(hash)))
         return err_set(err, ERR_USAGE, "this is a cloud's root, which certifies the machines of all its customers");
 
-    const struct printed hex = printed_hex(BYTES_OF(hash));
+    const struct value_text hex = hex_text(BYTES_OF(hash));
     json_auto_t *root = json_string(hex.text);
     if (policy_body_list_has(f->roots, root))
         return 0;
@@ -89,8 +90,7 @@ static int read_evidence(struct fleet *f, struct err *err)
     if (f->order->evidence.len == 0)
         return 0;
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     buf_printf(&text, "enfilade: policy/v1\nall:\n%.*s", PRINTF_BYTES(f->order->evidence));
 
     CLEANUP(draft_done) struct draft converted = {0};
@@ -214,8 +214,7 @@ static int edit_policy(struct fleet *f, const struct document *policy, struct er
     if (policy_fleet_is_mixed(next))
         return err_set(err, ERR_USAGE, "it has a factor that only an enrolled workload can meet, such as `vouched`");
 
-    CLEANUP(buf_done) struct buf text;
-    buf_init(&text, DOCUMENT_MAX);
+    CLEANUP(buf_done) struct buf text = {.max = DOCUMENT_MAX};
     policy_layout_write(next, &text);
     return json_object_set_new(f->drafts, next->name, json_string(buf_cstr(&text))) == 0 ? 0 : err_nomem(err);
 }

@@ -101,9 +101,8 @@ static void put_secrets(const struct survey *s, const char *key, struct json *j)
 static void put_change(const struct survey *s, const struct pending_change *p, struct json *j)
 {
     const struct pending_change *other = change_pending_conflict(&s->changes, p);
-    CLEANUP(buf_done) struct buf summary, missing;
-    buf_init(&summary, WORDS_MAX);
-    buf_init(&missing, WORDS_MAX);
+    CLEANUP(buf_done) struct buf summary = {.max = WORDS_MAX};
+    CLEANUP(buf_done) struct buf missing = {.max = WORDS_MAX};
     change_pending_write_summary(p, &summary);
     if (p->progress.state == CHANGE_WAITING)
         change_signatures_write_missing(&p->signatures, &missing);
@@ -140,9 +139,7 @@ static void put_finding(const struct survey_finding *f, struct json *j)
 
 void survey_json_write(const struct survey *s, struct buf *out)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
+    struct json j = json_begin(out);
     json_text(&j, "network", s->remote->network);
     json_text(&j, "state", findings_state_name(s->state));
     json_number(&j, "time_ms", s->now_ms);
@@ -181,8 +178,7 @@ void survey_json_write(const struct survey *s, struct buf *out)
         put_finding(&s->findings[i], &j);
     json_close(&j, ']');
 
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_end(&j);
 }
 
 void survey_json_write_secrets(const struct survey *s, struct buf *out)

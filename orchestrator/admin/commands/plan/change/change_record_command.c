@@ -83,10 +83,8 @@ static void write_entry(const struct remote *r, const struct change_record *c, s
 
 static void write_json(const struct remote *r, const struct change_record *c, struct json *j)
 {
-    CLEANUP(buf_done) struct buf summary;
-    CLEANUP(buf_done) struct buf effects;
-    buf_init(&summary, DIAGNOSTICS_OUTPUT_MAX);
-    buf_init(&effects, DIAGNOSTICS_OUTPUT_MAX);
+    CLEANUP(buf_done) struct buf summary = {.max = DIAGNOSTICS_OUTPUT_MAX};
+    CLEANUP(buf_done) struct buf effects = {.max = DIAGNOSTICS_OUTPUT_MAX};
     write_summary(r, c, &summary);
     if (c->state == CHANGE_WAITING)
         write_effects(r, c, &effects);
@@ -107,11 +105,10 @@ static bool has_records(const struct change_session *s)
     return s->loader.remote != NULL && shelf_last_status(s->loader.shelf) != NULL;
 }
 
-static int list_one(void *arg, struct change_record *c, struct err *err)
+static int list_one(void *arg, struct change_record *c, struct err *)
 {
     const struct request *q = arg;
     struct diagnostics_output *o = q->output;
-    (void)err;
     if (c->state != CHANGE_WAITING && !q->lists_all)
         return 0;
     if (o->json == NULL) {

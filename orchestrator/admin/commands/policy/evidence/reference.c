@@ -170,8 +170,7 @@ static void write_hints(const struct request *r, const struct claims *c, struct 
 static int of_piece(struct request *r, struct factor_text *t, struct err *err)
 {
     json_t *values = NULL;
-    CLEANUP(buf_done) struct buf notes;
-    buf_init(&notes, SUGGEST_MAX);
+    CLEANUP(buf_done) struct buf notes = {.max = SUGGEST_MAX};
     for (const struct sample *s = r->samples; s < r->samples + r->sample_count; s++)
         if (s->pieces[t->piece].unverified.code != 0)
             (void)fprintf(stderr, "enfilade: %s: these values are not verified: %s\n", s->pieces[t->piece].path.text,
@@ -232,8 +231,7 @@ static int of_samples(struct request *r, struct err *err)
 
     buf_str(&r->out, first->count > 1 ? "all:\n" : "");
     for (size_t i = 0; rc == 0 && i < first->count; i++) {
-        struct factor_text t = {.format = first->pieces[i].file.format, .piece = i};
-        buf_init(&t.text, SUGGEST_MAX);
+        struct factor_text t = {.format = first->pieces[i].file.format, .piece = i, .text.max = SUGGEST_MAX};
         rc = of_piece(r, &t, err);
         take_text(r, &t);
     }
@@ -276,16 +274,14 @@ static int read_image(struct request *r, size_t index, json_t **ret, struct err 
 {
     struct boot_values boot;
     struct bytes text;
-    struct buf file;
+    CLEANUP(buf_done) struct buf file;
     TRY(file_read(r->from.at[index], BOOT_IMAGE_MAX, &file, err));
-    int rc = boot_image_values(r->from.at[index], buf_view(&file), r->options.format, &r->boot, &boot, err);
-    if (rc == 0 && boot.count == 0 && boot_image_is_binary(buf_view(&file)))
-        rc =
-            err_set(err, ERR_USAGE,
-                    "%s: neither a unified kernel image nor evidence or a measurement; if it is text, save it as UTF-8",
-                    r->from.at[index]);
-    buf_done(&file);
-    TRY(rc);
+    TRY(boot_image_values(r->from.at[index], buf_view(&file), r->options.format, &r->boot, &boot, err));
+    if (boot.count == 0 && boot_image_is_binary(buf_view(&file)))
+        return err_set(
+            err, ERR_USAGE,
+            "%s: neither a unified kernel image nor evidence or a measurement; if it is text, save it as UTF-8",
+            r->from.at[index]);
 
     if (boot.count > 0 && (boot_image_rule(r->options.format)->flags & RULE_IDENTIFIES) == 0)
         return err_set(err, ERR_USAGE,
