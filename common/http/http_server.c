@@ -13,6 +13,7 @@
 #define PATIENCE_MIN_MS 100
 #define POSTPONED_FACTOR 4 /* such a request waits for us, and gets that much more time */
 #define LARGE_MS 10000     /* for sending more than HTTP_POST_MAX */
+#define TURN_MS 2000       /* for which one large request keeps the others unread */
 #define ADDRESS_IN_USE "another program listens there; stop it or choose another address"
 
 union endpoint {
@@ -28,6 +29,7 @@ struct client {
     union endpoint socket;
     struct http_reader *reader;
     bool is_head, is_postponed, was_replaced;
+    bool is_large, awaits_turn;
     size_t received_len;  /* of a request that is not complete yet */
     uint64_t since_ms;    /* its arrival, the end of its request, or the start of its response */
     uint64_t patience_ms; /* from then on, until it may be replaced */
@@ -38,6 +40,8 @@ struct client {
 struct http_server {
     union endpoint listener;
     uv_timer_t timer; /* runs while a connection waits for a slot */
+    uv_timer_t turn_timer;
+    struct client *turn; /* the large request that is being read or answered, or NULL */
     bool is_unix;
     bool is_accept_pending; /* a connection waits for a slot; libuv reports no other until it is accepted */
     unsigned handle_count;
@@ -48,6 +52,7 @@ struct http_server {
 };
 
 static void accept_into(struct http_server *s, struct client *c);
+static void pass_turn(struct http_server *s);
 
 /* ---- handles */
 
@@ -77,6 +82,8 @@ static void on_client_closed(uv_handle_t *handle)
 
     c->id = 0;
     c->is_postponed = false;
+    if (c->server->turn == c)
+        pass_turn(c->server);
     if (c->server->is_accept_pending)
         accept_into(c->server, c);
     remove_handle(c->server);
@@ -84,6 +91,7 @@ static void on_client_closed(uv_handle_t *handle)
 
 static void close_client(struct client *c)
 {
+    c->awaits_turn = false;
     if (c->id != 0 && !uv_is_closing(&c->socket.handle))
         uv_close(&c->socket.handle, on_client_closed);
 }
@@ -229,6 +237,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested_len, uv_buf_t *ret)
     *ret = uv_buf_init(c->server->input, sizeof(c->server->input));
 }
 
+static void await_turn(struct client *c);
+
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
 {
     struct client *c = stream->data;
@@ -241,8 +251,11 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
     const struct http_message *request = http_reader_message(c->reader);
     wipe(input->base, (size_t)len);
     c->received_len += (size_t)len;
-    if (rc == 0 && request == NULL)
+    if (rc == 0 && request == NULL) {
+        if (c->received_len >= HTTP_REQUEST_MAX && !c->is_large)
+            await_turn(c);
         return;
+    }
 
     c->received_len = 0;
     c->since_ms = uv_now(stream->loop);
@@ -255,6 +268,51 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
         refuse(c, HTTP_BAD_REQUEST, "the request is not valid HTTP");
     else
         refuse(c, HTTP_UNAVAILABLE, "there is no memory for the request; try again later");
+}
+
+/* ---- large requests take turns, because a few that were read at once would leave no locked memory for an answer */
+
+static void resume(struct client *c)
+{
+    c->awaits_turn = false;
+    c->since_ms = uv_now(c->socket.handle.loop);
+    if (uv_read_start(&c->socket.stream, on_alloc, on_read) != 0)
+        close_client(c);
+}
+
+/* A peer that stalls, or a request that waits for approvers, must not keep the others waiting. */
+static void on_turn_expired(uv_timer_t *timer)
+{
+    struct http_server *s = timer->data;
+    s->turn = NULL;
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++)
+        if (c->awaits_turn)
+            resume(c);
+}
+
+static void pass_turn(struct http_server *s)
+{
+    s->turn = NULL;
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++) {
+        if (!c->awaits_turn)
+            continue;
+        c->since_ms = uv_now(s->timer.loop); /* it waits for us, so it must not be replaced as idle */
+        if (s->turn == NULL || c->id < s->turn->id)
+            s->turn = c;
+    }
+
+    if (s->turn != NULL) {
+        (void)uv_timer_start(&s->turn_timer, on_turn_expired, TURN_MS, 0);
+        resume(s->turn);
+    }
+}
+
+static void await_turn(struct client *c)
+{
+    c->is_large = c->awaits_turn = true;
+    (void)uv_read_stop(&c->socket.stream);
+    if (c->server->turn == NULL)
+        pass_turn(c->server);
 }
 
 /* ---- listening */
@@ -374,8 +432,9 @@ int http_server_start(uv_loop_t *loop, const char *address, const struct http_ha
 
     add_handle(s, loop, &s->listener, s);
     (void)uv_timer_init(loop, &s->timer);
-    s->timer.data = s;
-    s->handle_count++;
+    (void)uv_timer_init(loop, &s->turn_timer);
+    s->timer.data = s->turn_timer.data = s;
+    s->handle_count += 2;
 
     int rc = listen_on(s, address, err);
     if (rc == 0)
@@ -396,5 +455,6 @@ void http_server_stop(struct http_server *s)
     for (size_t i = 0; i < HTTP_CLIENTS_MAX; i++)
         close_client(&s->clients[i]);
     uv_close((uv_handle_t *)&s->timer, on_own_handle_closed);
+    uv_close((uv_handle_t *)&s->turn_timer, on_own_handle_closed);
     uv_close(&s->listener.handle, on_own_handle_closed); /* this also removes a unix socket */
 }

@@ -3,7 +3,7 @@
  * It serves GET, HEAD and optionally other methods, and closes each connection after one request. All functions and
  * callbacks run on the loop's thread. When all HTTP_CLIENTS_MAX slots are in use, further connections wait in the
  * kernel's queue. They replace those that have taken HTTP_PATIENCE_MS, so idle peers cannot lock others out. Postponed
- * requests are replaced last, and get 503. */
+ * requests are replaced last, and get 503. Requests beyond HTTP_REQUEST_MAX are read one after the other. */
 #ifndef ENFILADE_HTTP_SERVER_H
 #define ENFILADE_HTTP_SERVER_H
 

@@ -10,6 +10,7 @@
 #define WIPED_HEAP_SMALL_MAX ((size_t)2 * 1024 * 1024)  /* bytes of small blocks: half of the heap for secrets */
 #define WIPED_HEAP_PAGES_MAX ((size_t)32 * 1024 * 1024) /* bytes of all other blocks, if the limit allows as much */
 #define WIPED_HEAP_ADVICE "raise the limit of locked memory (LimitMEMLOCK= in systemd, ulimit -l)"
+#define WIPED_HEAP_FULL_ADVICE "send fewer or smaller requests at once, or " WIPED_HEAP_ADVICE " if it is below 40 MiB"
 
 /* Call it once the heap for secrets exists (secret.h). It also locks the part of the stack that the calling function
  * uses for its further calls. With may_swap, a block that cannot be locked comes from malloc. Returns false, and

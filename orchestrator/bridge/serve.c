@@ -104,7 +104,7 @@ static void on_watchdog(uv_timer_t *timer)
 {
     struct bridge *b = timer->data;
     if (b->reported_failure_count != wiped_heap_failure_count())
-        log_warn("requests have failed because no locked memory was left: " WIPED_HEAP_ADVICE);
+        log_warn("requests have failed because no locked memory was left: " WIPED_HEAP_FULL_ADVICE);
     b->reported_failure_count = wiped_heap_failure_count();
     notify_alive();
 }

@@ -122,7 +122,7 @@ int vault_api_answer(const struct vault_api *api, const struct http_message *req
     struct err err = {0};
     int rc = dispatch(&c, &err);
     if (c.is_out_of_memory)
-        rc = err_set(&err, ERR_BUSY, "enfilade-bridge has no locked memory left: try again, or " WIPED_HEAP_ADVICE);
+        rc = err_set(&err, ERR_BUSY, "enfilade-bridge has no locked memory left: " WIPED_HEAP_FULL_ADVICE);
 
     if (rc != 0)
         wiped_heap_free(c.out.p);

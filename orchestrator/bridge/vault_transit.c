@@ -54,15 +54,13 @@ static uint64_t version_of(const struct wrapping_key_id *id)
     return min_u64(id->version, INT32_MAX);
 }
 
-static int decrypt_text(struct transit *t, struct err *err);
-
 /* ---- parameters */
 
 /* node-vault puts all arguments of its call into the body. Vault ignores these two, and takes the name from the URL.
  * A client may send back the results of an encryption as they are, with their key_version. */
 static bool has_no_effect(const struct transit *t, const struct field *f)
 {
-    if (str_equal(f->key, "key_version") && t->convert == decrypt_text)
+    if (str_equal(f->key, "key_version") && str_equal(t->parameter, "ciphertext"))
         return true;
     if (str_equal(f->key, "name") || str_equal(f->key, "requestOptions"))
         return true;

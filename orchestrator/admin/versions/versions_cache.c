@@ -1,6 +1,7 @@
 /* versions_cache: names each file by owner and id, so that a new version replaces the previous one. */
 #include "orchestrator/admin/versions/versions_cache.h"
 #include "common/base/cleanup.h"
+#include "common/base/heap.h"
 #include "common/base/prefix.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/remote/remote_files.h"
@@ -44,6 +45,7 @@ int versions_cache_fetch(struct remote *r, const struct remote_envelope *wanted,
     size_t missing_count = 0;
     int rc = 0;
 
+    heap_expect_transfer(); /* otherwise the heap grows and shrinks once for each version */
     for (size_t i = 0; rc == 0 && i < count; i++) {
         CLEANUP(buf_done) struct buf file;
         const struct bytes note = remote_files_read(r, name_of(wanted[i].owner, wanted[i].id).text, NOTE_MAX, &file);

@@ -3,6 +3,7 @@
 """The bridges run without CAP_IPC_LOCK, under the limit that Linux sets by default. A request is held up halfway, so that the
 search must find its plaintext."""
 import base64
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -117,6 +118,17 @@ class Memory(unittest.TestCase):
             self.assertEqual(self.places(marker), ONLY_LOCKED)
         self.assert_wiped(marker)
         self.assertEqual(bridge.decrypt(KEY, bridge.encrypt(KEY, marker * 2184)), marker * 2184)
+
+    def test_simultaneous_large_requests_take_turns(self):
+        bridge = self.start("vault")
+        for count, items, size in ((200, 1, 65536), (8, 150, 4096)):
+            batch = {"batch_input": [{"plaintext": base64.b64encode(os.urandom(size)).decode()}] * items}
+            with self.subTest(size), concurrent.futures.ThreadPoolExecutor(count) as pool:
+                answers = [pool.submit(bridge.ask, "PUT", f"/v1/transit/encrypt/{KEY}", batch) for _ in range(count)]
+                self.assertEqual({answer.result()[0] for answer in answers}, {200})
+
+        results = answers[0].result()[1]["data"]["batch_results"]
+        self.assertEqual(bridge.ask("PUT", f"/v1/transit/rewrap/{KEY}", {"batch_input": results})[0], 200)
 
     def test_json_with_many_elements_fits(self):
         self.site.put("shop/nested", b'{"a":[' + b",".join([b"[]"] * 80000) + b"]}")

@@ -45,7 +45,7 @@ static int report_closed(const struct edit_job *j, const struct document *curren
     if (j->edit.kind == EDIT_RESTORE && closed->now.margin < 0 && !j->allows_outage)
         return err_set(err, ERR_POLICY,
                        "the nodes keep '%s' now, but its version %" PRIu64 " cannot be opened, because %.400s. Unless "
-                       "that will end, store a new value or roll back",
+                       "that will end, store a new value or roll back. See `enfilade network status`",
                        j->edit.name, current->version, closed->why);
 
     warnings_add("no workload can open %s now, because %s. See `enfilade network status`", j->edit.name, closed->why);
