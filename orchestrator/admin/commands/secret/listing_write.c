@@ -268,8 +268,8 @@ enum cause {
 };
 
 static const char *const remarks[CAUSE_COUNT] = {
-    [CAUSE_LOST] = "These cannot be opened, because too few of the nodes that have their shares are left (manual: A "
-                   "stage has too few members)",
+    [CAUSE_LOST] = ("These cannot be opened, because too few of the nodes that have their shares are left (manual: A "
+                    "stage has too few members)"),
     [CAUSE_CLASSICAL] = "These were sealed classically, so change their values to protect them from quantum computers",
     [CAUSE_NO_RECOVERY] = "These are sealed to none of their policy's recovery keys, so put or reseal them",
     [CAUSE_OTHER_RECOVERY] = "These are sealed to others than their policy's recovery keys, so put or reseal them",
