@@ -75,7 +75,7 @@ static struct path choose_path(const struct loader *l, const struct document *d,
 
     bool is_later_root = d->type == DOCUMENT_ROOT && d != l->pinned_root;
     if (!is_single && (path_exists(directory, name) || is_later_root))
-        (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%s.note", type, dash, d->name, d->version,
+        (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%.8s.note", type, dash, d->name, d->version,
                        hex_text(BYTES(d->hash, 4)).text);
     return path_in(directory, name);
 }
