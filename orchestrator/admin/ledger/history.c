@@ -5,6 +5,7 @@
 #include "common/dial/root_pages.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
+#include "common/documents/shelf_roots.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/base/alloc.h"
 #include "orchestrator/admin/ledger/node_access.h"
@@ -496,6 +497,36 @@ void history_fetch_policy(struct history *h, const char *name, struct bytes hash
     }
 }
 
+const struct document *history_past_policy(struct history *h, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < h->past_policy_count; i++)
+        if (hash_equal(h->past_policies[i].hash, hash))
+            return h->past_policies[i].document;
+    if (h->past_policy_count == HISTORY_PAST_POLICIES_MAX)
+        return NULL;
+
+    const struct client_config *c = h->shelf->config;
+    struct past_policy *p = &h->past_policies[h->past_policy_count++];
+    memcpy(p->hash, hash, HASH_LEN);
+    for (size_t i = 0; i < c->node_count && p->document == NULL; i++) {
+        CLEANUP_POINTER(message_free) struct message *m = NULL;
+        const struct bytes note =
+            h->nodes[i].status != NULL ? history_fetch_note(h, &c->nodes[i], DOCUMENT_POLICY, hash, &m) : BYTES_NONE;
+        if (loader_has_type(note, DOCUMENT_POLICY))
+            (void)!history_verify(h, note, "", &p->document, NULL);
+    }
+    return p->document;
+}
+
+/* An invitation pins the root of its time, and nothing proves which roots came before that one. Version 1 has only the
+ * founding key, and no machine keeps it. */
+const struct document *history_late_first_root(const struct history *h)
+{
+    const struct shelf *s = h->first_roots;
+    const struct document *first = shelf_roots_at(s != NULL && shelf_root(s) != NULL ? s : h->shelf->shelf, 0);
+    return first->version > 2 && !first->root.is_founding ? first : NULL;
+}
+
 void history_each_document(const struct history *h, void (*visit)(void *arg, struct document *d), void *arg)
 {
     shelf_each(h->shelf->shelf, visit, arg);
@@ -515,6 +546,8 @@ void history_done(struct history *h)
     }
     for (size_t i = 0; i < h->inventory_count; i++)
         document_unref(h->inventories[i]);
+    for (size_t i = 0; i < h->past_policy_count; i++)
+        document_unref(h->past_policies[i].document);
 
     free(h->nodes);
     shelf_free(h->first_roots);

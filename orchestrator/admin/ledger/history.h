@@ -11,6 +11,7 @@
 #include "proto/message.h"
 
 #define HISTORY_INVENTORIES_MAX 16u
+#define HISTORY_PAST_POLICIES_MAX 512u
 
 struct history_node {       /* One node of client.yaml. A member is NULL if the node did not answer that request. */
     struct message *status; /* Status */
@@ -22,6 +23,11 @@ struct rosters {
     size_t count;
 };
 
+struct past_policy {
+    uint8_t hash[HASH_LEN];
+    struct document *document; /* NULL if no node has sent a copy that a known root verifies */
+};
+
 struct history {
     struct loader *shelf;
     struct shelf *first_roots; /* the chain from the root that client.yaml pinned first, if it pins a newer one now */
@@ -31,6 +37,8 @@ struct history {
     struct document *status;       /* the newest, or NULL */
     struct document *inventories[HISTORY_INVENTORIES_MAX];
     size_t inventory_count;
+    struct past_policy past_policies[HISTORY_PAST_POLICIES_MAX];
+    size_t past_policy_count;
     struct history_node *nodes;
     bool is_lazy;
     bool is_asked[2 * SHELF_POLICIES_MAX];    /* for each document that `status` names */
@@ -46,6 +54,10 @@ MUST_CHECK int history_load(struct loader *shelf, struct history *ret, struct er
 MUST_CHECK int history_load_with_names(struct loader *shelf, bool is_lazy, struct history *ret, struct err *err);
 /* If a lazy history lacks the active policy with this name or this hash, it asks the nodes once for it. */
 void history_fetch_policy(struct history *h, const char *name, struct bytes hash);
+/* Returns the policy with this hash although it was replaced, or NULL. It asks the nodes once for each. */
+const struct document *history_past_policy(struct history *h, const uint8_t hash[HASH_LEN]);
+/* Returns the oldest root that this machine knows if the network had earlier ones with people's keys, or else NULL. */
+const struct document *history_late_first_root(const struct history *h);
 /* Returns the first note with this hash that a node sends, or nothing. Its signatures are not verified. `only` is the
  * one node to ask, or NULL for all. The caller frees *ret_answer, which holds the note. */
 struct bytes history_fetch_note(const struct history *h, const struct client_node *only, enum document_type type,

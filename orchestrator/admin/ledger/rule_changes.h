@@ -43,6 +43,7 @@ struct rule_change {
     bool is_disputed;   /* a statement contradicts another, or the document */
     bool is_combined;   /* the sentences span several versions */
     bool is_earlier;    /* it is the last version from before the period, and the sentences have all its conditions */
+    bool may_lack_signers; /* it is not newer than the first root that this machine knows */
     bool is_listed;
 
     unsigned copy_count; /* of the nodes that have supplied the document */

@@ -82,8 +82,10 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
     v.has_policy = e->policy_hash.len == HASH_LEN;
     if (v.has_policy && shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p) == NULL)
         history_fetch_policy(&c->history, "", e->policy_hash);
-    if (v.has_policy)
-        v.policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p);
+    if (v.has_policy) {
+        memcpy(v.policy_hash, e->policy_hash.p, HASH_LEN);
+        v.policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, v.policy_hash);
+    }
     if (e->subject.len == HASH_LEN && e->secret.len == HASH_LEN) {
         memcpy(v.subject, e->subject.p, HASH_LEN);
         memcpy(v.secret, e->secret.p, HASH_LEN);

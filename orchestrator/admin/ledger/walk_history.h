@@ -33,6 +33,7 @@ struct log_event { /* one log entry, of any type except FRONTIER */
      * entries of one document. */
     bool has_walk;
     bool has_policy;
+    uint8_t policy_hash[HASH_LEN];
     bool follows_start;              /* its node had just started, so it may be about something that happened earlier */
     const struct document *policy;   /* the policy that the node applied, if it is on the shelf */
     uint64_t entry_at, entry_len;    /* its position in the file `entries`; only if it names approvers or builds */
@@ -331,6 +332,7 @@ const char *walk_history_answer(const struct walk_approver *a); /* such as "appr
 /* These return the words that follow the name of somebody who refused too late, or whose key is revoked, or "". */
 const char *walk_history_lateness(const struct walk_record *p, const struct walk_approver *a);
 const char *walk_history_revocation(const struct walk_approver *a);
+bool walk_history_is_uncounted(const struct walk_record *p, const struct walk_approver *a);
 const char *walk_history_ending(const struct walk_record *p); /* NULL unless a request has ended without a grant */
 
 /* walk_history_details.c: adds the EntryDetails of a verified row to the entry's walk. */

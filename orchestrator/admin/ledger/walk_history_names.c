@@ -49,6 +49,18 @@ const char *walk_history_revocation(const struct walk_approver *a)
     return a->is_revoked ? ", whose key is now revoked" : "";
 }
 
+/* An approval may have come after enough others, or its key may have been revoked while the request waited. */
+bool walk_history_is_uncounted(const struct walk_record *p, const struct walk_approver *a)
+{
+    if (p->outcome != OUTCOME_GRANTED || a->has_refused || a->is_in_grant)
+        return false;
+
+    for (const struct walk_approver *other = p->approvers; other != NULL; other = other->next)
+        if (other->is_in_grant)
+            return true;
+    return false;
+}
+
 /* Members may have counted different approvals of one person, so each scope is listed. */
 static bool is_same_answer(const struct walk_approver *a, struct bytes name, bool has_refused,
                            enum approval_scope scope)
@@ -106,7 +118,10 @@ static void add_build(struct walk_history *c, struct walk_record *p, const struc
 static bool is_known_approver(struct walk_history *c, const struct log_event *e, const struct msg_approver *named,
                               const struct row_answer *a)
 {
-    const struct document *policy = e->policy != NULL ? e->policy : e->walk_record->events[0]->policy;
+    const struct log_event *source = e->has_policy ? e : e->walk_record->events[0];
+    const struct document *policy = source->policy;
+    if (policy == NULL && source->has_policy)
+        policy = history_past_policy(&c->history, source->policy_hash);
     if (policy == NULL && !e->has_policy) {
         history_fetch_policy(&c->history, a->policy, BYTES_NONE);
         policy = shelf_policy_in_force(c->shelf->shelf, bytes_str(a->policy));

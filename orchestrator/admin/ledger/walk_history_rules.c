@@ -246,8 +246,10 @@ static void describe_revoked_approvers(const struct history *h, const struct pol
         const struct approver_set *set = &policy->approver_sets[i];
         for (const struct approver *a = set->people; a < set->people + set->count; a++)
             if (status_revokes(h->status, REVOKED_APPROVER, BYTES_OF(a->key.public)))
-                change_words_add(w, WORDS_CHANGES, "The key of %s in the group %s is now revoked.", a->key.name,
-                                 set->name);
+                change_words_add(
+                    w, WORDS_CHANGES,
+                    "Apart from this change, the key of %s in the group %s is now revoked. The feed says since when.",
+                    a->key.name, set->name);
     }
 }
 
@@ -322,7 +324,12 @@ static void select_row(struct walk_history *c, struct rule_change *row)
 {
     row->is_listed = (row->is_listed || row->is_earlier) && concerns_secret(c, row);
     c->stats.disputed_count += row->is_listed && row->is_disputed;
-    c->rules.unsigned_count += row->is_listed && c->filter.signer != NULL && row->signers.count == 0;
+
+    const struct document *first = history_late_first_root(&c->history);
+    const uint64_t signed_ms = row->document != NULL ? row->document->issued_ms : row->time_ms;
+    row->may_lack_signers = first != NULL && signed_ms <= first->issued_ms;
+    const bool is_undecided = row->signers.count == 0 || row->may_lack_signers;
+    c->rules.unsigned_count += row->is_listed && is_undecided && !matches_signer(c->filter.signer, row);
 
     /* Whatever the filter, the reader must see why the nodes differ. */
     row->is_listed &= row->is_disputed || matches_signer(c->filter.signer, row);

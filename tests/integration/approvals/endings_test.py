@@ -432,6 +432,9 @@ class Revoked(Network):
             self.assert_reported(opened, ("granted", None, opened, {"alice": True, "bob": True, "carol": True}))
             self.assertEqual(self.proven(opened, "staged"), [(1, 0)])
             self.assertNotIn("Other members were used", self.page(opened))
+        with self.subTest("the row says whose approval was not counted"):
+            for text in (self.audit("--secret", opened).out, self.page(opened)):
+                self.assertEqual(re.findall(r"(\w+)(?:</b>)?(?:, whose key is now revoked)? \(not counted\)", text), ["bob"])
 
 
 class Restarted(Network):

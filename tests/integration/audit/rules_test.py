@@ -2,6 +2,7 @@
 # rules_test: a report says who could open a secret or approve its release in a period, and who allowed that.
 import json
 import shutil
+import subprocess
 import time
 import unittest
 
@@ -11,7 +12,7 @@ from enfilade_ref import strict
 from following import AUDITOR, select
 from story import story
 from three_people import OWNER
-from world import until
+from world import BIN, until
 
 
 def people(row):
@@ -125,15 +126,32 @@ class Rules(unittest.TestCase):
         self.assertIn("roster", {row["type"] for row in rows})
         self.assertEqual([row for row in rows if "logged_ms" in row or not row["confirmed"]], [])
 
+    def step_8_b_b_an_approval_is_given(self):
+        w = self.w
+        workload = self.enterContext(subprocess.Popen([BIN / "enfilade", "secret", "get", "shop/release", "--reason", "a release"],
+                                                      env=w.env_of("web-1"), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        self.addCleanup(workload.kill)
+        w.on("bob", "approve", "yes", until(lambda: json.loads(w.on("bob", "approve", "--json").out), 30, "bob sees the request")[0]["id"])
+        self.assertEqual(workload.wait(60), 0)
+
     def step_8_c_a_change_that_waits_is_not_yet_the_rule(self):
         self.set_approvers("alice,bob,carol", "alice", meanwhile=("proposed", "unsigned"))
         rows = self.rules("--secret", "shop/release", "--since", self.times["proposed"], "--until", self.times["unsigned"])
         self.assertEqual([(row["version"], row["before_period"]) for row in rows], [(2, True)])
 
+    def step_8_c_b_an_approval_under_an_earlier_policy_is_verified(self):
+        self.set_approvers("alice,bob", "alice")
+        for who in (AUDITOR, "alice"):
+            walk, = select(json.loads(self.report("--secret", "shop/release", "--json", who=who).out), outcome="granted")
+            self.assertEqual([approver["signature"] for approver in walk["approvers"]], ["ok"])
+
     def step_8_d_a_machine_that_has_connected_later_says_what_it_lacks(self):
         self.assertNotIn("knows no root", self.report(who="alice").out)
         self.w.on("bob", "connect", self.w.on("alice", "invite").out.strip())
-        self.assertIn("knows no root before version", self.report(who="bob").out)
+        self.assertRegex(self.report(who="bob").out, "is INCOMPLETE .*knows no root before version .*connected earlier")
+        self.assertIn("Not all signers of", self.report("--signer", "nobody", who="bob").out)
+        for who, expected in (("alice", False), ("bob", True)):
+            self.assertEqual(select(self.rules(who=who), name="release", version=1)[0]["may_lack_signers"], expected)
 
     def step_9_revocations_are_explained(self):
         w = self.w
@@ -141,7 +159,7 @@ class Rules(unittest.TestCase):
         w.on("c1", "revoke", "web-1")
         w.settle()
         self.assertRegex(" ".join(select(self.rules(), name="release", version=2)[0]["changes"]),
-                         r"The key of \S*bob in the group \S+ is now revoked")
+                         r"Apart from this change, the key of \S*bob in the group \S+ is now revoked")
 
         self.assertNotEqual(w.on("web-1", "secret", "get", "shop/db", code=None).code, 0)
         until(lambda: "(revoked)" in self.report().out, 10, "the denial is logged")

@@ -81,6 +81,8 @@ void report_put_walk(struct json *j, const struct walk_history *c, const struct 
         json_flag(j, "approved", !a->has_refused);
         if (!a->has_refused && a->scope != SCOPE_UNKNOWN)
             json_flag(j, "in_advance", a->scope == SCOPE_STANDING);
+        if (walk_history_is_uncounted(p, a))
+            json_flag(j, "counted", false);
         json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
         put_known(j, "comment", a->comment);
         if (a->signed_ms != 0) {

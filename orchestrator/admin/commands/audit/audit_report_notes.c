@@ -3,7 +3,6 @@
 #include "common/base/minmax.h"
 #include "common/base/value_text.h"
 #include "common/documents/secret_name.h"
-#include "common/documents/shelf_roots.h"
 #include "common/documents/team.h"
 #include "orchestrator/admin/base/printed.h"
 #include "orchestrator/admin/commands/audit/audit_report.h"
@@ -42,22 +41,17 @@ static bool may_see_all_names(void)
     return !node_access_was_refused() && node_access_owner() == NULL;
 }
 
-/* An invitation pins the root of its time, and nothing proves which roots came before that one. Version 1
- * has only the founding key, and no machine keeps it. */
-static struct description note_first_root(const struct walk_history *c)
-{
-    const struct shelf *s = c->history.first_roots;
-    const struct document *first = shelf_roots_at(s != NULL && shelf_root(s) != NULL ? s : c->shelf->shelf, 0);
-    if (first->version > 2 && !first->root.is_founding && first->issued_ms > c->filter.since_ms)
-        return printed_text(" This machine knows no root before version %" PRIu64
-                            ", so it cannot describe earlier ones, and omits those that no log has.",
-                            first->version);
-    return (struct description){""};
-}
-
 struct description report_rules_extent(const struct walk_history *c)
 {
-    bool is_whole = !c->rules.is_cut;
+    struct description late = {""};
+    const struct document *first = history_late_first_root(&c->history);
+    if (first != NULL && first->issued_ms > c->filter.since_ms)
+        late = printed_text(" This machine knows no root before version %" PRIu64
+                            " of %s, so earlier changes and signers may be missing. For those, run this on a machine "
+                            "that was connected earlier.",
+                            first->version, time_text(first->issued_ms).text);
+
+    bool is_whole = !c->rules.is_cut && late.text[0] == '\0';
     struct gap gap;
     for (size_t position = 0; coverage_next_gap(&c->coverage, &position, &gap);)
         is_whole &= !gap.is_missing;
@@ -65,10 +59,10 @@ struct description report_rules_extent(const struct walk_history *c)
     const bool lacks_details = c->stats.unknown_change_count > 0 || !may_see_all_names();
     return printed_text(
         "This list is %s %s%s. Only the feed has revocations, halts, when a policy took effect, what an inventory "
-        "changed, and what a restore has lost.%.160s",
+        "changed, and what a restore has lost.%.240s",
         is_whole ? "complete" : "INCOMPLETE", report_period(c).text,
         lacks_details ? ", except for replaced inventories and deleted policies whose details no node has shown" : "",
-        note_first_root(c).text);
+        late.text);
 }
 
 #define WRITTEN_WITH_DETAILS 4u /* the logs of release 0.3 and earlier have no details */
@@ -134,8 +128,8 @@ static void note_cuts(const struct walk_history *c, struct report_gaps *g)
         add_gap(g, true, "There are too many changes of the rules, so some are not listed. Use a shorter period.");
     if (c->rules.unsigned_count > 0)
         add_gap(g, false,
-                "The signers of %zu changes of the rules are not known, so --signer omits them. The nodes no longer "
-                "have those documents.",
+                "Not all signers of %zu changes of the rules are known, so --signer omits them. The nodes no longer "
+                "have those documents, or this machine was connected after them.",
                 c->rules.unsigned_count);
     if (c->totals.is_cut)
         add_gap(g, false,

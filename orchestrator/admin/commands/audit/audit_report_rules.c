@@ -46,8 +46,12 @@ static void write_doubts(const struct rule_change *row, struct buf *out)
     }
 
     if (row->document == NULL)
-        buf_printf(out, "No node has supplied the signed document, so this is only the statement of %s.\n",
+        buf_printf(out,
+                   "No node has supplied a copy that this machine can verify, so this is only the statement of %s.\n",
                    row->statements != NULL && !row->is_disputed ? row->statements->holders : "a node");
+
+    if (row->may_lack_signers && row->document != NULL)
+        buf_str(out, "Others may have signed too, with keys that this machine does not know.\n");
 
     if (row->entry_count == 0)
         buf_str(out, "This is the document's own date.\n");
@@ -158,6 +162,7 @@ void report_rules_put(struct json *j, const struct rule_change *row)
     json_hex(j, "document_hash", BYTES_OF(row->is.hash));
     json_flag(j, "before_period", row->is_earlier);
     json_flag(j, "combined", row->is_combined);
+    json_flag(j, "may_lack_signers", row->may_lack_signers);
     put_sources(j, row);
 
     json_open(j, "signers", '[');

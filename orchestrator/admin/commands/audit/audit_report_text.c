@@ -91,6 +91,8 @@ void report_print_details(const struct walk_record *p)
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         printf(DETAIL "%s by %s%s%s", walk_history_answer(a), a->name, walk_history_lateness(p, a),
                walk_history_revocation(a));
+        if (walk_history_is_uncounted(p, a))
+            printf(" (not counted)");
         if (a->is_invalid)
             printf(" (INVALID SIGNATURE)");
         else if (!a->is_checked)

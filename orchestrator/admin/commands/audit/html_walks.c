@@ -178,6 +178,8 @@ static void put_approvers(const struct walk_record *p, struct buf *out)
         buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "", walk_history_answer(a));
         html_text(out, a->name);
         buf_printf(out, "</b>%s%s", walk_history_lateness(p, a), walk_history_revocation(a));
+        if (walk_history_is_uncounted(p, a))
+            buf_str(out, " (not counted)");
         if (a->is_invalid)
             buf_str(out, " <b class=\"bad\">INVALID SIGNATURE</b>");
         else if (!a->is_checked)
