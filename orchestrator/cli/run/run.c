@@ -62,6 +62,8 @@ static int run(void *arguments, struct operands operands, struct err *err)
     const bool is_incomplete = (!has_variables && ours != 1) || ours + 1 >= operands.count;
     if (o->write_to == NULL && is_incomplete && a->is_export)
         return cli_usage("run: give --export and one prefix, then -- and the command that reads the values");
+    if (o->write_to == NULL && is_incomplete && has_variables)
+        return cli_usage("run: end the options with --, and give the command after it");
     if (o->write_to == NULL && is_incomplete)
         return cli_usage("run: give --file, --template, --env or one secret's name, then -- and the command");
     if (o->write_to == NULL && (o->follows || o->is_group_readable))

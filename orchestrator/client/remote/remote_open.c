@@ -118,6 +118,11 @@ static int open_config(struct remote *r, const struct remote_source *source, str
 {
     TRY(config_load(source->config, &r->config, err));
     r->proxy = r->config->proxy;
+    if (!r->config->is_connected && r->config->device_key != NULL)
+        return err_set(err, ERR_CONFIG,
+                       "%s is a workload's configuration, which only opens secrets: run this on the machine of a "
+                       "person who has run `enfilade connect INVITATION`",
+                       source->config);
     if (!r->config->is_connected)
         return err_set(err, ERR_CONFIG, "%s is not connected to a network: run `enfilade connect INVITATION`",
                        source->config);

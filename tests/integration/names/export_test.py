@@ -11,7 +11,7 @@ import setup_page
 from story import story
 from world import TOP
 
-(_, EXPORT), (_, IMPORT) = setup_page.steps((TOP / "deploy/manual/guides/export.md").read_text())
+(_, EXPORT), _, (_, IMPORT) = setup_page.steps((TOP / "deploy/manual/guides/export.md").read_text())
 LIST, RUN = EXPORT.split(" | ssh root@web-1 ")
 LARGEST = 262080
 SPECIAL = {"api": b"a name that is also a directory", "api/token": b"two lines\r\nand an end\n", "binary": bytes(range(256)), "blank": b" \n",
@@ -54,12 +54,16 @@ class Export(unittest.TestCase):
         self.assertEqual(self.values_in(carol.run("age -d -i key.txt shop.age").out), VALUES)
 
         other = carol.run("enfilade dev start other", seconds=120).out
+        self.assertIn("lacks the variables' names", carol.run(f"{other}{IMPORT} --write-env-file names.env", code=2).err)
         carol.run(other + IMPORT, seconds=120)
         self.assertEqual(self.values_in(carol.run(f"{other}{LIST} | enfilade run --export shop -- cat", seconds=120).out), VALUES)
         carol.run("enfilade dev stop other")
 
     def step_2_the_nodes_have_logged_it(self):
         self.assertIn("web-1", self.net.do("carol", "audit report --secret shop/binary", seconds=120).out)
+
+    def step_2_b_a_workload_is_told_where_to_import(self):
+        self.assertIn("is a workload's configuration", self.net.do("web-1", "secret import shop/", stdin=b"A=1\n", code=2).err)
 
     def step_3_a_bad_list_gives_no_output(self):
         whole = self.listed().out

@@ -38,6 +38,7 @@ BAD = {
     f"{VALUE}=1\n{VALUE}=2\n": "lines 1 and 2 both give",
     f"password: {{{VALUE}}}\n": "line 1 has a key without a value in braces",
     f"password: {{{VALUE} x: 1}}\n": "line 1 gives no valid name",
+    f"A=YWJj\n{VALUE}AQ==\n": "line 2 looks like the end of a value in base64",
     f"A=YWJj\n{VALUE}AAQ==\n": "line 2 looks like the end of a value in base64",
     f"A={'YWJj' * 19}\n{VALUE}AAAQ=\n": "line 2 looks like the end of a value in base64",
     f'A="one\n{VALUE}=two\n': "line 1 lacks a closing quote",

@@ -187,7 +187,7 @@ static bool is_end_of_base64(const struct field *f, const struct field *above)
     if (above->line + 1 == f->line && above->raw.len >= WRAPPED_LEN_MIN && looks_like_base64(above->raw) &&
         (above->raw.len + len) % 4 == 0)
         return true;
-    return len % 4 == 0 && looks_like_base64(key) && (is_padded_twice || key.len >= BASE64_LEN_MIN);
+    return looks_like_base64(key) && (is_padded_twice || (len % 4 == 0 && key.len >= BASE64_LEN_MIN));
 }
 
 /* ---- collecting */
@@ -358,8 +358,11 @@ static int compare_entries(const void *x, const void *y)
 static int refuse_twins(const struct collector *c, const struct entry *first, const struct entry *second,
                         struct err *err)
 {
-    return err_set(err, ERR_CONFIG, "lines %zu and %zu both give %s%s: rename or remove one", first->line, second->line,
-                   c->has_certain_keys ? "the name " : "the same name", c->has_certain_keys ? first->name : "");
+    return err_set(
+        err, ERR_CONFIG,
+        "lines %zu and %zu both give %s%s: rename or remove one. An env file can give one secret to several variables",
+        first->line, second->line, c->has_certain_keys ? "the name " : "the same name",
+        c->has_certain_keys ? first->name : "");
 }
 
 static int sort_and_check(const struct collector *c, struct entries *all, struct err *err)
@@ -389,6 +392,7 @@ int entries_read(struct bytes text, struct entries_rules rules, struct entries *
 
     buf_init(&c.found, ENTRIES_MAX * sizeof(struct entry));
     int rc = collect_any(&c, all, &ret->source, err);
+    ret->is_export = c.is_export;
     ret->at = (struct entry *)(void *)c.found.p;
     ret->count = c.found.len / sizeof(*ret->at);
     TRY(rc);

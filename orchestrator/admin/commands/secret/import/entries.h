@@ -28,6 +28,7 @@ struct entries {
     size_t count;
     const char *format; /* "dotenv", "json" or "yaml" */
     const char *source; /* "file", "vault" or "kubernetes" */
+    bool is_export;     /* the output of `run --export` */
 
     struct secret *json; /* private */
 };

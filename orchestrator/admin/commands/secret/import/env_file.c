@@ -177,6 +177,10 @@ static int compose(const char *path, const struct entries *entries, bool skips_e
 
 int env_file_check(const char *path, const struct entries *entries, bool skips_empty, struct err *err)
 {
+    if (entries->is_export)
+        return err_set(err, ERR_CONFIG,
+                       "an export lacks the variables' names and the empty ones: leave this option out, and keep the "
+                       "env file that you have");
     TRY(check_variables(entries, skips_empty, err));
     TRY(check_replaceable(path, err));
 
