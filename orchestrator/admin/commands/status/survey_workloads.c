@@ -104,15 +104,19 @@ static const char *advice_for(struct bytes cause)
     return ". If an update has changed the PCRs, run `enfilade plan --admit PATTERN` with a name or a pattern of names";
 }
 
+static struct bytes without_never(struct bytes cause)
+{
+    const size_t mark = bytes_start_with(cause, REFUSAL_CAUSE_NEVER) ? strlen(REFUSAL_CAUSE_NEVER) : 0;
+    return mark > 0 ? BYTES(cause.p + mark, cause.len - mark) : cause;
+}
+
 /* If only the name is missing, as after `remove --for`, the stage and the factor add nothing. */
 static struct bytes shorten(struct bytes cause)
 {
     const struct bytes unnamed = bytes_str(REFUSAL_CAUSE_UNNAMED);
     if (cause.len > 0 && memmem(cause.p, cause.len, unnamed.p, unnamed.len) != NULL)
         return unnamed;
-
-    const size_t mark = bytes_start_with(cause, REFUSAL_CAUSE_NEVER) ? strlen(REFUSAL_CAUSE_NEVER) : 0;
-    return mark > 0 ? BYTES(cause.p + mark, cause.len - mark) : cause;
+    return without_never(cause);
 }
 
 static void add_refusal(struct survey *s, const struct refusal_list *l, size_t first)
@@ -158,6 +162,23 @@ static void add_refusal(struct survey *s, const struct refusal_list *l, size_t f
             who.text, TEXT(r->policy), verb, TEXT(cause), advice_for(r->cause));
 }
 
+/* A node that has not served a workload learns of another node's grant only after some seconds. */
+static bool is_contradicted(const struct survey *s, const struct msg_refusal *r)
+{
+    if (!bytes_start_with(r->cause, REFUSAL_CAUSE_NEVER) || r->workload.len == 0)
+        return false;
+
+    for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
+        for (size_t i = 0; n->health != NULL && i < n->health->health.refusals.count; i++) {
+            const struct msg_refusal *other = &n->health->health.refusals.at[i];
+            const bool is_same = bytes_equal(other->workload, r->workload) && bytes_equal(other->policy, r->policy);
+            if (is_same && bytes_equal(other->cause, without_never(r->cause)) && other->is_unverified == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static void find_refusals(struct survey *s)
 {
     size_t total = 0;
@@ -170,7 +191,8 @@ static void find_refusals(struct survey *s)
     for (const struct survey_node *n = s->nodes; n < s->nodes + s->node_count; n++) {
         for (size_t i = 0; n->health != NULL && i < n->health->health.refusals.count; i++) {
             l.at[l.count] = &n->health->health.refusals.at[i];
-            l.from[l.count++] = n;
+            l.from[l.count] = n;
+            l.count += !is_contradicted(s, l.at[l.count]);
         }
     }
 
