@@ -35,7 +35,7 @@ struct host {
     struct join_link link;          /* to those nodes; closed unless they were asked */
     struct path given;              /* the directory of --documents, or HOST_FETCHED; "" if there is none */
     uint8_t files_before[HASH_LEN]; /* see host_command_change */
-    bool has_started_node;
+    bool is_restored, has_started_node;
     struct err refusal; /* why the node refuses every workload after its start; the code is 0 if nothing shows that */
 
     /* The defaults, or what node.yaml says. */

@@ -59,7 +59,8 @@ class Backups(unittest.TestCase):
         host.run(BY_HAND.format("key-backup", "mistyped", "keys.age") + "; test ! -s keys.age", seconds=90)
         self.assertFalse(self.counts_keys("n1"))
 
-        host.run("enfilade node backup keys.age --recipient mistyped", code=1)
+        host.run("enfilade node backup keys.age --recipient age1mistyped", code=1)
+        self.assertNotIn("PRIVATE", host.run("enfilade node backup keys.age --recipient AGE-SECRET-KEY-1PRIVATE", code=2).err)
         host.run("enfilade node backup other.age", code=2)
         self.assertEqual((host.run("ls").out, self.counts_keys("n1")), ("keys.age\n", False))
 

@@ -7,6 +7,7 @@
 #include "common/base/descriptor_cleanup.h"
 #include "common/base/file.h"
 #include "common/base/macros.h"
+#include "common/base/prefix.h"
 #include "common/documents/backup_keys.h"
 #include "orchestrator/admin/change/backup_check.h"
 #include "orchestrator/admin/commands/host/backup_drill.h"
@@ -473,6 +474,11 @@ static int run_backup(void *arguments, struct operands operands, struct err *err
         return err_set(err, ERR_USAGE, "--identity needs --check. To save the keys, give --recipient");
     if (o->checks)
         return check(o, operands.at[0], err);
+
+    /* age would repeat a private key in its error. */
+    for (size_t i = 0; i < o->recipients.count; i++)
+        if (!str_starts_with(o->recipients.at[i], "age1") && !str_starts_with(o->recipients.at[i], "ssh-"))
+            return err_set(err, ERR_USAGE, "--recipient must be a public key, which `age-keygen -y backup.key` prints");
 
     const char *suffix = strrchr(operands.at[0], '.');
     if (o->recipients.count == 0 && suffix != NULL && str_equal(suffix, ".age"))

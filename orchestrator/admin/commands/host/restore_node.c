@@ -307,8 +307,8 @@ static int fetch_documents(struct host *h, const char *from, struct err *err)
     int rc = host_network_fetch(h, err);
     if (rc != 0)
         return err_wrap(err, rc,
-                        "restore needs a current INVITATION or the current --documents. If a majority of the "
-                        "nodes is lost, use `enfilade network restore`");
+                        "restore needs a current INVITATION, which `enfilade invite` prints, or the current "
+                        "--documents. Only if a majority of the nodes is lost, use `enfilade network restore`");
     return 0;
 }
 
@@ -442,6 +442,7 @@ static int restore_from_backup(struct host *h, struct err *err)
 static int restore_node(struct host *h, struct err *err)
 {
     TRY(restore_from_backup(h, err));
+    h->is_restored = true;
     post_quantum_check_token(h);
 
     if (host_network_is_used(h))
@@ -478,8 +479,10 @@ const struct command command_node_restore = {
     .operands_max = 2,
     HOST_COMMAND(options),
     .description =
-        "The node keeps its name and its shares. A new identity key locks out every other copy of it.\n\n"
-        "A node that joined with an invitation asks the nodes in its backup for the current documents, and continues "
+        "The node keeps its name and its shares. An HSM node gets a new identity key, which locks out every other copy "
+        "of it. A configuration server keeps its key, so erase its old host.\n\n"
+        "A node that joined with an invitation asks up to four nodes in its backup for the current documents, and "
+        "continues "
         "like `node join`. It needs an INVITATION only if none of those answers. Any other node needs --documents.\n\n"
         "The HSM must allow key generation, and the old address must not answer. A backup has no store, so every "
         "mirror must be up to return the log. The node gets its names back from them, and counts each lost grant "

@@ -201,7 +201,7 @@ static const struct roster_node *listed_with_same_keys(const struct host *h)
 static void say_how_to_keep_entry(const struct host *h)
 {
     const struct roster_node *listed = listed_with_same_keys(h);
-    if (listed == NULL)
+    if (listed == NULL || h->is_restored)
         return;
 
     node_command_progress(h->command,
