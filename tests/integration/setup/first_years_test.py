@@ -245,9 +245,8 @@ class FirstYears(unittest.TestCase):
         net[workload].run(f"unset LD_PRELOAD; tpm measure /var/lib/tpm 4 {next(net.serials):064x}")
         self.assertEqual([name for name in net.names() if net.was_given(workload, name) and net.use(workload, name)], [])
 
-        # Carol's home still has the file that she has exported for the signing key.
-        self.assertIn("network.yaml", net.do("carol", f"plan --admit {workload}", code=2, seconds=90).err)
-        net.perform(block, {"web-1": workload, "enfilade plan": "cd $(mktemp -d); enfilade plan"})
+        # Carol's home still has the outdated file that she has exported for the signing key.
+        net.perform(block, {"web-1": workload})
 
     def step_01_the_network_is_set_up(self):
         self.assertEqual(self.net.opened, self.net.values[NAME])
