@@ -5,7 +5,7 @@ import re
 import socket
 
 import world as worlds
-from enfilade_ref import cosign, note, proto, tree
+from enfilade_ref import cosign, proto, tree
 from enfilade_ref.refuse import Refused
 from enfilade_ref.th import sha256
 
@@ -229,7 +229,3 @@ def without_cosignatures(receipt, keep):
     kept = [line for line in lines.splitlines(keepends=True) if b"/mirror " not in line]
     kept += [line for line in lines.splitlines(keepends=True) if b"/mirror " in line][:keep]
     return before + gap + b"".join(kept)
-
-
-def count_cosigners(roster, author, text):
-    return note.count(cosign.signers(text, cosign.mirrors_of(roster, author)))

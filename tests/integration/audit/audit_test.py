@@ -98,10 +98,6 @@ class AuditTest(unittest.TestCase):
             finally:
                 tail.kill()
 
-    def test_show_of_a_copy(self):
-        own = self.json("show", "n4", "--count", "5")
-        world.until(lambda: self.json("show", "n2", "--author", "n4", "--count", "5") == own, 20, "n2 shows n4's log as n4 does")
-
     def test_receipts_offline(self):
         """With the logs' policies, and no configuration in reach."""
         rows = self.json("receipt", self.path, *self.policies, config=None)

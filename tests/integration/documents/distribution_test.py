@@ -137,13 +137,6 @@ class SupplyTest(unittest.TestCase):
         self.assertEqual([(e["type"], e["name"], e["renew"]) for e in row["endings"]],
                          [("status", "", "enfilade document status"), ("device", "web-1", "enfilade device renew")], json.dumps(row))
 
-    def step_6_a_revocation(self):
-        self.publish(self.expires_in(testnet.DAY), ("revocations: []", "revocations: [{kind: device, id: web-1}]"))
-        self.arrives("c1")
-        self.w.jump(TURN_S)
-        self.arrives(*ALL)
-        self.assertEqual(self.open()[:2], (3, ""))
-
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

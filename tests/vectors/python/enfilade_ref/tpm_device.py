@@ -9,7 +9,7 @@ from enfilade_ref.refuse import need
 from enfilade_ref.th import sha256
 
 NO_SESSIONS, SESSIONS = 0x8001, 0x8002
-CREATE_PRIMARY, QUOTE, PCR_READ, FLUSH, PCR_EXTEND, PCR_RESET = 0x131, 0x158, 0x17E, 0x165, 0x182, 0x13D
+CREATE_PRIMARY, QUOTE, PCR_READ, FLUSH = 0x131, 0x158, 0x17E, 0x165
 ENDORSEMENT, PASSWORD = 0x4000000B, 0x40000009
 RETRY = 0x922  # TPM_RC_RETRY: it was writing its memory, ask again
 SHA256, NULL, ECDSA, ECC, P256 = 0x000B, 0x0010, 0x0018, 0x0023, 0x0003
@@ -115,9 +115,6 @@ class Device:
                 out[index] = answer[at + 2:at + 2 + length]
                 at += 2 + length
         return out
-
-    def pcr_extend(self, index, digest):
-        self.command(PCR_EXTEND, u32(index), u32(1) + u16(SHA256) + digest, True)
 
 
 def evidence_pack(attest, signature, ak, pcrs):
