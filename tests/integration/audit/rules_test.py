@@ -151,7 +151,9 @@ class Rules(unittest.TestCase):
         self.assertRegex(self.report(who="bob").out, "is INCOMPLETE .*knows no root before version .*connected earlier")
         self.assertIn("Not all signers of", self.report("--signer", "nobody", who="bob").out)
         for who, expected in (("alice", False), ("bob", True)):
-            self.assertEqual(select(self.rules(who=who), name="release", version=1)[0]["may_lack_signers"], expected)
+            rows = self.rules(who=who)
+            self.assertEqual([select(rows, **key)[-1]["may_lack_signers"] for key in ({"type": "roster"}, {"version": 3, "name": "release"})],
+                             [expected, False])
 
     def step_9_revocations_are_explained(self):
         w = self.w
