@@ -29,7 +29,8 @@ from world import until
 SEED, ROUNDS = int(os.environ.get("ENFILADE_SEED", "1")), int(os.environ.get("ENFILADE_ROUNDS", "1"))
 HSM_NODES = ("n1", "n2", "n3", "n4")
 NODES = ("c1", *HSM_NODES)
-SECRETS = {"frank": ("shop/app/a", "shop/app/b", "shop/app/c"), "backups": ("shop/backup/a", "shop/backup/b")}  # the second needs an approval
+# The last two policies need an approval. tokend verifies none under the last, so only there can a dishonest node release without one.
+SECRETS = {"frank": ("shop/app/a", "shop/app/b", "shop/app/c"), "backups": ("shop/backup/a", "shop/backup/b"), "standing": ("shop/drill",)}
 WALKS_PER_ROUND, RECENT_PERIODS, OTHER_PERIODS = 3, 5, 2
 HOUR_S, FRONTIER_S, TILE = 3600, 60, 256
 
@@ -96,12 +97,12 @@ class Workload:
         self.record(secrets, "granted", span, span, self.reported_id(secrets))
         self.pass_time()
 
-    def ask(self, answer="yes", count=1):
+    def ask(self, answer="yes", count=1, policy="backups"):
         """The request waits across an edge."""
         def requests():
             return set(re.findall(r"(?m)^request (\w+)", w.on("bob", "approve").out))
 
-        w, secrets = self.w, tuple(self.random.sample(SECRETS["backups"], count))
+        w, secrets = self.w, tuple(self.random.sample(SECRETS[policy], count))
         earlier, began_ms = requests(), self.now_ms()
         with subprocess.Popen([world.BIN / "enfilade", *self.command(secrets)], env=w.env_of("web-1"), cwd=w.home("web-1"),
                               stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as waiting:
@@ -145,7 +146,10 @@ class Run:
         self.w = w = cleanups.enter_context(following.AuditedTwoStages("audit-history", tpm=False, fake_clock=True))
         bob = next(row["key"] for row in w.described["holders"] if row["name"] == "bob")
         w.on("frank", "plan", "--export", "network.yaml")
-        w.on("frank", "policy", "new", "--defaults", "--name", "backups", "--approvers", bob, "--out", "policies/backups.yaml")
+        for policy in ("backups", "standing"):
+            w.on("frank", "policy", "new", "--defaults", "--name", policy, "--approvers", bob, "--out", f"policies/{policy}.yaml")
+        standing = w.home("frank") / "policies/standing.yaml"
+        standing.write_text(standing.read_text().replace("within_s:", "standing: {uses: 20, lifetime_s: 604800}, within_s:"))
         with open(w.home("frank") / "network.yaml", "a", encoding="utf-8") as described:
             described.write("retention_days: 1\n")
         w.sign("alice", "bob", "frank", change=json.loads(w.on("frank", "plan", "network.yaml", "--json").out)["id"])
@@ -264,7 +268,7 @@ class Run:
     def unusual_walks(self):
         self.workload.ask("no", 2)
         self.workload.ask("yes", 2)
-        self.workload.ask("yes")
+        self.workload.ask("yes", policy="standing")
         for logs_denial in (False, True):
             self.workload.open_without_approval(logs_denial)
 
