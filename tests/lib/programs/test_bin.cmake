@@ -12,4 +12,6 @@ foreach(program enfilade enfilade-admin enfilade-node enfilade-collateral enfila
 endforeach()
 add_dependencies(test-enfilade test-enfilade-admin)
 file(MAKE_DIRECTORY ${test_bin})
-file(CREATE_LINK ../bin/enfilade-tokend ${test_bin}/enfilade-tokend SYMBOLIC)
+foreach(program enfilade-tokend enfilade-tpm-list)
+  file(CREATE_LINK ../bin/${program} ${test_bin}/${program} SYMBOLIC)
+endforeach()
