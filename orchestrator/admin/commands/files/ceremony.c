@@ -4,6 +4,7 @@
 #include "common/base/file.h"
 #include "common/base/macros.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/status_order.h"
 #include "orchestrator/admin/publish/issuing.h"
 #include "orchestrator/client/control.h"
 #include "orchestrator/client/path.h"
@@ -159,8 +160,9 @@ static const char *find_own_node_ahead(const struct client_config *config, uint6
 
 int ceremony_check_nodes_are_not_ahead(const struct loader *l, const char *command, struct err *err)
 {
+    /* After the status key is replaced, the numbering starts again, so a thief's higher version is no obstacle. */
     const struct document *last = shelf_last_status(l->shelf);
-    if (last == NULL)
+    if (last == NULL || status_order_lost_at(l->shelf, last) != 0)
         return 0;
 
     const bool is_test = l->network != NULL;
