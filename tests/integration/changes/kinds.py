@@ -241,7 +241,7 @@ def replace_administrator(w):
 
 @kind
 def replace_status_key(w):
-    """The role goes to a person's key, and then back to the signer."""
+    """The role goes to a person's key, and then to a new key of c1, because a removed one may not return."""
     yield
     name = new_person(w)
     w.described["roles"] = {"status": {"holders": [name]}}
@@ -252,7 +252,14 @@ def replace_status_key(w):
 
     del w.described["roles"]
     remove(w, "holders", name)
-    w.change(*w.described["administrators"][:2], planner="alice")
+    for node in w.described["nodes"]:
+        w.describe("holders", node["name"])
+    (w.etc("c1") / "keys/status.pem").unlink()
+    w.join("c1", "--status-key")
+    w.plan("alice")
+    for who in w.described["administrators"][:2]:
+        w.on(who, "change", "sign", w.planned, "--wait", "0")
+    w.settle("alice")
 
 
 # ---- nodes
