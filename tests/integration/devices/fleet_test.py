@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # fleet_test: follows fleets.md with 20 machines at once, revokes some of them, and rotates and removes the key.
 import concurrent.futures
+import contextlib
 import json
 import os
 import re
@@ -340,11 +341,9 @@ class Fitted(Case):
         self.assertEqual(list(etc.glob("device.*")), [])
         self.assert_opens("vm-1")
 
-    def step_6_the_digits_of_a_revoked_machine_count_in_a_long_list_and_those_of_a_workload_never(self):
-        w, name = self.w, "twin." + self.fleet.admit("vm-1", "fleet-2").split(".")[1]
-        w.enroll(name)
-        adding.agree(w, ("alice", "bob"), f"add --workloads {name} --for api/", name)
-        self.revoke(" ".join([name, *(f"gone.{number:012}" for number in range(30))]))  # later ones go into the status's parts
+    def step_6_the_digits_of_a_revoked_machine_count_in_a_long_list(self):
+        w = self.w
+        self.revoke(" ".join(f"gone.{number:012}" for number in range(31)))  # later ones go into the status's parts
         self.fleet.run("c1", advice_in(w.on("alice", "remove", self.admit_new("vm-2", "fleet-2"), code=2).err))
         self.fleet.admit("vm-2", "fleet-2", host_name="vm-2b")
         self.assertEqual(self.refusal("vm-2"), "revoked")
@@ -365,16 +364,23 @@ class Fitted(Case):
             self.assertNotEqual(w.on("vm-1", "secret", "get", secret, code=None).code, 0, secret)
 
 
+@contextlib.contextmanager
+def old_programs(w):
+    old = releases.programs("0.10")
+    with mock.patch.object(founded, "BIN", old), mock.patch.dict(w.env, {"PATH": f"{old}:{os.environ['PATH']}", "ENFILADE_BIN": str(old)}):
+        yield
+
+
 @story
 class OldNode(Case):
     """Only n3 runs release 0.10."""
 
     @classmethod
     def setUpClass(cls):
-        w, old = ThreePeople("old-fleet"), releases.programs("0.10")
+        w = ThreePeople("old-fleet")
         cls.make_fleet(w)
         w.node("n3", "stop")
-        with mock.patch.object(founded, "BIN", old), mock.patch.dict(w.env, {"PATH": f"{old}:{os.environ['PATH']}", "ENFILADE_BIN": str(old)}):
+        with old_programs(w):
             w.node("n3", "start")
 
     def await_nodes(self):
@@ -398,6 +404,15 @@ class OldNode(Case):
         self.await_nodes()
         self.assertEqual(self.refusal("vm-1"), "revoked")
         self.revoke(name)
+
+    def step_2_the_digits_of_a_revoked_workload_do_not_count(self):
+        """Only an earlier release enrols a workload with such a name."""
+        w, name = self.w, "twin." + self.admit_new("vm-2").split(".")[1]
+        with old_programs(w):
+            w.enroll(name)
+            adding.agree(w, ("alice", "carol"), f"add --workloads {name} --for shop/", name)
+        self.revoke(name)
+        self.assert_opens("vm-2")
 
 
 if __name__ == "__main__":
