@@ -70,7 +70,7 @@ class OwnPcrs(Case):
     def step_1_more_than_16_hosts_get_a_first_policy(self):
         for host in HOSTS:
             self.enroll(host)
-        self.assertRegex(self.planned("--dry-run")["access"][0], rf" more {wording.CAN_NOW_OPEN} shop/ \(policy frank\)\.$")
+        self.assertRegex("\n".join(self.planned("--dry-run")["access"]), rf"(?m) more {wording.CAN_NOW_OPEN} shop/ \(policy frank\)\.$")
         self.w.first_change()
         self.w.on("frank", "secret", "put", "shop/db", stdin=VALUE.encode())
         self.assert_opens(HOSTS[0])

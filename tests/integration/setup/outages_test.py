@@ -27,7 +27,7 @@ class Network(setup_page.Network):
     """Each machine has a file system and a clock of its own."""
 
     def __init__(self):
-        self.wrong_s = {}
+        self.wrong_by_name = {}
         super().__init__()
 
     def add(self, name, number):
@@ -46,10 +46,10 @@ class Network(setup_page.Network):
         self.ahead_s += seconds
         for name, machine in self.machines.items():
             with open(machine.disk / "var/lib/clock", "r+", encoding="ascii") as clock:
-                clock.write(f"{self.wrong_s.get(name, 0)} {self.ahead_s}".ljust(64))
+                clock.write(f"{self.wrong_by_name.get(name, 0)} {self.ahead_s}".ljust(64))
 
     def set_clock(self, name, wrong_s):
-        self.wrong_s[name] = wrong_s
+        self.wrong_by_name[name] = wrong_s
         self.pass_time(0)
 
     def resize(self, name, size):
