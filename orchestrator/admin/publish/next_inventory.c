@@ -118,7 +118,7 @@ static int check_tpm_is_not_added(const struct merging *m, const struct device *
         m->err, ERR_DEVICE,
         "workload %.*s has the TPM of workload %s, so one is a clone, or both are one machine. Give a cloned VM "
         "a new virtual TPM, and run `enfilade enroll` there again. To give one machine a "
-        "further prefix, run `enfilade add --workloads %s --for PREFIX`, and then `enfilade enroll` on %s. "
+        "further prefix, run `enfilade add --workloads %s --for PREFIX` here. Then run `enfilade enroll` on %s. "
         "Only if that workload is no longer used, revoke it, and free its TPM with `enfilade plan "
         "--drop-revoked %s`",
         PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id, kept->id);
