@@ -6,7 +6,6 @@ import shutil
 import signal
 import unittest
 
-import known_faults
 import signers
 import testnet
 import wording
@@ -125,7 +124,7 @@ class Takeover(unittest.TestCase):
 
 class SlowNode(unittest.TestCase):
     def test_the_signer_keeps_its_lease(self):
-        """Each change would leave the secret to the frozen n2. The signer waits five seconds for that node before it puts a change off."""
+        """Each change would leave the secret to the frozen n2. The signer waits five seconds for that node, once for all changes."""
         net = signers.Net("slow-node")
         self.addCleanup(net.w.close)
         for _ in range(4):
@@ -133,11 +132,11 @@ class SlowNode(unittest.TestCase):
         net.w.freeze([net.w.pid("n2")])
         self.addCleanup(net.w.thaw, [net.w.pid("n2")])
         net.first.start()
+        until(lambda: net.signer() == net.first.name, 30, "the signer has the lease")
 
         holders = set()
         until(lambda: holders.add(net.signer()) or "would close versions" in net.first.log(), 30, "the signer has tried all changes")
-        known_faults.expect("The signer's lease can expire", "" in holders, faulty=True)
-        until(lambda: net.signer() == net.first.name, 30, "the signer has the lease again")
+        self.assertNotIn("", holders)
 
 
 if __name__ == "__main__":
