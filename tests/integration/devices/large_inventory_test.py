@@ -38,6 +38,8 @@ class LargeInventory(unittest.TestCase):
         cls.config, cls.inventory, cls.status = w.net / "config", w.net / "config/inventory.note", w.net / "config/status.note"
         for folder in [w.net / "client/documents", *(w.net / "nodes" / node / "documents" for node in testnet.NODES)]:
             folder.rename(folder.with_name("kept"))  # from now on only the configuration server is given anything
+            if folder.parent.name != "client":  # tokend's first list starts from this directory
+                shutil.copytree(folder.with_name("kept"), folder)
             config = folder.parent / ("client.yaml" if folder.parent.name == "client" else "node.yaml")
             config.write_text(re.sub(r"\bdocuments(/|$)", r"kept\1", config.read_text(), flags=re.M))
         w.config("operator").write_text(re.sub(r"(?m)^documents: \S+", "documents: ../config", w.config().read_text()))

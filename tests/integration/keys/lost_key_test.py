@@ -137,7 +137,7 @@ class LostKey(unittest.TestCase):
     def step_3b_removing_the_name_ends_the_findings(self):
         self.net.do("carol", "secret rm release/app --yes", seconds=90)
         self.assertEqual(self.findings("token-key-missing"), [])
-        self.net.do("carol", "secret restore release/app", seconds=90)
+        self.assertIn("lacks the key", self.net.do("carol", "secret restore release/app", code=3, seconds=90).err)
 
     def step_4_the_newer_backup_brings_the_key_back(self):
         self.restore("newer", 33)

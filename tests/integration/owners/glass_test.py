@@ -55,7 +55,7 @@ class Glass(unittest.TestCase):
         self.assertEqual(self.open_as_page_says(4), VALUE)
         self.assertRegex(self.open_as_page_says(6), r"^\w{16,}$")
         self.assertEqual(len(self.page.steps), 6)
-        self.assertIn("Permission denied", laptop.run(as_user(self.command_of(4).removeprefix("sudo ")), code=2).err)
+        self.assertIn("Run this as root", laptop.run(as_user(self.command_of(4).removeprefix("sudo ")), code=2).err)
 
     def step_2_a_rehearsal_finds_that_the_tpm_check_refuses_the_laptop(self):
         self.net.update_kernel(LAPTOP)
