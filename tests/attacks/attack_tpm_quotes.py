@@ -109,8 +109,9 @@ class NoFactors(unittest.TestCase):
         cls.net = net = hostile_nodes.Network()
         cls.addClassCleanup(net.close)
         net.add_workloads("other-1")
-        for prefix, options in (("mail/", ""), ("glass/", "--approvers glass/=alice,bob,carol"),
-                                ("release/", "--signing-keys --approvers release/=alice,bob,carol")):
+
+        # The key needs no approvals, because tokend's check of those would hide a fault in its check of the TPM.
+        for prefix, options in (("mail/", ""), ("glass/", "--approvers glass/=alice,bob,carol"), ("release/", "--signing-keys")):
             net.each(("bob", "carol"), f"add --team {prefix}=carol,bob {options} --workloads other-1 --for {prefix}")
         net.finish_enrolling()
 
