@@ -116,9 +116,9 @@ static int check_tpm_is_not_added(const struct merging *m, const struct device *
 
     return err_set(
         m->err, ERR_DEVICE,
-        "workload %.*s has the TPM of workload %s, so one is a clone, or both are one machine. Give a cloned VM "
-        "a new virtual TPM, and run `enfilade enroll` there again. To give one machine a "
-        "further prefix, run `enfilade add --workloads %s --for PREFIX` here. Then run `enfilade enroll` on %s. "
+        "workload %.*s has the TPM of workload %s, so one is a clone, or both are one machine. To give one "
+        "machine a further prefix, run `enfilade add --workloads %s --for PREFIX`. Then run `enfilade enroll` on %s. "
+        "If one is a cloned VM, give it a new virtual TPM instead, and run `enfilade enroll` there again. "
         "Only if that workload is no longer used, revoke it, and free its TPM with `enfilade plan "
         "--drop-revoked %s`",
         PRINTF_BYTES(part_row_value(row, DEVICE_ID)), kept->id, kept->id, kept->id, kept->id);
