@@ -34,8 +34,8 @@ int workload_files_check_access(const char *path, struct err *err)
     if (geteuid() == 0 || !is_denied(path, R_OK) || belongs_to(path, geteuid()))
         return 0;
     return err_set(err, ERR_CONFIG,
-                   "%s: this user may not read it. Root gives a program its secrets with `enfilade run --user USER`, "
-                   "or lets the members of one group open all of this workload's secrets with " STEP,
+                   "%s: this user may not read it. Run this as root, who can give a program its secrets with `enfilade "
+                   "run --user USER`. Or let the members of one group open all of this workload's secrets with " STEP,
                    path);
 }
 
