@@ -49,7 +49,7 @@ class Inventory(unittest.TestCase):
         self.assertEqual(self.long_ones(), [])
 
         self.enrol(w, 1)  # nodes ask once a minute: the workload is faster
-        world.until(lambda: self.versions(w, "c1")["status"] == 3, 10, "c1 has the next status")
+        world.until(lambda: self.versions(w, "c1").items() >= {("status", 3), ("inventory", 3)}, 10, "c1 has both")
         is_behind = self.versions(w, "n3")["inventory"] == 2
         done = world.patiently(lambda: w.enfilade("open", "unlock"), lambda done: wording.TOO_FEW_COSIGNATURES in done.err)
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)

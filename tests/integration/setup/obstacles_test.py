@@ -170,7 +170,8 @@ class Obstacles(unittest.TestCase):
         self.assertTrue(advice, listed)
         self.assertIn("holds a key", listed)
         net.do("carol", advice[1])
-        self.assertNotIn("holds a key", net.do("carol", "repair --replace n3 --dry-run", code=3).out)
+        needed, _, given_up = net.do("carol", "repair --replace n3 --dry-run", code=3).out.partition("Removed or withdrawn, and cannot")
+        self.assertEqual(("holds a key" in needed, "holds a key" in given_up), (False, True))
 
 
 if __name__ == "__main__":
