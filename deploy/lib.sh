@@ -196,8 +196,6 @@ choose_options() {
     shared_options=(-DWERROR=ON -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
     if [ -x "$LLD_DIRECTORY/ld.lld" ]; then
         shared_options+=("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B$LLD_DIRECTORY")
-    elif command -v ld.mold >/dev/null; then
-        shared_options+=(-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
     fi
 }
 
