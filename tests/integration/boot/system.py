@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sysconfig
 
 from world import BIN
 
@@ -17,7 +18,9 @@ def sh(*words, stdin=None):
 
 
 def libraries(ldd_said):
-    return re.findall(r"(/\S+) \(0x", ldd_said)
+    """A compiler's own libgcc_s may be in a directory that a guest does not search, so Debian's takes its place."""
+    debians = f"/lib/{sysconfig.get_config_var('MULTIARCH')}/libgcc_s.so.1"
+    return [debians if path.endswith("/libgcc_s.so.1") else path for path in re.findall(r"(/\S+) \(0x", ldd_said)]
 
 
 class System:
