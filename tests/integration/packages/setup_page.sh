@@ -41,6 +41,7 @@ run() { # MACHINE COMMAND [INPUT]
     elif [[ $command == apt-get* ]]; then
         on people <<<"$command"
     else
+        [[ $command != 'enfilade connect '* || $command == *--no-passphrase* ]] || command+=' --no-passphrase' # they have no terminal
         on people <<<"echo '${3-open sesame}' | setsid --wait runuser --login $1 --command '$command'"
     fi 2>&1 | tee -a "$work/said"
 }

@@ -132,7 +132,7 @@ S
 
 # The commands of upgrading.md leave no service on the earlier program, not even the signer.
 make_later_packages c1
-blocks upgrading 'Upgrade the nodes' | on c1
+blocks upgrading 'Upgrade the hosts' | on c1
 on c1 <<'S'
 runs() { test "/proc/$(systemctl show -P MainPID "$1")/exe" -ef "$(command -v "$2")"; } # UNIT PROGRAM
 eventually runs enfilade-node enfilade-node
