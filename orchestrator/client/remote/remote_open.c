@@ -135,9 +135,10 @@ static int open_config(struct remote *r, const struct remote_source *source, str
 
     struct err why = {0};
     int rc = remote_cache_load(r, &why);
+    const bool is_host = r->config->node_count > 0 && r->config->nodes[0].control != NULL;
     if (rc == ERR_DOCUMENTS)
-        return err_set(err, ERR_CONFIG, "%s: %s; run `enfilade connect INVITATION` again", r->config->documents,
-                       why.text);
+        return err_set(err, ERR_CONFIG, "%s: %s; run `enfilade %s` again", r->config->documents, why.text,
+                       is_host ? "node start" : "connect INVITATION");
     if (rc != 0)
         return err_set(err, rc, "%s", why.text);
     return open_key(r, source, err);

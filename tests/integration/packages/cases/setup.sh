@@ -150,6 +150,9 @@ test "$(grep -c '^enfilade-node: kept /' said)" = 3
 sha256sum --quiet -c sums
 apt-get install ./enfilade{,-node}_*.deb
 systemctl enable --now enfilade-tokend enfilade-node
+enfilade audit verify --config /etc/enfilade/operator.yaml 2>said && exit 1
+grep 'enfilade node start' said # which fills the cache again
+enfilade node start
 eventually enfilade audit verify --config /etc/enfilade/operator.yaml
 S
 power_off n4
