@@ -42,6 +42,7 @@ struct log_event { /* one log entry, of any type except FRONTIER */
 
 struct walk_approver {
     const char *name, *comment; /* comment: may be NULL */
+    struct bytes key;
     bool has_refused;
     bool is_in_grant; /* a grant's entry names this approver */
     bool is_revoked;  /* by the newest status */

@@ -131,6 +131,7 @@ static void copy_record(struct walk_history *c, const struct walk_record *p, str
     for (struct walk_approver **at = &ret->approvers; *at != NULL; at = &(*at)->next) {
         *at = alloc_copy(&c->memory, BYTES(*at, sizeof(**at)));
         (*at)->name = copy_text(c, (*at)->name);
+        (*at)->key.p = alloc_copy(&c->memory, (*at)->key);
         (*at)->comment = copy_text(c, (*at)->comment);
     }
 

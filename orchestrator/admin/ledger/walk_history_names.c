@@ -61,24 +61,27 @@ bool walk_history_is_uncounted(const struct walk_record *p, const struct walk_ap
     return false;
 }
 
-/* Members may have counted different approvals of one person, so each scope is listed. */
-static bool is_same_answer(const struct walk_approver *a, struct bytes name, bool has_refused,
+/* Members may have counted different approvals of one person, so each scope is listed. So is each key, because the
+ * replacement of a stolen key keeps its name. */
+static bool is_same_answer(const struct walk_approver *a, const struct msg_approver *named, bool has_refused,
                            enum approval_scope scope)
 {
     const bool has_other_scope = a->scope != scope && a->scope != SCOPE_UNKNOWN && scope != SCOPE_UNKNOWN;
-    return bytes_is(name, a->name) && a->has_refused == has_refused && !has_other_scope;
+    const bool is_same_signer = bytes_is(named->name, a->name) && bytes_equal(named->key, a->key);
+    return is_same_signer && a->has_refused == has_refused && !has_other_scope;
 }
 
-static struct walk_approver *approver_of(struct walk_history *c, struct walk_record *p, struct bytes name,
-                                         bool has_refused, enum approval_scope scope)
+static struct walk_approver *approver_of(struct walk_history *c, struct walk_record *p,
+                                         const struct msg_approver *named, bool has_refused, enum approval_scope scope)
 {
     struct walk_approver **at = &p->approvers;
-    while (*at != NULL && !is_same_answer(*at, name, has_refused, scope))
+    while (*at != NULL && !is_same_answer(*at, named, has_refused, scope))
         at = &(*at)->next;
 
     if (*at == NULL) {
         *at = alloc_in(&c->batch_memory, 1, sizeof(**at));
-        **at = (struct walk_approver){.name = walk_history_batch_text(c, name), .has_refused = has_refused};
+        **at = (struct walk_approver){.name = walk_history_batch_text(c, named->name), .has_refused = has_refused};
+        (*at)->key = BYTES(alloc_copy(&c->batch_memory, named->key), named->key.len);
     }
     if (scope != SCOPE_UNKNOWN)
         (*at)->scope = scope;
@@ -142,7 +145,7 @@ static void name_approvers(struct walk_history *c, const struct log_event *e, co
             continue;
 
         const struct row_answer a = row_parts_answer(entry, notes, i);
-        struct walk_approver *who = approver_of(c, e->walk_record, named->name, entry->type == ENTRY_DENY, a.scope);
+        struct walk_approver *who = approver_of(c, e->walk_record, named, entry->type == ENTRY_DENY, a.scope);
         who->is_in_grant |= e->type != ENTRY_DENY;
         who->is_revoked |= c->history.status != NULL && status_revokes(c->history.status, REVOKED_APPROVER, named->key);
 

@@ -149,7 +149,8 @@ class History:
             self.deny("n2", sid, time_ms, device, 42, "tokend does not answer")
             truth = truth._replace(text="tokend does not answer")
         subject = "" if kind == "guest" else device
-        self.grant("n2" if dice > 0.97 and kind == "plain" else "n1", sid, time_ms + (kind == "stood in"), subject, operation,
+        false = self.approval("approval", "alice", sid, time_ms, operation, "as agreed", "mallory") if kind == "impostor" else None
+        self.grant("n2" if dice > 0.97 and kind == "plain" else "n1", sid, time_ms + (kind == "stood in"), subject, operation, false,
                    keeps_salt=kind != "erased")
         if kind == "unfinished":
             return truth._replace(outcome="unfinished")
@@ -159,8 +160,7 @@ class History:
             return truth._replace(outcome="refused", text="bob said no", approver=("bob", False, "ok", "not <today>"))
         approval = None
         if kind in ("approved", "forged", "impostor"):
-            approval = self.approval("approval", "alice", sid[::-1] if kind == "forged" else sid, time_ms, operation, "as agreed",
-                                     "mallory" if kind == "impostor" else None)
+            approval = self.approval("approval", "alice", sid[::-1] if kind == "forged" else sid, time_ms, operation, "as agreed")
             truth = truth._replace(approver=("alice", True, "ok", "as agreed") if kind == "approved" else ("alice", True, "wrong", None))
         self.grant("n3", sid, time_ms + 30, subject, operation, approval, keeps_salt=kind != "erased")
         if kind == "erased":

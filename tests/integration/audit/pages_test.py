@@ -61,6 +61,11 @@ class ReportTest(unittest.TestCase):
         for one, true in zip(told, self.truth):
             self.assertEqual(one, tuple(true))
 
+    def test_two_keys_with_one_name_are_listed_apart(self):
+        (false, true), = [row["approvers"] for row in self.rows if len(row["approvers"]) > 1]
+        self.assertEqual([(each["name"], each["signature"]) for each in (false, true)], [("alice", "wrong"), ("alice", "ok")])
+        self.assertNotEqual(false["key"], true["key"])
+
     def test_filters(self):
         one = self.truth[len(self.truth) // 2]
         last = self.truth[0].time_ms

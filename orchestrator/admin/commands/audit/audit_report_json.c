@@ -78,6 +78,7 @@ void report_put_walk(struct json *j, const struct walk_history *c, const struct 
     for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         json_open(j, NULL, '{');
         json_text(j, "name", a->name);
+        json_hex(j, "key", a->key);
         json_flag(j, "approved", !a->has_refused);
         if (!a->has_refused && a->scope != SCOPE_UNKNOWN)
             json_flag(j, "in_advance", a->scope == SCOPE_STANDING);
