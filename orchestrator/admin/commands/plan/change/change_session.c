@@ -49,7 +49,9 @@ int change_session_open(struct change_session *s, bool is_offline, struct err *e
     if (is_offline || (s->loader.remote == NULL && s->accepts_unconnected))
         return 0;
     if (s->loader.remote == NULL)
-        return err_set(err, ERR_USAGE, "%s is not connected to the nodes; `enfilade connect` writes one that is",
+        return err_set(err, ERR_USAGE,
+                       "%s is not connected to the nodes for administration. Run this command on the machine of an "
+                       "administrator or an owner, where `enfilade connect` writes such a configuration",
                        s->config);
     return change_pending_read(s->loader.remote, s->loader.shelf, &s->pending, err);
 }
