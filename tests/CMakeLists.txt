@@ -8,6 +8,10 @@ if(SANITIZE AND NOT LONG) # optimising these takes longer than the tests spend i
   endforeach()
 endif()
 
+if(SANITIZE) # Only the optimised build's pages are tested, and generating them starts the programs hundreds of times.
+  set_target_properties(manual PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
+
 # The sanitizers' settings are part of each program, because many tests clear the environment.
 add_library(sanitizer_settings OBJECT EXCLUDE_FROM_ALL lib/sanitizer_settings.c)
 add_library(tokend_leak_check OBJECT EXCLUDE_FROM_ALL lib/tokend_leak_check.c lib/secure_heap_root.c)
