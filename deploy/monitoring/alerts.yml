@@ -425,7 +425,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The present keys of {{ $labels.instance }} were never backed up"
+          summary: "The present keys of {{ $labels.instance }} have no recorded backup"
           description: >-
             The node has no backup of its keys, or its keys or its PIN have changed since the last one.
           action: >-

@@ -178,7 +178,7 @@ NODES_ARE_BUSY = "the nodes are busy"
 STORE_CRASHED = "reading it crashed"
 LOG_AT_RISK = "may lose entries of its log"
 PIN_CHANGED = "changed the PIN"
-NOT_BACKED_UP = "were never backed up"
+NOT_BACKED_UP = "have no recorded backup"
 
 # Neither the pages of the manual's main path nor the output of its commands may have these words.
 FURTHER_TERMS = (r"(?i)\b(?:factor|quote|envelope|visit|walk|chain|ledger|roster|inventory|role|holder|template|guest|collateral|tokend|reseal"

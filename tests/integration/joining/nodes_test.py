@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # nodes_test: nodes join a running network, change a key and are restored, and no document is copied.
 import json
+import re
 import shutil
 import signal
 import unittest
@@ -84,6 +85,10 @@ class Nodes(unittest.TestCase):
         self.assertTrue(w.running("c1", "signer"))
         self.assertEqual(w.on("c1", "invite").out.strip(), w.invitation)
         self.opens()
+
+        # The HSM node has a new identity key, whereas the backup has all keys of the server.
+        unsaved = re.search(f"keys of (.*?) {wording.NOT_BACKED_UP}", " ".join(w.on("dave", "network", "status", code=None).out.split()))[1]
+        self.assertEqual({"c1", "n3"} & set(unsaved.split(", ")), {"n3"})
 
     def step_5_a_node_that_still_runs_is_not_restored(self):
         w = self.w

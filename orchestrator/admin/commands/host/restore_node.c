@@ -11,6 +11,7 @@
 #include "common/net/certificate.h"
 #include "orchestrator/admin/base/admin.h"
 #include "orchestrator/admin/commands/host/backup_file.h"
+#include "orchestrator/admin/commands/host/backup_marks.h"
 #include "orchestrator/admin/commands/host/backup_places.h"
 #include "orchestrator/admin/commands/host/host_command.h"
 #include "orchestrator/admin/commands/host/host_network.h"
@@ -369,6 +370,8 @@ int restore_files(struct host *h, const char *from, bool with_store, struct err 
     if (with_store)
         TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
 
+    if (!h->is_hsm && !path_exists(from, "store.tar")) /* a server keeps its keys, but a move is no backup of them */
+        backup_marks_set_keys(h, from, BYTES_NONE);
     if (!h->is_hsm)
         return put_server_key(h, from, err);
 

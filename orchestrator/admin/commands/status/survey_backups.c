@@ -71,10 +71,11 @@ static const struct {
      " does not count, because it is dated in the future; once the clocks are right, run `systemctl start "
      "enfilade-backup` there"},
     {FINDING_KEY_BACKUP_MISSING, needs_new_backup, "the present keys of ",
-     " were never backed up; run `enfilade node backup keys.age --recipient RECIPIENT` there, with the operator's "
+     " have no recorded backup; run `enfilade node backup keys.age --recipient RECIPIENT` there, with the operator's "
      "public key of age, and keep that file off the host (manual: Back up)"},
     {FINDING_KEY_BACKUP_MISSING, needs_further_backup, "the present keys of ",
-     " were never backed up; run `enfilade node backup FILE --recipient RECIPIENT` there with a new FILE, and keep all "
+     " have no recorded backup; run `enfilade node backup FILE --recipient RECIPIENT` there with a new FILE, and keep "
+     "all "
      "earlier backups, because one may have the missing key (manual: Back up)"},
     {FINDING_KEY_BACKUP_WITHOUT_HSM, lacks_token, "the key backup of ",
      " holds none of the HSM's keys, which only the vendor's tool can save"},
