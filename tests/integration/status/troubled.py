@@ -78,7 +78,7 @@ class Troubled:
 
     def add_workloads(self):
         w = self.w
-        server = socketserver.UnixStreamServer(str(w.dir / "attester"), Attesting)
+        server = socketserver.ThreadingUnixStreamServer(str(w.dir / "attester"), Attesting)  # a slow report must not delay the other guest
         server.stand_ins = {"pod": {"jwt": lambda bind: jwt.token(self.issuer, bind, key=self.token_key)},
                             "vm": {"snp": lambda bind: amd.snp(self.vendor, bind, every.MEASUREMENT, self.cpu)}}
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
